@@ -34,7 +34,7 @@ inline constexpr duration default_entity_timeout = std::chrono::seconds{10};
 
 /// The options of one type of entities in one process.
 struct entity_options {
-  /// At most 200 bytes, without `:` and `#`.
+  /// The name of the type: at most 200 bytes, without `:` and `#`.
   std::string type{};
 
   /// Gives the store, the holder and the way to other processes: see
@@ -55,19 +55,19 @@ struct entity_options {
   /// An entity ends after this time without a request.
   duration idle = std::chrono::minutes{2};
 
-  /// Unanswered requests for one shard, at the sender and again at the holder.
-  /// One entity may have half of them.
+  /// The most unanswered requests for one shard. The limit applies at the
+  /// sender and again at the holder. One entity may have half of them.
   std::uint32_t max_pending = 20'000;
 
-  /// Active entities in this process. The one that has been idle longest makes
-  /// room for another.
+  /// The most active entities in this process. At the limit, the one that has
+  /// been idle longest makes room for another.
   std::uint32_t max_active = 250'000;
 
   /// The relative size of this process's share of the shards, up to 1000.
   std::uint32_t weight = 1;
 
-  /// Hears of shards as of any units, and of entities that fail. Null means
-  /// log_events().
+  /// Gets the events of shards, as it would of a pool's units, and those of
+  /// entities that fail. Null means log_events().
   pool_observer_ptr observer{};
 
   /// Null means the system's random source.
@@ -77,7 +77,8 @@ struct entity_options {
   /// counting those whose handlers wait for an answer.
   std::uint32_t max_alarms = 0;
 
-  /// Each start of an entity first reads its alarm, for `next_entity_alarm`.
+  /// If true, each start of an entity first reads its alarm, which
+  /// `next_entity_alarm` needs.
   bool reads_alarms = false;
 };
 
@@ -115,7 +116,8 @@ inline constexpr bool is_one_or_none = sizeof...(Ts) <= 1;
 void store_then_reply(caf::local_actor* self, const assignment& job,
                       std::optional<std::string> state, caf::message reply);
 
-/// An actor that does the same for the request that is delegated to it.
+/// Returns an actor that stores `state`, and then answers the request that is
+/// delegated to it with `reply`.
 caf::actor store_then_receiver(caf::local_actor* self, const assignment& job,
                                std::optional<std::string> state,
                                caf::message reply);
@@ -144,8 +146,9 @@ concept response_promise = requires(T x) {
 /// cheap to make, and keeps the REGION alive. Send other processes the ID, not
 /// the handle.
 ///
-/// Its requests are answered within `timeout`; zero means that of the REGION.
-/// Those of an entity are answered before its own caller stops waiting.
+/// Requests to the handle are answered within `timeout`; zero means the timeout
+/// of the REGION. If an entity sends one, it is answered before that entity's
+/// own caller stops waiting.
 /// @throws std::invalid_argument if `region` is null.
 template <class Handle = caf::actor>
 Handle entity(const region_actor& region, std::string id, duration timeout) {
@@ -153,7 +156,7 @@ Handle entity(const region_actor& region, std::string id, duration timeout) {
     detail::entity_handle(region, std::move(id), timeout));
 }
 
-/// As above, with the timeout of the REGION.
+/// A handle to the entity `id`, with the timeout of the REGION.
 template <class Handle = caf::actor>
 Handle entity(const region_actor& region, std::string id) {
   return entity<Handle>(region, std::move(id), duration{0});
@@ -167,7 +170,8 @@ Handle entity(const assignment& job, std::string id, duration timeout) {
     detail::entity_handle(job, std::move(id), timeout));
 }
 
-/// As above, with the timeout of the REGION.
+/// In an entity: a handle to another one of its type, with the timeout of the
+/// REGION.
 template <class Handle = caf::actor>
 Handle entity(const assignment& job, std::string id) {
   return entity<Handle>(job, std::move(id), duration{0});
@@ -186,7 +190,8 @@ Handle entity(const assignment& job, const std::string& type, std::string id,
 /// In an entity: its own ID. Empty in other workers.
 std::string entity_id(const assignment& job);
 
-/// In an entity: the time on the store's clock, by which its alarm comes.
+/// In an entity: the time on the store's clock, which decides when alarms are
+/// due.
 /// @throws std::invalid_argument if `job` is not that of an entity.
 entity_time entity_now(const assignment& job);
 
@@ -228,13 +233,13 @@ std::optional<entity_time> next_entity_alarm(const assignment& job);
 /// @throws std::invalid_argument if `job` is not that of an entity.
 void cancel_entity_alarm(const assignment& job);
 
-/// Makes the workers of a pool, a runner or a leader singletons that `reach`
-/// can send to. A stop waits for the request that one is handling, within the
-/// grace period.
+/// Wraps the factory of a pool, a runner or a leader, so that its workers are
+/// singletons which `reach` can send to. A stop waits, within the grace period,
+/// for the request that a worker is handling.
 worker_factory reachable(worker_factory work);
 
 /// A handle to the worker of `work_id`, whichever process runs it. Requests
-/// wait up to `timeout` for one. Fails with config_invalid.
+/// wait up to `timeout` for such a worker to exist. Fails with config_invalid.
 template <class Handle = caf::actor>
 spawned<Handle> reach(caf::actor_system& sys, const lease_actor& lease,
                       std::string work_id,
@@ -263,8 +268,8 @@ template <class Self, class... Reply,
     return caf::result<Reply...>{caf::delegated<Reply...>{}};
 }
 
-/// As above for a value that `codec` encodes. If the codec fails, the worker
-/// ends and the request fails with that error.
+/// Stores a value that `codec` encodes, and then answers the current request.
+/// If the codec fails, the worker ends and the request fails with that error.
 template <class Self, class T, codec_for<T> Codec, class... Reply>
 [[nodiscard]] auto store_then(Self* self, const assignment& job, const T& value,
                               const Codec& codec, Reply... reply)

@@ -17,20 +17,24 @@ spawned<fleet_actor> spawn_fleet(caf::actor_system& sys, backend_actor store,
                                  duration store_timeout
                                  = std::chrono::seconds{5});
 
-/// The same FLEET, with the interface that triggers and resets units.
+/// Returns the FLEET `control` with the interface that triggers and resets
+/// units.
 /// @pre `control` is a result of spawn_fleet.
 inline trigger_actor triggers_of(const fleet_actor& control) {
   return caf::actor_cast<trigger_actor>(control);
 }
 
-/// A watch from follow_holder. It keeps its FLEET and its receiver alive, and
-/// lasts until `cancel`, the end of its last copy, or that of the receiver.
+/// A watch from follow_holder. It keeps its FLEET and its receiver alive. It
+/// lasts until `cancel` is called, its last copy is destroyed, or the receiver
+/// ends.
 class holder_watch {
 public:
-  /// Nothing is sent after it has returned. Thread-safe, and may be repeated.
+  /// Ends the watch: nothing is sent after this call has returned. Thread-safe,
+  /// and may be repeated.
   void cancel() const;
 
-  /// Use follow_holder.
+  /// Starts a watch. Call follow_holder instead, which checks the receiver's
+  /// type.
   static spawned<holder_watch> start(const fleet_actor& control,
                                      fleet::watch_holder request);
 

@@ -10,13 +10,14 @@ namespace leasehold {
 
 namespace detail {
 
-/// Adds the group `leasehold` to a configuration, and marks it as ours.
+/// Adds the group `leasehold` to a configuration. As a base class, it also
+/// shows that the group is leasehold's and not the application's.
 struct lease_settings {
   explicit lease_settings(caf::config_option_set& options);
 };
 
-/// Returns the arguments behind the options. Like CAF_MAIN, it exits after
-/// `--help` or a mistake.
+/// Parses the command line, and returns the arguments that follow the options.
+/// Like CAF_MAIN, it exits after `--help` or a mistake.
 std::vector<std::string> parse_or_exit(caf::actor_system_config& cfg, int argc,
                                        char** argv);
 

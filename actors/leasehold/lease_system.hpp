@@ -10,7 +10,8 @@ namespace leasehold {
 
 namespace detail {
 
-// A base class, so that it is built before the actor system.
+// Holds the configuration of a lease_system. It is a base class, so that it is
+// built before the actor system.
 template <class... Blocks>
 struct system_settings {
   system_settings(void (*prepare)(caf::actor_system_config&), int argc,

@@ -39,7 +39,8 @@ public:
     return given_up_.load(std::memory_order_acquire);
   }
 
-  /// Whether it ended without a release, or would have by now.
+  /// Whether the window of the lock's lease has closed. That also happens some
+  /// time after a release.
   bool lost() const noexcept {
     return !window_->held();
   }

@@ -18,7 +18,7 @@ struct event_log_options {
   /// not throw. Null means standard error.
   std::function<void(bool is_problem, const std::string& line)> write{};
 
-  /// Times the limit on lines. Must outlive the observer.
+  /// The clock for the rate limit on lines. It must outlive the observer.
   const window_clock* clock = &system_window_clock();
 };
 

@@ -192,10 +192,13 @@ struct stop_request {
   token tok;
 };
 
+/// Without a `note`, this request reads the stored state of a unit. With a
+/// `note` it is a write: it stores that note in the unit's history, reads
+/// nothing, and gets an empty reply. Use note_request to make such a write.
 struct read_request {
   token tok;
 
-  /// If set, nothing is read: see note_request.
+  /// If set, the request writes this note and reads nothing.
   std::optional<run_note> note = {};
 
   /// See checkpoint_request.

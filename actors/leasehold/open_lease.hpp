@@ -65,14 +65,14 @@ inline spawned<lease_actor>
 open_lease(caf::actor_system& sys, const backend::store_source& source,
            const lease_options& options,
            std::optional<backend::schema_policy> schema = {}) {
-  // First, so that a mistake creates no file.
+  // Check the options first, so that a mistake in them creates no SQLite file.
   if (auto why = check(options))
     return why;
   return internal::spawn_prepared(sys, prepare_store(source, schema), options);
 }
 
-/// The same for a URL; see backend::store_source. The options of a lease_config
-/// override the arguments.
+/// Opens a LEASE on the store at `url`; see backend::store_source. The options
+/// of a lease_config override the arguments.
 inline spawned<lease_actor>
 open_lease(caf::actor_system& sys, std::string_view url,
            const lease_options& options,
@@ -83,7 +83,7 @@ open_lease(caf::actor_system& sys, std::string_view url,
   return internal::open_planned(sys, plan);
 }
 
-/// The same with default options.
+/// Opens a LEASE on the store at `url`, with default options.
 inline spawned<lease_actor> open_lease(caf::actor_system& sys,
                                        std::string_view url,
                                        std::string_view holder_id) {
@@ -92,8 +92,8 @@ inline spawned<lease_actor> open_lease(caf::actor_system& sys,
   return open_lease(sys, url, options);
 }
 
-/// The same for the store of `--leasehold.store`, or else of the variable
-/// LEASEHOLD_STORE. If nothing names a holder, it is HOST:PID:RANDOM.
+/// Opens a LEASE on the store that `--leasehold.store` names, or else the
+/// variable LEASEHOLD_STORE. The default holder ID is HOST:PID:RANDOM.
 inline spawned<lease_actor> open_lease(caf::actor_system& sys,
                                        const lease_options& options = {}) {
   auto plan = internal::default_plan(sys, options);

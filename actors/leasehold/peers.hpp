@@ -18,8 +18,8 @@ public:
 
   virtual ~peers() = default;
 
-  /// The contact that a LEASE publishes, given that of its options. Empty if
-  /// this process only sends.
+  /// Returns the contact that a LEASE publishes. `wanted` is the contact in the
+  /// LEASE's options. The result is empty if this process only sends.
   virtual caf::expected<std::string>
   contact(const std::string& wanted) const = 0;
 

@@ -16,8 +16,9 @@ namespace leasehold {
 caf::expected<pool_result> run_to_end(caf::actor_system& sys,
                                       pool_options options);
 
-/// As above, or until `stop`: then running work is asked to stop, its state is
-/// stored and its leases are released.
+/// Runs a POOL until all units are retired or dead, or until `stop`. After a
+/// stop, running work is asked to stop, its state is stored and its leases are
+/// released.
 caf::expected<pool_result> run_to_end(caf::actor_system& sys,
                                       pool_options options,
                                       const std::stop_token& stop);

@@ -34,7 +34,7 @@ struct test_run {
   /// Whether the run is over, with its final checkpoint and release.
   bool has_ended = false;
 
-  /// Why it failed, as for run_work.
+  /// Why the run has failed: the error with which run_work was answered.
   caf::error error;
 
   /// finished or retired, if it succeeded.
@@ -79,7 +79,8 @@ public:
       this->drop_timers();
       this->run();
     } catch (const std::runtime_error&) {
-      // An actor of the test's own never rests.
+      // An actor of the test sends messages without end, so give up on a clean
+      // shutdown.
     }
     this->sys.await_actors_before_shutdown(false);
   }
@@ -147,7 +148,8 @@ public:
     return std::move(**got);
   }
 
-  /// Ends an actor of the test's own with the kit.
+  /// Makes the kit end `whom`, an actor that the test has spawned, when the kit
+  /// is destroyed.
   template <class Handle>
   Handle track(Handle whom) {
     tracked_.push_back(whom.address());
@@ -189,7 +191,8 @@ public:
     return record(work_id).value_or(backend::row{}).state;
   }
 
-  /// Leaves a state, as a holder would that ended with `exit`.
+  /// Stores a state as if an earlier holder had written it and ended with
+  /// `exit`.
   /// @throws std::invalid_argument if somebody holds the lease.
   void set_state(const std::string& work_id, std::string bytes,
                  exit_mode exit = exit_mode::expired) {
@@ -208,7 +211,7 @@ public:
     return rows.empty() ? std::nullopt : std::optional{std::move(rows[0])};
   }
 
-  /// For a FLEET or a VACUUM.
+  /// The BACKEND of the kit's store, for spawning a FLEET or a VACUUM.
   const backend_actor& store() const noexcept {
     return store_;
   }

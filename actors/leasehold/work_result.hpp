@@ -15,17 +15,19 @@ namespace leasehold {
 
 /// How work ended.
 struct work_result {
-  /// none = success; retire = done for good; work_permanent = no attempt will
-  /// help; fenced = the work noticed; any other code = this run failed.
+  /// `none` is a success, and `retire` means done for good. `work_permanent`
+  /// means that no attempt will help, and `fenced` that the work has noticed
+  /// the loss of its lease. With any other code, this run has failed.
   ec code = ec::none;
 
   /// A human-readable reason for a failure.
   std::string detail;
 
-  /// Absent leaves the stored state as it is; empty clears it.
+  /// The final state. If absent, the stored state stays; an empty one clears
+  /// it.
   std::optional<std::string> state;
 
-  /// For work that was cut short by something other than its slot.
+  /// Why the work ended early, if its SLOT did not ask it to.
   release_reason reason = release_reason::none;
 
   /// For the history. The slot adds `detail`, and when the unit is due again.
@@ -38,7 +40,7 @@ struct work_result {
   exit_mode exit = exit_mode::none;
 
   /// This result with `value` as its state: `retired().with_state(at, codec)`.
-  /// If the codec fails, the run does, and its stored state stays.
+  /// If the codec fails, the run fails, and its stored state stays.
   template <class T, class Codec>
   [[nodiscard]] work_result with_state(const T& value,
                                        const Codec& codec) const {
@@ -54,18 +56,19 @@ struct work_result {
 
 /// What a pool tells its work about a run.
 struct run_info {
-  /// The due time that it is for, in microseconds since the Unix epoch; 0
-  /// if no time was named for it, and none is owed or was missed.
+  /// The due time of this run, in microseconds since the Unix epoch. It is 0
+  /// unless somebody has named a time, or a due time is pending or was missed.
   std::int64_t due_us = 0;
   /// 1, plus the runs that have failed for this due time.
   std::uint32_t attempt = 1;
-  /// An operator has asked for it.
+  /// An operator has asked for this run.
   bool is_triggered = false;
-  /// The lease of its place in the pool's semaphore; else empty.
+  /// The token of the run's place in the pool's semaphore; empty without one.
   token place = {};
 };
 
-/// work.hpp declares these in `leasehold`, and blocking.hpp in `blocking`.
+/// Functions that make a work_result. work.hpp declares them in `leasehold`,
+/// and blocking.hpp in `blocking`.
 namespace work_results {
 
 /// The run is complete. Absent state keeps the last checkpoint.
@@ -85,8 +88,9 @@ work_result failed(std::string detail,
 work_result failed_for_good(std::string detail,
                             std::optional<std::string> state = std::nullopt);
 
-/// `result` for work that only used the lease as a lock. The record keeps the
-/// exit that was `found`, and the run never counts as a success of the unit.
+/// Turns `result` into that of work which only used the lease as a lock. The
+/// record keeps the exit that was `found`, and the run never counts as a
+/// success of the unit.
 work_result used_as_lock(work_result result, exit_mode found);
 
 } // namespace work_results

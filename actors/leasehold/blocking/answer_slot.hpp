@@ -10,8 +10,8 @@
 
 namespace leasehold::blocking {
 
-/// Hands one value to a waiting thread. A std::promise takes one more system
-/// call for that, on the thread of the LEASE.
+/// Hands one value to a waiting thread. A std::promise would cost the thread of
+/// the LEASE one more system call.
 template <class T>
 class answer_slot {
 public:
@@ -23,7 +23,8 @@ public:
     is_set_.notify_one();
   }
 
-  /// Returns `otherwise` after `limit`.
+  /// Waits for the value. Returns `otherwise` if it has not come within
+  /// `limit`.
   T take(duration limit, T otherwise) {
     std::unique_lock guard{mtx_};
     is_set_.wait_for(guard, limit, [this] { return value_.has_value(); });

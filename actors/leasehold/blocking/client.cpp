@@ -39,7 +39,7 @@ client& client::operator=(client&& other) noexcept {
 }
 
 client::~client() {
-  // Calls of other threads may still share it.
+  // End the host explicitly, because calls on other threads may still share it.
   if (impl_)
     impl_->end();
 }
@@ -62,7 +62,7 @@ result<std::uint64_t> client::sweep(duration retention, bool include_expired) {
     return to_failure(vacuum.error());
   caf::scoped_actor self{owner->system()};
   result<std::uint64_t> got{failure{}};
-  // It has a timeout itself.
+  // No timeout here, because the VACUUM has one of its own.
   post(self, sweep_now{})
     .request(*vacuum, caf::infinite)
     .receive([&](const swept& x) { got = x.deleted; },

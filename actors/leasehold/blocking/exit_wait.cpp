@@ -17,7 +17,8 @@ namespace {
 using leasehold::internal::await_releases;
 using leasehold::internal::gauge_of;
 
-// A signal handler may exit while its thread runs the actor that would answer.
+// How long `exit` waits for a sign of life from a LEASE. None may come, since a
+// signal handler may call `exit` on the thread that runs the LEASE.
 constexpr duration answer_limit = std::chrono::seconds{1};
 
 thread_local int prompt_exits = 0;
@@ -29,8 +30,8 @@ struct host_list {
   std::vector<std::weak_ptr<host>> all;
 };
 
-/// Is never destroyed. A forked child lacks the threads of its parent's hosts,
-/// and begins a list of its own.
+/// The hosts of this process. The list is never destroyed. A forked child lacks
+/// the threads of its parent's hosts, so it begins a list of its own.
 host_list& own_hosts() {
   static std::atomic<host_list*> current{nullptr};
   auto* known = current.load();
@@ -68,8 +69,9 @@ void await_all() {
   open_call::wait_for_all(calls);
 }
 
-/// Exit handlers run in reverse order. So this one precedes the end of all that
-/// a store or an observer has set up by now.
+/// Registers the exit handler a second time. Exit handlers run in reverse
+/// order, so the wait then comes before the destruction of all static objects
+/// that a store or an observer has created by now.
 void move_handler_ahead() {
   static std::atomic<bool> is_moved{false};
   if (!is_moved.exchange(true))

@@ -9,17 +9,20 @@ namespace leasehold::blocking {
 
 class host;
 
-/// Does not keep `whom` alive.
+/// Makes `exit` wait for the pending releases of `whom`. This does not keep
+/// `whom` alive.
 void await_at_exit(const std::shared_ptr<host>& whom);
 
-/// For a release that begins in the destructor of a static, after that wait.
+/// Waits for pending releases if this thread is inside `exit`. A release that
+/// the destructor of a static object begins comes after the usual wait.
 void await_if_exiting();
 
 /// Whether `whom` has releases that this thread should and can wait for.
 bool is_worth_awaiting(host& whom);
 
-/// While one exists, an `exit` by its thread does not wait: a callback that
-/// ends the process at a loss must end the work at once.
+/// While this object exists, an `exit` on its thread does not wait for
+/// releases. A callback that ends the process after a loss must end the work at
+/// once.
 class prompt_exit {
 public:
   prompt_exit();

@@ -47,7 +47,7 @@ result<void> client::watch_holder(
   const std::function<void(const fleet::holder_info&)>& changed,
   std::stop_token stop) {
   auto owner = impl_;
-  // Reports mistakes, which the watch would retry for ever.
+  // Read once first to report mistakes, which the watch would retry for ever.
   if (auto got = find_holder(work_id); !got.ok() && !is_outage(got.why().code))
     return got.why();
   caf_scope scope;

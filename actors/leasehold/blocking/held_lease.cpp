@@ -30,7 +30,7 @@ public:
     // nop
   }
 
-  /// The HOLD ended.
+  /// Called when the HOLD has ended.
   void end(const caf::error& reason) {
     std::function<void(const failure&)> notify;
     {
@@ -83,13 +83,13 @@ public:
     changed_.wait_for(lock, stop, limit, done);
   }
 
-  /// Waits until it ended or `done`, or for `limit`.
+  /// Waits until the HOLD has ended or `done` is true, for `limit` at most.
   template <class Predicate>
   void wait_end(const std::stop_token& stop, duration limit, Predicate done) {
     wait(stop, limit, [&] { return ended_ || done(); });
   }
 
-  /// Something that `done` looks at has changed.
+  /// Wakes the waiters, because the result of their `done` may have changed.
   void wake() {
     std::lock_guard guard{mtx_};
     changed_.notify_all();
@@ -122,7 +122,7 @@ public:
   ~impl() {
     hold->forget_listener();
     caf_scope scope;
-    // A client that is gone has stopped it.
+    // If the client is gone, the renewals have stopped already.
     if (auto owner = owner_.lock())
       post_anon(owner->lease(), stop_request{tok});
   }
@@ -156,7 +156,7 @@ public:
   const std::stop_token stop;
   const std::shared_ptr<hold_state> hold;
 
-  /// It was released or forgotten, or that was tried.
+  /// A release or a forget has been tried, whether or not it succeeded.
   std::atomic<bool> given_up{false};
 
 private:
@@ -216,7 +216,8 @@ failure held_lease::why_lost() const {
     return {};
   if (auto why = impl_->hold->why(); why.code != ec::none)
     return why;
-  // Ended on purpose: that the window has closed since then is no loss.
+  // The lease was ended on purpose, so a window that has closed since then is
+  // not a loss.
   if (impl_->given_up || impl_->hold->ended())
     return {};
   auto code = impl_->window->why_lost();
@@ -316,7 +317,8 @@ result<held_lease> client::acquire(std::string_view work_id,
   // No timeout: a LEASE answers each call, also when it ends, and one that
   // waits for a lease may wait for days.
   auto answer = owner->begin_call<grant>(std::move(request));
-  // Must follow the request, or there would be nothing to cancel.
+  // Register the callback after the request, or a stop might find nothing to
+  // cancel.
   std::stop_callback on_stop{
     options.stop, [&] {
       caf_scope callback_scope;

@@ -62,27 +62,30 @@ public:
 /// An actor system with a LEASE and its store. Its last owner destroys it.
 class host {
 public:
-  /// One session, or as many as spawn_backends wants.
+  /// `sessions` has either one session, or as many as spawn_backends needs.
   host(lease_options options, std::vector<backend::store_ptr> sessions);
 
   virtual ~host();
 
-  /// Leaves it alone where its threads could never be joined: `exit` destroys
-  /// static clients in a callback or a forked child too.
+  /// Deletes a host, or leaks it if its threads could never be joined. That
+  /// happens when `exit` destroys a static client in a callback or a forked
+  /// child.
   static void destroy(host* whom);
 
   /// The host whose scheduler this thread is, or null.
   static const host* running() noexcept;
 
-  /// Leases lapse from here on, and all calls are answered. The LEASE completes
-  /// its releases, and then the store ends. Returns false the second time.
+  /// Begins the shutdown: held leases are left to lapse, and all calls are
+  /// answered. The LEASE completes its releases, and then the store ends.
+  /// Returns false if the shutdown had begun before.
   bool begin_end();
 
-  /// Also waits for those releases, unless the end had begun before.
+  /// Calls `begin_end`, and waits for the releases unless the shutdown had
+  /// begun before.
   void end();
 
-  /// Waits until the LEASE has been asked for the releases that nobody awaits.
-  /// Returns whether there may be any.
+  /// Waits until the releases that run in the background have reached the
+  /// LEASE. Returns whether there may be any.
   virtual bool flush_releases(duration /*limit*/) {
     return false;
   }
@@ -119,7 +122,8 @@ public:
     return slot;
   }
 
-  /// The limit is ours, because one of CAF's would wake its clock twice.
+  /// Waits for the answer to `begin_call`. The timeout is not a CAF timeout,
+  /// because that would wake CAF's clock thread twice.
   template <class Answer>
   result<Answer> end_call(answer_slot<caf::expected<Answer>>& slot,
                           duration limit) const {
@@ -129,7 +133,7 @@ public:
     return std::move(*got);
   }
 
-  /// One request, one answer.
+  /// Sends a request to the LEASE, and waits for its answer.
   template <class Answer, class Request>
   result<Answer> ask(Request request) {
     caf_scope scope;
@@ -143,7 +147,7 @@ public:
 
   using later = std::shared_future<result<prior>>;
 
-  /// A request without a timeout, for which the caller need not wait.
+  /// Sends a request without a timeout, and returns a future for its answer.
   template <class Request>
   later send(Request request) {
     using namespace leasehold::internal;

@@ -12,9 +12,10 @@ namespace leasehold::blocking {
 
 namespace {
 
-/// Sleeps, and returns whether this thread has handled INT or TERM meanwhile.
-/// That needs no handler of our own. Other signals are handled afterwards.
-bool meets_stop_signal(std::chrono::nanoseconds pause) {
+/// Sleeps, and returns whether this thread has handled SIGINT or SIGTERM
+/// meanwhile. It needs no handler of its own, because it blocks all other
+/// signals during the sleep and checks for EINTR.
+bool sleep_detects_stop_signal(std::chrono::nanoseconds pause) {
   sigset_t own;
   sigset_t mask;
   ::pthread_sigmask(SIG_BLOCK, nullptr, &own);
@@ -38,7 +39,7 @@ public:
     if (over_.wait_for(is_early ? limit : duration::zero())
         == std::future_status::ready)
       return prior{};
-    if (is_early || !meets_stop_signal(limit))
+    if (is_early || !sleep_detects_stop_signal(limit))
       return std::nullopt;
     give_up();
     return cancelled("a signal has ended the wait for releases");

@@ -12,7 +12,8 @@ namespace leasehold::blocking {
 
 namespace {
 
-/// What the actors tell of a run. They share it, so it owns no actor.
+/// The stop tokens through which the actors report on a run. The actors share
+/// this object, so it must not own any of them.
 struct run_signals : std::enable_shared_from_this<run_signals> {
   void follow(const assignment& job) {
     window = job.window;
@@ -54,7 +55,8 @@ struct open_run::impl {
   std::once_flag beginning;
   /// Keeps the release from overtaking a call that has passed `check`.
   std::mutex order;
-  /// Publishes `tok`, `found` and the pointers in `signals`.
+  /// Once this is true, other threads may read `tok`, `found` and the pointers
+  /// in `signals`.
   std::atomic<bool> has_begun{false};
   leasehold::token tok;
   prior found;
@@ -83,7 +85,8 @@ open_run::open_run(client& leases, std::string_view work_id,
   if (options.stop.stop_requested())
     x.finishing.request_stop();
   x.on_stop.emplace(options.stop, [&x] {
-    // So that the work knows by the time that the stop returns.
+    // Set the stop here and not only through the RUNNER, so that the work sees
+    // it by the time that the caller's stop request returns.
     if (x.has_begun)
       x.signals->control->request_stop(release_reason::stop);
     run_stopper{x.runner}();
@@ -236,15 +239,16 @@ public:
 
   std::optional<answer> wait_for(duration limit) override {
     auto got = x_.handoff->wait_for_answer(limit);
-    // Until the HOLD has ended the LEASE may not know of the release, and a
-    // close would overtake it. That does not depend on the store.
+    // Wait for the HOLD's end even beyond `limit`. Before that, the LEASE may
+    // not know of the release, and a close of the client would overtake it.
+    // This wait does not depend on the store.
     while (!got && !run_.ended().stop_requested())
       got = x_.handoff->wait_for_answer(std::chrono::milliseconds{1});
     if (got) {
       x_.signals->end();
       return judge(*got);
     }
-    // So that the LEASE says what the caller is waiting for.
+    // Tell the LEASE that the caller waits, so that it announces a long wait.
     if (!is_awaited_.exchange(true))
       tell_lease(false);
     return std::nullopt;
@@ -270,7 +274,8 @@ private:
       return run_.check().why();
     auto is_lost = got.lost != ec::none;
     auto why = is_lost ? loss_of(got) : to_result(got).why();
-    // The report has the work's own failure in place of the release's.
+    // For failed work, the report has the work's code and not that of the
+    // release, whose outcome is therefore unknown.
     if (why.code == ec::work_failed || why.code == ec::cancelled)
       why.code = ec::unknown_outcome;
     why.detail
@@ -293,7 +298,8 @@ open_call_ptr open_run::finish(work_result outcome) {
     // Work that has stopped by its own choice has not failed.
     if (outcome.code == ec::cancelled)
       x.signals->control->request_stop(release_reason::stop);
-    // The SLOT would otherwise let a late success stand.
+    // Drop the declared exit of overdue work, or the SLOT would accept it as a
+    // success.
     if (is_overdue())
       outcome.exit = exit_mode::none;
     std::lock_guard guard{x.order};

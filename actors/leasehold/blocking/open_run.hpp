@@ -15,7 +15,7 @@ namespace leasehold::blocking {
 /// With `wait` it also waits out outages. Thread-safe.
 class open_run {
 public:
-  /// Learns of each pause and outage that the wait outlasts.
+  /// Is told of each pause and outage through which the run keeps waiting.
   using wait_observer = std::function<void(const std::string& work_id, ec cause,
                                            const std::string& detail)>;
 
@@ -27,17 +27,17 @@ public:
   /// Withdraws the request. A grant without `finish` goes back as unused.
   ~open_run();
 
-  /// Triggered once `begin` would not block. The callbacks of these four
-  /// tokens have the rules of acquire_options::on_lost.
+  /// Triggered once `begin` would not block. Callbacks on this token and the
+  /// next three must follow the rules of acquire_options::on_lost.
   std::stop_token decided() const noexcept;
 
-  /// Triggered by a stop, and with `ended`.
+  /// Triggered by a stop, and whenever `ended` is.
   std::stop_token stopping() const noexcept;
 
   /// Triggered by a loss, also after a stop; and by `finish`.
   std::stop_token ended() const noexcept;
 
-  /// Triggered at the time limit, and with `ended`.
+  /// Triggered at the time limit, and whenever `ended` is.
   std::stop_token overdue() const noexcept;
 
   /// Whether the run has reached its time limit. It then ends with work_failed.
@@ -55,8 +55,9 @@ public:
   /// Fails unless the work may go on at this very moment.
   result<void> check() const;
 
-  /// As in held_lease, but they outlast what the lease outlasts. They throw
-  /// what `check` fails with. The run must outlive all its calls.
+  /// These three calls work as in held_lease, but are retried during an outage
+  /// for as long as the lease lasts. They throw if `check` fails. The run must
+  /// outlive all its calls.
   open_call_ptr read();
   open_call_ptr renew();
   open_call_ptr checkpoint(std::string state);
@@ -71,7 +72,8 @@ private:
   class token_call;
   class release_call;
 
-  /// A loss explains more than the error of a request that it has overtaken.
+  /// Returns the loss of the lease if there is one, since that explains more
+  /// than the error `other` of a request. Otherwise returns `other`.
   failure loss_or(const failure& other) const;
 
   failure overdue_failure() const;

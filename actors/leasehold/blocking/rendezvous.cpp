@@ -76,7 +76,8 @@ leasehold::work_context* rendezvous::wait_for_job(const std::stop_token& stop) {
 
 run_report rendezvous::refusal() {
   std::lock_guard guard{mtx_};
-  // A job that was declined may have been released as finished.
+  // If the job was offered and declined, its release may look like a success.
+  // Report the stop instead.
   if (answer_ && (answer_->code != ec::none || !was_offered_))
     return *answer_;
   return leasehold::internal::failed_run(ec::cancelled,

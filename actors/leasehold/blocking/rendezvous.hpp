@@ -43,7 +43,7 @@ public:
 
   void finish(work_result got);
 
-  /// The first answer counts.
+  /// Sets the report of the run. Only the first call has an effect.
   void answer(run_report got);
 
   run_report wait_for_answer();
@@ -51,7 +51,8 @@ public:
   std::optional<run_report> wait_for_answer(duration limit);
 
 private:
-  /// Hands `job` to the thread that waits; returns when it has used it.
+  /// Hands `job` to the waiting thread, and blocks until that thread has
+  /// finished or declined it.
   work_result offer(leasehold::work_context& job);
 
   std::mutex mtx_;

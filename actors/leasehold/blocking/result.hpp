@@ -31,7 +31,8 @@ struct failure {
   }
 };
 
-/// "lease_held: shard-7 is held by node-b for another 18s".
+/// Formats a failure, as in "lease_held: shard-7 is held by node-b for another
+/// 18s".
 std::string render(const failure& x);
 
 /// Thrown by the constructors of `client`, and by `result::value` of a call
@@ -73,7 +74,7 @@ public:
     return !ok() && why_.matches(code);
   }
 
-  /// Code `none` if it did not fail.
+  /// Why the call failed. The code is `none` if it did not fail.
   const failure& why() const noexcept {
     return why_;
   }
@@ -152,7 +153,7 @@ private:
   failure why_;
 };
 
-/// Names that stay clear beside `using namespace caf`.
+/// Aliases that do not collide with CAF's names after `using namespace caf`.
 using call_error = error;
 
 template <class T>

@@ -20,8 +20,9 @@ namespace {
 
 namespace actors = leasehold::internal;
 
-/// The function of a pool. Actors briefly outlive run_pool, and must neither
-/// call it then nor be the ones to destroy it, since it may own the client.
+/// Holds the work function of a pool. The actors briefly outlive run_pool. They
+/// must neither call the function then nor destroy it, since it may own the
+/// client.
 struct pool_function {
   work_result call(leasehold::work_context& job) {
     std::shared_lock guard{calls};
@@ -55,8 +56,8 @@ run_report run_here(host& owner, std::string_view work_id,
     return handoff->refusal();
   caf_scope scope;
   auto runner = handoff->start(owner, work_id, options);
-  // Ends the run, too, if it is still going on. After an exit message it would
-  // wait for releases, which is left to the end of the client.
+  // The kill also ends a run that is still going on. After a normal exit
+  // message the RUNNER would wait for releases, which is left to the client.
   scope_exit end_runner{
     [runner] { caf::anon_send_exit(runner, caf::exit_reason::kill); }};
   auto* job = handoff->wait_for_job(stop);
@@ -85,8 +86,8 @@ run_report run_here(host& owner, std::string_view work_id,
   }
   auto report = handoff->wait_for_answer();
   if (thrown) {
-    // The SLOT has requested this, but it must be done before the caller sees
-    // the exception.
+    // The SLOT stops the renewals too, but they must have stopped before the
+    // caller sees the exception.
     (void)owner.stop_renewal(tok);
     std::rethrow_exception(thrown);
   }
@@ -199,9 +200,10 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
     shared->close();
   }};
   caf::scoped_actor self{owner->system()};
-  // No timeout: see RUNNER.
+  // No timeout, because a pool may run for days.
   auto answer = post(self, leasehold::run_pool{}).request(pool, caf::infinite);
-  // Must follow the request, or there would be nothing to stop.
+  // Register the callback after the request, or a stop might find nothing to
+  // stop.
   std::stop_callback on_stop{options.stop, [&] {
                                caf_scope callback_scope;
                                post_anon(pool, stop_pool{});

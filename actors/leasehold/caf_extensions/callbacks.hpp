@@ -53,8 +53,8 @@ auto make_sink(caf::actor_system& sys, F fn) {
     }));
 }
 
-/// Calls `fn` after `delay`, on the thread of the clock. It must not set a
-/// timer there, for which CAF 0.17 may have to wait.
+/// Calls `fn` after `delay`, on the thread of the clock. `fn` must not set a
+/// timer, because on CAF 0.17 that call may wait for the clock.
 inline void call_after(caf::actor_system& sys, caf::timespan delay,
                        std::function<void()> fn) {
   auto to = caf::actor_cast<caf::actor>(inbox::make(
@@ -62,7 +62,7 @@ inline void call_after(caf::actor_system& sys, caf::timespan delay,
 #if LEASEHOLD_CAF_017
   caf::delayed_anon_send(to, delay, true);
 #else
-  // Its `delay` would ignore the clock of a test.
+  // Use `schedule`, because `delay` would ignore the virtual clock of a test.
   caf::anon_mail(true).schedule(sys.clock().now() + delay).send(to);
 #endif
 }
@@ -77,8 +77,8 @@ Handle make_refuser(caf::actor_system& sys, caf::error why) {
     }));
 }
 
-/// An actor that passes messages of any type on, with their sender. For each,
-/// `route` gets a function to call with the receiver.
+/// Makes an actor that forwards messages of any type and keeps their sender.
+/// For each message, `route` gets a function, which it calls with the receiver.
 template <class F>
 caf::strong_actor_ptr make_forwarder(caf::actor_system& sys, F route) {
   return inbox::make(

@@ -25,7 +25,8 @@ struct self_for<F, std::void_t<decltype(std::function{std::declval<F>()})>> {
     = caf::infer_impl_from_fun_t<decltype(std::function{std::declval<F>()})>;
 };
 
-/// A `Self` that starts with a function, and ends with `job.hold`.
+/// An actor of the class `Self` whose behavior comes from a function. It ends
+/// when `job.hold` does.
 template <class Self, class Job>
 class function_actor : public Self {
 public:
@@ -36,7 +37,8 @@ public:
     this->initial_behavior_fac_ = decltype(this->initial_behavior_fac_)(
       [this, own = std::move(job), run = std::move(fn)](
         caf::local_actor*) mutable { return run(this, std::move(own)); });
-    // For an actor that never starts. A stateful one has a final `on_exit`.
+    // Free the function even if the actor never starts. `on_exit` cannot do
+    // that, because it is final in a stateful actor.
     this->attach_functor([this] { this->initial_behavior_fac_ = nullptr; });
   }
 };
@@ -59,14 +61,14 @@ public:
 
   plain_function_actor(caf::actor_config& cfg, body fn) : Self(cfg) {
     this->initial_behavior_fac_ = std::move(fn);
-    // For an actor that never starts.
+    // Free the function and its arguments even if the actor never starts.
     this->caf::abstract_actor::attach_functor(
       [this] { this->initial_behavior_fac_ = nullptr; });
   }
 };
 
-/// For caf::actor_from_state, the actor that has such a state and ends with
-/// `job.hold`. Otherwise void.
+/// If `F` is a caf::actor_from_state, `type` is an actor class that has this
+/// state and ends with `job.hold`. Otherwise `type` is void.
 template <class F>
 struct state_actor_for {
   using type = void;

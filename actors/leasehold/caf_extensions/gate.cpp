@@ -21,7 +21,8 @@ bool is_kill(caf::mailbox_element& x) {
 caf::invoke_message_result end_now(caf::scheduled_actor* self,
                                    caf::error reason) {
   self->quit(std::move(reason));
-  // Only a kill aborts streams. The first reason stays.
+  // Only a kill message aborts open streams. The actor keeps the exit reason
+  // from the `quit` above.
   auto kill = anonymous_mail(caf::exit_msg{{}, caf::exit_reason::kill});
   auto* current = self->current_mailbox_element();
   self->caf::scheduled_actor::consume(*kill);
@@ -65,7 +66,8 @@ std::shared_ptr<gate> gate::make(caf::strong_actor_ptr hold,
 }
 
 void gate::watch_hold(const std::shared_ptr<gate>& own) {
-  // CAF notifies monitors in reverse order, so this one is last.
+  // CAF notifies monitors in reverse order, so this function runs after all
+  // monitors that the worker adds later.
   own->hold_->get()->attach_functor(
     [weak = std::weak_ptr{own}](const caf::error& reason) {
       if (auto alive = weak.lock())
@@ -74,8 +76,9 @@ void gate::watch_hold(const std::shared_ptr<gate>& own) {
 }
 
 gate* gate::of(const caf::actor& worker) {
-  // A cast that fails searches all bases, and each request to an entity asks
-  // this about its sender.
+  // Remember the last class that had no gate. A failing dynamic_cast searches
+  // all bases, and this function runs for the sender of each request to an
+  // entity.
   thread_local const std::type_info* last_without = nullptr;
   auto* object = caf::actor_cast<caf::abstract_actor*>(worker);
   if (object == nullptr || &typeid(*object) == last_without)

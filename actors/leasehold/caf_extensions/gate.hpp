@@ -16,18 +16,21 @@
 
 namespace leasehold::detail {
 
-/// Stands between a worker and its mailbox. It closes for good when the window
-/// is lost, the HOLD fails or the grace period ends. From then on only the
-/// HOLD's own down message passes, and the worker ends right after it.
+/// Checks each message before a worker handles it. The gate closes for good
+/// when the window is lost, the HOLD fails or the grace period ends. From then
+/// on only the HOLD's own down message passes (see `judge`), and the worker
+/// ends right after that message (see `on_hold_down`).
 class gate {
 public:
   enum class verdict : std::uint8_t {
     handle,
-    /// The HOLD's down message: handle it, whatever the worker awaits.
+    /// The message is the HOLD's down message. The worker handles it even while
+    /// it awaits a response.
     deliver_down,
-    /// Drop it. A request has been answered as by an actor that is down.
+    /// Drop the message. If it is a request, the gate has already answered it
+    /// with `request_receiver_down`.
     refuse,
-    /// As `refuse`, and the worker must quit.
+    /// Drop the message as for `refuse`, and make the worker quit.
     end,
   };
 
@@ -38,33 +41,37 @@ public:
                                     std::shared_ptr<std::atomic<bool>> busy,
                                     caf::error (*to_error)(ec));
 
-  /// Makes a failure of the HOLD close the gate of a worker. Call it before the
-  /// worker is constructed, so that the gate hears after all its monitors.
+  /// Makes a failure of the HOLD close the gate `own`. Call it before the
+  /// worker is constructed: CAF notifies in reverse order, so the gate then
+  /// learns of the failure after the worker's monitors have got their down
+  /// messages.
   static void watch_hold(const std::shared_ptr<gate>& own);
 
   ~gate();
 
-  /// For the constructor of the worker.
+  /// Connects the gate to its worker. The worker's constructor calls it.
   void install(caf::scheduled_actor* worker,
                caf::scheduled_actor::exception_handler& on_exception);
 
-  /// For a worker that has ended. Also true if it has replaced its exception
-  /// handler, since the gate then sees no exception.
+  /// Whether a worker that has ended may have thrown an exception. Also true if
+  /// it has replaced its exception handler, since the gate then sees none.
   bool may_have_thrown() const;
 
-  /// From now on, a message passes only if `admits` it. Call it once.
+  /// From now on, a message passes only if `admits` returns true for it. Call
+  /// this function once at most.
   void set_filter(std::function<bool(const caf::mailbox_element&)> admits);
 
-  /// For a worker that ends with `x` in its mailbox.
+  /// Records that the worker ends with `x` still in its mailbox; see
+  /// `has_dropped_mail`.
   void note_dropped(const caf::mailbox_element& x);
 
 #if LEASEHOLD_CAF_017
-  /// The same for all that is there.
+  /// Calls `note_dropped` for each message in the worker's mailbox.
   void note_dropped(caf::scheduled_actor* worker);
 #endif
 
-  /// Whether a worker with a filter has ended while this was open, and has left
-  /// a message from another actor behind. Answers do not count.
+  /// Whether the worker has ended with a message from another actor unhandled,
+  /// while the gate had a filter and was open. Responses do not count.
   bool has_dropped_mail() const noexcept {
     return has_dropped_mail_.load();
   }
@@ -74,10 +81,11 @@ public:
     return busy_->load(std::memory_order_relaxed);
   }
 
-  /// No error while it is open.
+  /// Why the gate is closed; no error while it is open.
   caf::error why_closed();
 
-  /// Whether code of the worker may begin; if so, it runs until `leave`.
+  /// Returns whether code of the worker may begin. If so, the worker counts as
+  /// busy until `leave`.
   bool enter() noexcept {
     auto open = !hold_failed_.load(std::memory_order_acquire)
                 && window_->held_cheaply(safe_tick_);
@@ -99,16 +107,19 @@ public:
     return verdict::handle;
   }
 
-  /// A bit in the number of a request, beyond those that CAF counts up to.
+  /// A bit in a request ID that asks the gate to track this request. CAF's own
+  /// request IDs never get this high.
   static constexpr std::uint64_t tracked = std::uint64_t{1} << 59;
 
-  /// The last such request that passed. CAF's error for a request does not say
-  /// whether its receiver ended before it, or had passed it on.
+  /// The ID of the last tracked request that the gate has let pass. CAF's error
+  /// for a request does not say whether the receiver ended before it handled
+  /// the request, or had delegated it.
   std::uint64_t last_tracked() const noexcept {
     return last_tracked_.load(std::memory_order_acquire);
   }
 
-  /// Somebody else will answer this request, even if the worker ends first.
+  /// Records that another actor will answer this request, even if the worker
+  /// ends first.
   void promise(caf::message_id request) noexcept {
     if (auto id = request.integer_value(); (id & tracked) != 0)
       last_promised_.store(id & caf::message_id::request_id_mask,
@@ -119,20 +130,21 @@ public:
     return last_promised_.load(std::memory_order_acquire);
   }
 
-  /// When the caller of the current request stops waiting for its answer. It is
-  /// in the past while the worker handles none.
+  /// When the caller of the current request stops waiting for its answer. This
+  /// time is in the past while the worker handles no request.
   std::atomic<caf::actor_clock::time_point> caller_deadline{};
 
   /// Whether the last message that passed was neither a request nor a response.
   std::atomic<bool> is_in_plain_message{false};
 
-  /// Null if `worker` is not behind one.
+  /// The gate of `worker`, or null if it has none.
   static gate* of(const caf::actor& worker);
 
-  /// From any thread. A kill then ends the worker with `reason`.
+  /// Closes the gate; any thread may call it. A later kill message then ends
+  /// the worker with `reason`.
   void close(const caf::error& reason);
 
-  /// Closes it, and sends that kill.
+  /// Closes the gate, and sends the kill message that ends the worker.
   void end_worker(const caf::error& reason);
 
   void leave() noexcept {
@@ -163,7 +175,8 @@ private:
   std::atomic<bool> has_filter_{false};
   std::atomic<bool> has_dropped_mail_{false};
   std::function<bool(const caf::mailbox_element&)> filter_;
-  /// Belongs to the exception handler.
+  /// The worker's exception handler owns this flag, so the pointer expires if
+  /// the worker replaces that handler.
   std::weak_ptr<bool> has_thrown_;
   caf::error reason_;
   /// The exit message queued after the down message. Never dereferenced.
@@ -171,7 +184,8 @@ private:
 };
 
 #if LEASEHOLD_CAF_017
-/// Makes `self` quit after this call of its `consume`, streams or not.
+/// Makes `self` quit when the current call of its `consume` returns, even if it
+/// has open streams.
 caf::invoke_message_result end_now(caf::scheduled_actor* self,
                                    caf::error reason);
 #endif
@@ -181,10 +195,10 @@ struct gate_owner {
   gate* leasehold_gate;
 };
 
-/// `Impl` behind a gate.
+/// The actor class `Impl`, with a gate that checks each of its messages.
 template <class Impl>
 class gated final : public Impl, public gate_owner {
-  // `Impl` may hide any name of CAF's.
+  // Calls are qualified with `base`, because `Impl` may hide CAF's members.
   using base = caf::scheduled_actor;
 
 public:
@@ -200,7 +214,8 @@ public:
                                        std::size_t most) override {
     if (is_new_.load(std::memory_order_acquire) && !start(unit))
       return caf::resumable::done;
-    // A class may override CAF's function, or hide it by one of its own.
+    // `Impl` may override CAF's `resume`, or hide it by an unrelated function
+    // of that name.
     if constexpr (requires { this->Impl::resume(unit, most); })
       return Impl::resume(unit, most);
     else
@@ -240,7 +255,8 @@ public:
       return base::cleanup(std::move(reason), host); // NOLINT(*-virtual-call)
   }
 #else
-  // The gate is in the mailbox. Scheduled actions bypass it.
+  // On CAF 1.x the gate sits in the mailbox. Delayed actions bypass the
+  // mailbox, so they are checked here.
   void delay(caf::action what) override {
     base::delay(caf::make_action([this, what]() mutable {
       if (gate_->enter())
@@ -250,7 +266,8 @@ public:
     }));
   }
 
-  // CAF calls it after each handler, before it looks whether the actor lives.
+  // CAF calls this after each handler, before it checks whether the actor is
+  // alive. So a closed gate can still set the exit reason here.
   void run_actions() override {
     base::run_actions();
     if (!base::alive())
@@ -260,7 +277,8 @@ public:
 #endif
 
 private:
-  /// Returns whether the actor lives on.
+  /// Initializes the actor, or ends it if the gate is closed already. Returns
+  /// whether the actor lives on.
   bool start(executor* unit) {
     is_new_.store(false, std::memory_order_relaxed);
     if (!gate_->enter()) {
@@ -279,8 +297,8 @@ private:
 };
 
 // clang-format off
-/// Whether `T` has a virtual base with data, whose constructor a derived class
-/// would have to call in its place. Only g++ can tell.
+/// `has_virtual_data` says whether `T` has a virtual base with data, whose
+/// constructor a derived class would have to call itself. Only g++ can tell.
 #if defined(__GNUC__) && !defined(__clang__)
 template <class T, class Base>
 inline constexpr bool is_plain_base

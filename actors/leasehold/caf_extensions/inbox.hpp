@@ -28,8 +28,9 @@ inline std::uint64_t answered_request(caf::message_id id) {
            : 0;
 }
 
-/// Does nothing if `to` is null. With `from`, the context of the calling actor,
-/// the receiver runs on the same thread, and no other has to wake up.
+/// Enqueues a message, unless `to` is null. If `from` is the context of the
+/// calling actor, the receiver runs on the same thread, so that no other thread
+/// has to wake up.
 inline void deliver(const caf::strong_actor_ptr& to, envelope what,
                     executor* from = nullptr) {
   if (!to)
@@ -54,8 +55,9 @@ void deliver(const caf::strong_actor_ptr& to, caf::strong_actor_ptr sender,
           from);
 }
 
-/// The sender and ID of the message that `self` is handling, which CAF will
-/// then not answer. Nothing if that cannot be answered.
+/// Takes the sender and ID of the message that `self` is handling, and keeps
+/// CAF from answering it. Returns nothing for a response, or if the message is
+/// answered already.
 inline std::optional<envelope> take_request(caf::local_actor* self) {
   auto* current = self->current_mailbox_element();
   if (current == nullptr || current->mid.is_response()
@@ -66,8 +68,8 @@ inline std::optional<envelope> take_request(caf::local_actor* self) {
   return result;
 }
 
-/// Answers a message, once. As in CAF, the result of one that is no request is
-/// sent back as a plain message, but an error is not.
+/// Answers a message; later calls do nothing. If the message is not a request,
+/// a result goes back as a plain message and an error is dropped, as in CAF.
 inline void answer_once(envelope& request, caf::strong_actor_ptr sender,
                         caf::message content, executor* from) {
   auto to = std::exchange(request.sender, nullptr);
@@ -80,7 +82,8 @@ inline void answer_once(envelope& request, caf::strong_actor_ptr sender,
             from);
 }
 
-/// Whether CAF has answered a request because its receiver did not.
+/// Whether `why` is the error that CAF sends when the receiver of a request has
+/// not answered it.
 inline bool is_broken_request(const caf::error& why) {
 #if !LEASEHOLD_CAF_017
   if (why == caf::sec::broken_promise)
@@ -104,8 +107,9 @@ public:
     return make_passive<inbox, caf::strong_actor_ptr>(sys, std::move(fn));
   }
 
-  /// Ends an inbox for its monitors, and for the middleman, which keeps each
-  /// sender alive until then. Later messages still reach its function.
+  /// Tells the monitors of an inbox that it has ended. That includes the
+  /// middleman, which keeps each sender alive until then. Later messages still
+  /// reach the inbox's function.
   static void close(const caf::strong_actor_ptr& whom, caf::error reason = {}) {
     if (whom)
       static_cast<inbox*>(whom->get())->cleanup(std::move(reason), nullptr);
@@ -138,7 +142,7 @@ public:
   }
 
   void force_close_mailbox() override {
-    // There is none.
+    // An inbox has no mailbox.
   }
 #endif
 

@@ -33,7 +33,8 @@ void send_marker(const caf::strong_actor_ptr& whom,
   constexpr auto no_request = gate::tracked - 1;
   std::shared_ptr<void> on_drop{nullptr,
                                 [fn = std::move(then)](void*) { fn(); }};
-  // Its sender lives as long as the marker does.
+  // Only the marker refers to its sender. So dropping the marker destroys the
+  // sender, and with it `on_drop`, which calls `then`.
   internal::deliver(
     whom,
     {internal::inbox::make(*whom->home_system,
@@ -47,8 +48,9 @@ thread_local const caf::abstract_actor* ending_actor = nullptr;
 
 namespace {
 
-/// Wraps the mailbox of an actor: urgent messages overtake also those that it
-/// has fetched already, and a gate, if there is one, sees each message first.
+/// Wraps the mailbox of an actor. Urgent messages then also overtake those that
+/// the actor has fetched already, and a gate, if there is one, checks each
+/// message first.
 class gated_mailbox final : public caf::abstract_mailbox {
   struct access : caf::scheduled_actor {
     static auto mailbox_member() {
@@ -82,7 +84,8 @@ public:
   }
 
   caf::intrusive::inbox_result push_back(caf::mailbox_element_ptr x) override {
-    // A monitor callback does not name the actor that ended.
+    // On CAF 1.x, a monitor's callback arrives without a sender. Set the HOLD
+    // as its sender, so that the gate recognizes it as the down message.
     auto* own = gate_.load(std::memory_order_acquire);
     if (own != nullptr && ending_actor == own->hold()->get() && !x->sender
         && x->mid.is_async())
@@ -105,12 +108,14 @@ public:
       auto verdict = own->enter(*x);
       if (verdict == gate::verdict::end) {
         self_->quit(own->why_closed());
-        // CAF ends an actor only after a message.
+        // CAF ends an actor only after it has handled a message, so give it
+        // one.
         return anonymous_mail(caf::exit_msg{{}, caf::exit_reason::kill});
       }
       if (verdict == gate::verdict::refuse)
         continue;
-      // An actor that awaits an answer puts other messages aside.
+      // An actor that awaits a response puts other messages aside, where
+      // `close` cannot see them.
       if (!(self_->*access::awaited_member()).empty()
           && is_mail_for(self_->id(), *x))
         has_set_mail_aside_ = true;
@@ -129,7 +134,7 @@ public:
     auto* own = gate_.load(std::memory_order_relaxed);
     if (own == nullptr || inner_->closed())
       return inner_->close(reason);
-    // A blocked mailbox must not be read.
+    // A blocked mailbox must not be read, so unblock it first.
     inner_->try_unblock();
     if (has_set_mail_aside_)
       own->note_dropped(*anonymous_mail(true));
@@ -173,7 +178,9 @@ public:
   void deref_mailbox() noexcept override {
     if (--references_ > 0)
       return;
-    // The default mailbox is a member of its actor.
+    // CAF's default mailbox is a member of its actor, so it must only be
+    // destroyed and not deleted. Its address tells whether `inner_` is such a
+    // member.
     std::less<const void*> before;
     if (!before(inner_, self_) && before(inner_, self_ + 1))
       inner_->~abstract_mailbox();
@@ -215,7 +222,8 @@ void quit_with(caf::scheduled_actor* self, caf::abstract_actor* whom) {
     auto alive = caf::actor_cast<caf::strong_actor_ptr>(addr);
     if (!alive)
       return;
-    // Behind a gate it must not overtake the actor's other monitors.
+    // If the actor has a gate, the action must not overtake the callbacks of
+    // the actor's other monitors.
     auto priority = mailbox->has_gate() ? caf::message_priority::normal
                                         : caf::message_priority::high;
     auto quit = caf::make_action([self, reason] { self->quit(reason); });

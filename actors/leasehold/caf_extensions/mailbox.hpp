@@ -39,23 +39,25 @@ inline bool is_blocking(const caf::strong_actor_ptr& whom) {
   return whom->get()->getf(caf::abstract_actor::is_blocking_flag);
 }
 
-/// Whether `x` comes from that actor, and is neither a request nor an answer.
+/// Whether `x` comes from `sender`, and is neither a request nor a response.
 inline bool is_plain_message_from(caf::actor_id sender,
                                   const caf::mailbox_element& x) {
   return x.mid.is_async() && x.sender && x.sender->id() == sender;
 }
 
-/// Whether `x` is a message or a request that another actor has for `receiver`,
-/// and not one of CAF's own.
+/// Whether `x` is a message or a request that another actor has sent to
+/// `receiver`. Responses and CAF's system messages do not count.
 bool is_mail_for(caf::actor_id receiver, const caf::mailbox_element& x);
 
-/// Calls `then` when `whom` has got to the end of its mailbox, or has ended.
-/// The marker is the answer to no request, which an actor drops unseen.
-/// @pre !is_blocking(whom), since such an actor would keep it.
+/// Calls `then` when `whom` has handled all that is in its mailbox now, or has
+/// ended. The marker for this is a response to a request that was never made,
+/// which an actor drops without calling a handler.
+/// @pre !is_blocking(whom), since a blocking actor would keep the marker.
 void send_marker(const caf::strong_actor_ptr& whom, std::function<void()> then);
 
 #if !LEASEHOLD_CAF_017
-/// From now on `own` sees each message before `self` does.
+/// Puts the gate `own` into the mailbox of `self`, so that the gate checks each
+/// message before the actor sees it.
 void put_in_mailbox(caf::scheduled_actor* self, gate* own);
 #endif
 

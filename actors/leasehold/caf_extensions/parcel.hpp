@@ -23,12 +23,13 @@ using wire_context = caf::execution_unit*;
 using wire_context = caf::actor_system*;
 #endif
 
-/// Empty if the content cannot be written.
+/// Serializes the content. Returns an empty string if that fails.
 std::string pack(wire_context context, const parcel& x);
 
 parcel unpack(wire_context context, const std::string& bytes);
 
-/// Prints nothing of the content.
+/// Inspects a parcel as opaque bytes, so printing one shows nothing of its
+/// content.
 template <class Inspector>
 inspect_result<Inspector> inspect(Inspector& f, parcel& x) {
   std::string bytes;

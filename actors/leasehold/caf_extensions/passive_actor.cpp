@@ -9,7 +9,8 @@ namespace leasehold {
 
 namespace {
 
-// CAF's clock holds a strong reference to the receiver; this holds a weak one.
+// Forwards delayed messages through a weak reference. CAF's clock holds a
+// strong reference to its receiver, which would keep the real receiver alive.
 class relay : public caf::monitorable_actor {
 public:
   relay(caf::actor_config& cfg, caf::actor_addr to)

@@ -27,10 +27,12 @@ bool is_end_of_link(const caf::exit_msg& x);
 
 } // namespace detail
 
-/// Base of an actor that exists to be monitored: it ends by any exit message
-/// but that of a link's normal end, and may answer one kind of request. It is a
-/// tenth of the size of an event-based actor, because it has no mailbox and is
-/// never scheduled: a message is handled in the thread of its sender. So
+/// The base of an actor that exists to be monitored. Any exit message ends it,
+/// except one that reports the normal end of a linked actor. It may answer one
+/// kind of request.
+///
+/// It is a tenth of the size of an event-based actor, because it has no mailbox
+/// and is never scheduled: a message is handled on the thread of its sender. So
 /// `answer` must be safe to call from any thread.
 template <class Question, class Answer>
 class passive_actor : public detail::passive_base {
@@ -93,7 +95,7 @@ public:
   }
 
   void setup_metrics() {
-    // CAF calls it on every actor that it makes.
+    // CAF requires this function of every actor that it makes.
   }
 #endif
 
@@ -123,7 +125,7 @@ protected:
 #if !LEASEHOLD_CAF_017
 private:
   void force_close_mailbox() override {
-    // There is none.
+    // A passive actor has no mailbox.
   }
 #endif
 };
@@ -144,8 +146,9 @@ Class* object_of(const Handle& whom) {
   return dynamic_cast<Class*>(caf::actor_cast<caf::abstract_actor*>(whom));
 }
 
-/// A base for an actor that shares a value with all who have its handle. The
-/// value is constant or synchronizes itself, so it needs no message.
+/// A base for an actor that shares a value with everybody who has its handle.
+/// The value must be constant or thread-safe, since it is read without a
+/// message.
 template <class T>
 struct shares {
   T shared;
@@ -158,13 +161,15 @@ T* shared_by(const Handle& whom) {
   return base != nullptr ? &base->shared : nullptr;
 }
 
-/// Also for a typed view, which has no `address` on CAF 0.17.
+/// The address of `self`. This also works for a typed actor view, which has no
+/// `address` on CAF 0.17.
 template <class Self>
 caf::actor_addr address_of_actor(Self* self) {
   return self->ctrl()->address();
 }
 
-/// False for the null sender of an anonymous message.
+/// Whether an actor has ended. False for null, which is the sender of an
+/// anonymous message.
 inline bool is_gone(const caf::strong_actor_ptr& whom) {
   return whom && whom->get()->getf(caf::abstract_actor::is_terminated_flag);
 }

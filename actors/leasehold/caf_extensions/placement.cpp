@@ -53,7 +53,7 @@ struct job_slot {
     changed.notify_one();
   }
 
-  /// Null once it is closed.
+  /// Waits for the next job. Returns null once the slot is closed.
   caf::resumable* take() {
     std::unique_lock guard{mtx};
     changed.wait(guard, [this] { return job != nullptr || is_closed; });
@@ -69,14 +69,16 @@ struct job_slot {
 class on_own_thread : public placement {
 public:
   explicit on_own_thread(caf::actor_system& sys) : sys_(sys) {
-    // A detached actor lends its thread, which the system knows and awaits.
+    // Run the loop in a detached actor, so that the actor system knows the
+    // thread and waits for it.
     sys.spawn<caf::detached + caf::hidden>([&sys, slot = slot_] {
       while (auto* job = slot->take())
         run_until_idle(job, scheduler_of(sys));
     });
   }
 
-  // For an actor whose constructor threw, which therefore never ends.
+  // Closes the slot also if the actor's constructor threw, since `close` is
+  // never called then.
   ~on_own_thread() override {
     slot_->close();
   }
@@ -86,7 +88,8 @@ public:
       caller_runs::add(job, this);
       return;
     }
-    // The job may end, and with it this object, before the call returns.
+    // Copy the pointer: the actor may end, and destroy this object, before this
+    // call returns.
     auto slot = slot_;
     if (std::exchange(is_thread_lent, false)
         && job->resume(scheduler_of(sys_), 1) != caf::resumable::resume_later)

@@ -16,15 +16,16 @@ using detail::executor;
 /// Whether the clock of `sys` is that of a test.
 bool has_virtual_time(caf::actor_system& sys);
 
-/// Runs one actor whenever it has something to do.
+/// Decides on which thread one actor runs, in place of CAF's scheduler.
 class placement {
 public:
   virtual ~placement();
 
-  /// Takes over one reference to `job`. `sender` may be null.
+  /// Runs the actor `job`, and takes over one reference to it. `sender` is the
+  /// context of the actor that has woken it, or null.
   virtual void run(caf::resumable* job, executor* sender) = 0;
 
-  /// The actor has ended.
+  /// Called when the actor has ended.
   virtual void close();
 };
 
@@ -32,16 +33,17 @@ using placement_ptr = std::shared_ptr<placement>;
 
 using make_placement = placement_ptr (*)(caf::actor_system&);
 
-/// A thread that ends with its actor. That of a detached actor would last, and
-/// make the system wait, until the last handle is gone.
+/// Runs an actor on a thread that ends with it. The thread of a detached actor
+/// would last, and make the system wait, until the last handle is gone.
 placement_ptr own_thread(caf::actor_system& sys);
 
-/// The thread that sends the actor a message. For actors that never wait, run
-/// no observer and set no timer.
+/// Runs an actor on the thread that sends it a message. Use it only for actors
+/// that never wait, call no observer and set no timer.
 placement_ptr senders_thread(caf::actor_system& sys);
 
-/// The first actor with an own thread that is woken in this scope handles that
-/// one message at once, on this thread. For messages that run no user's code.
+/// While this object exists, the first `own_thread` actor that the current
+/// thread wakes handles that one message at once, on the current thread. Use it
+/// only for messages that run no code of the user.
 class lent_thread {
 public:
   lent_thread() noexcept;
@@ -85,7 +87,7 @@ public:
   caf::resumable* job = nullptr;
 };
 
-/// Lets a simulated scheduler tell which actors it cannot hold up.
+/// Tells a simulated scheduler whether it may delay this actor.
 struct placement_tag {
   bool needs_scheduler = true;
 };
@@ -135,12 +137,14 @@ private:
   placement_ptr where_;
 };
 
-/// Spawns an actor that `place` runs, or the scheduler if that is null.
+/// Spawns an actor on the placement that `make_where` returns, or on CAF's
+/// scheduler if `make_where` is null.
 template <class Impl, class... Ts>
-auto spawn_placed(caf::actor_system& sys, make_placement place, Ts&&... xs) {
-  auto where
-    = place != nullptr && !has_virtual_time(sys) ? place(sys) : nullptr;
-  return sys.spawn<placed<Impl>>(placement_tag{place == nullptr},
+auto spawn_placed(caf::actor_system& sys, make_placement make_where,
+                  Ts&&... xs) {
+  auto where = make_where != nullptr && !has_virtual_time(sys) ? make_where(sys)
+                                                               : nullptr;
+  return sys.spawn<placed<Impl>>(placement_tag{make_where == nullptr},
                                  std::move(where), std::forward<Ts>(xs)...);
 }
 

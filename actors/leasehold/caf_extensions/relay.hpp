@@ -17,7 +17,7 @@ caf::message any_message(T x) {
   return caf::make_message(std::move(x));
 }
 
-/// No error unless `x` is one.
+/// The error that `x` contains, or no error if `x` contains something else.
 inline caf::error error_in(const caf::message& x) {
   return x.match_elements<caf::error>() ? x.get_as<caf::error>(0)
                                         : caf::error{};
@@ -38,8 +38,9 @@ inline bool is_quitting(const caf::actor& whom) {
   return whom->getf(caf::abstract_actor::is_shutting_down_flag);
 }
 
-/// An actor that calls `on_exit` with its own ID and the reason of each exit
-/// message, and refuses all else. Only inbox::close ends it.
+/// Makes an actor that calls `on_exit` with its own ID and the reason of each
+/// exit message, and answers all other messages with `refusal`. Only
+/// inbox::close ends it.
 template <class F>
 caf::strong_actor_ptr make_stand_in(caf::actor_system& sys, caf::error refusal,
                                     F on_exit) {
@@ -52,7 +53,8 @@ caf::strong_actor_ptr make_stand_in(caf::actor_system& sys, caf::error refusal,
   });
 }
 
-/// Names a request of a relay: whom it is about, and which of theirs it is.
+/// Identifies a request of a relay. `subject` says whom it is about, and
+/// `count` tells the requests about one subject apart.
 struct relay_key {
   std::uint64_t subject = 0;
   std::uint16_t count = 0;
@@ -63,8 +65,9 @@ struct relayed_answer {
   caf::message content;
 };
 
-/// The sender of any number of open requests. CAF would search those of an
-/// actor one by one.
+/// Sends requests on behalf of an actor, and hands each answer to a callback.
+/// It scales to any number of open requests, whereas CAF searches the open
+/// requests of an actor one by one.
 class relay {
 public:
   /// `on_answer` gets a relayed_answer and an executor, on any thread.
@@ -87,7 +90,8 @@ public:
   relay& operator=(const relay&) = delete;
 
   ~relay() {
-    // A receiver may have delegated a request to another process.
+    // If a receiver has delegated a request to another process, the middleman
+    // keeps the inbox alive until it is closed.
     inbox::close(port_);
   }
 
@@ -117,8 +121,9 @@ public:
     return gate.last_promised() == number_of(key);
   }
 
-  /// On the thread of a worker: whether its handler works on an answer that is
-  /// still open. A timer's handler does not, nor one that has just answered.
+  /// Whether the running handler of `worker` still owes the answer to a
+  /// request. That is false for a timer's handler, and for one that has just
+  /// answered. Call it on the worker's thread.
   static bool is_answering(const detail::gate& gate, caf::actor_id worker) {
     auto number = gate.last_tracked();
     return !gate.is_in_plain_message && gate.last_promised() != number
@@ -139,8 +144,8 @@ private:
   caf::strong_actor_ptr port_;
 };
 
-/// An actor that gives `keep` a function for each message. That function passes
-/// the message on, with its sender, at any later time.
+/// Makes an actor that holds messages back. For each message, `keep` gets a
+/// function that forwards the message, with its sender, whenever it is called.
 template <class Handle, class F>
 Handle make_deferrer(caf::actor_system& sys, F keep) {
   return caf::actor_cast<Handle>(

@@ -14,9 +14,9 @@ namespace internal {
 class placement;
 } // namespace internal
 
-/// Makes the calling thread forget the actor system that it used last. CAF
-/// 0.17 keeps a reference per thread, and the destructor of the system waits
-/// until that is gone: for as long as the thread lives, if need be.
+/// Makes the calling thread drop its reference to the actor system that it used
+/// last. CAF 0.17 keeps one for each thread, and the destructor of the system
+/// would wait for it until that thread ends.
 void forget_system();
 
 /// Runs actors on the sending thread, which would otherwise just wait: waking
@@ -30,16 +30,18 @@ public:
 
   void exec_later(caf::resumable* job) override;
 
-  /// Whether `unit` is a caller_runs that is collecting jobs on this thread.
+  /// Whether `unit` is a caller_runs that is collecting jobs (actors that are
+  /// ready to run) on this thread.
   static bool takes_jobs(const caf::execution_unit* unit) {
     return turn_ != nullptr && turn_->unit_ == unit;
   }
 
-  /// Adds a job to the turn of this thread. If the turn ends first, the job
-  /// goes to `home`, or else to the scheduler.
+  /// Adds a job to this thread's current `turn`. If the turn ends before the
+  /// job is done, the job goes to `home`, or to the scheduler if that is null.
   static void add(caf::resumable* job, internal::placement* home = nullptr);
 
-  /// Collects the actors that `self` activates, to be executed by `run`.
+  /// A scope that collects the actors which `self` wakes, so that `run` can
+  /// execute them on this thread.
   class turn {
   public:
     turn(caller_runs& unit, caf::scoped_actor& self);
@@ -75,7 +77,8 @@ private:
   static inline thread_local turn* turn_ = nullptr;
 };
 #else
-// Schedulers differ from one CAF 1.x to the next, so its own threads do it all.
+// On CAF 1.x this class does nothing and CAF's threads run all actors, because
+// the scheduler interface differs between 1.x versions.
 class caller_runs {
 public:
   static constexpr bool is_supported = false;

@@ -41,7 +41,7 @@ public:
     return sched_.try_run_once();
   }
 
-  /// As step, but of any actor that has a message; `pick` says which.
+  /// Runs one step of any actor that has a message; `pick` selects the actor.
   bool step(std::uint64_t pick) {
     auto& jobs = sched_.jobs;
     if (jobs.size() > 1)
@@ -56,7 +56,8 @@ public:
   /// Whether `find_jobs` works.
   static constexpr bool knows_jobs = true;
 
-  /// The picks for `step` of the actors with a message that `wanted` accepts.
+  /// Returns the values of `pick` for `step` that select the ready actors which
+  /// `wanted` accepts.
   template <class Predicate>
   std::vector<std::uint64_t> find_jobs(Predicate wanted) {
     std::vector<std::uint64_t> result;
@@ -113,7 +114,8 @@ struct reporter_setup {
   reporter_setup() {
     static auto ptr = [] {
       auto result = caf::test::reporter::make_default();
-      // It refuses to hear of an exception in an actor outside of a test.
+      // The reporter refuses to hear of an exception in an actor unless a test
+      // has begun.
       result->begin_test(std::make_shared<caf::test::context>(), "leasehold");
       return result;
     }();
@@ -140,7 +142,7 @@ public:
     return dispatch_message();
   }
 
-  /// CAF's fixture knows one order only.
+  /// Ignores the pick, because CAF's fixture runs actors in a fixed order.
   bool step(std::uint64_t) {
     return step();
   }
@@ -171,7 +173,7 @@ public:
   }
 
   void drop_timers() {
-    // the fixture's destructor does that
+    // The destructor of CAF's fixture drops the timers.
   }
 
   std::size_t alive() {
@@ -204,8 +206,8 @@ public:
     return fired_ - before;
   }
 
-  /// As `advance`, but returns true after the very message that makes `is_done`
-  /// true.
+  /// Lets time pass as `advance` does, but returns true right after the message
+  /// that makes `is_done` true. Returns false after `limit`.
   template <class Predicate>
   bool run_until(Predicate is_done, duration limit = std::chrono::hours{1}) {
     return run_for(is_done, std::min(limit, max_duration));
@@ -215,11 +217,11 @@ protected:
   /// Called when actors seem never to let time pass. May be null.
   void (*on_standstill_)() = nullptr;
 
-  /// After so many messages at one time.
+  /// `on_standstill_` is called after this many messages at one virtual time.
   std::uint64_t most_steps_ = 5'000'000;
 
 private:
-  /// With a negative limit, not even the timers fire that are due.
+  /// With a negative limit, no timer fires, not even one that is due.
   template <class Predicate>
   bool run_for(Predicate is_done, span limit) {
     auto end = this->now() + limit;

@@ -22,14 +22,15 @@ void register_types([[maybe_unused]] caf::actor_system_config* cfg) {
 #endif
 }
 
-// Slow to compile, so leasehold's own block has its definition in one source
-// file.
+// Registers the types of `Block`. That is slow to compile, so the
+// specialization for leasehold's own block is defined in one source file.
 template <class Block>
 void register_messages(caf::actor_system_config* cfg) {
   register_types<Block>(cfg);
 }
 
-// A base class, so that it runs before caf::actor_system_config's constructor.
+// Registers the types on CAF 1.x. It is a base class, so that it runs before
+// the constructor of caf::actor_system_config.
 template <class... Blocks>
 struct type_setup {
   type_setup() {

@@ -12,8 +12,9 @@ namespace leasehold::internal {
 
 #if LEASEHOLD_CAF_017
 
-/// `to_string` has no hook, and prints a code as a number. This context prints
-/// the name before its text, but has the same types and bytes as any other.
+/// The context of an error on CAF 0.17, whose `to_string` prints a code as a
+/// number and has no hook. This class prints the code's name before the text,
+/// but has the same types and bytes as a plain context.
 template <class Code, class... Ts>
 class named_context : public caf::detail::tuple_vals<std::string, Ts...> {
 public:

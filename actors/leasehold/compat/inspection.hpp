@@ -92,7 +92,7 @@ checked_optional<T> adapt(std::optional<T>& x) {
   return {x};
 }
 
-// Only types with a type ID have a name.
+// The name of `T` for CAF. Only types with a type ID have one.
 template <class T>
 constexpr const char* name_of() {
   if constexpr (requires { caf::type_name<T>::value; })
@@ -120,22 +120,24 @@ using inspect_result = typename Inspector::result_type;
     linkage template void inspect(caf::detail::stringification_inspector&,     \
                                   type&);
 
-/// Explicitly instantiates what CAF 0.17 needs to answer with a `type`. Global
-/// scope.
+/// Explicitly instantiates what CAF 0.17 needs to answer with a `type`. Use it
+/// at global scope.
 #  define LEASEHOLD_INSTANTIATE_REPLY(linkage, type)                           \
     linkage template caf::message caf::make_message(type&&);                   \
     linkage template caf::message caf::make_message(type&);                    \
     linkage template caf::message caf::make_message(const type&);
 
-/// The same for a `type` that is also sent by itself or as a request.
+/// Like LEASEHOLD_INSTANTIATE_REPLY, for a `type` that is also sent as a
+/// message or a request.
 #  define LEASEHOLD_INSTANTIATE_MAIL(linkage, type)                            \
     LEASEHOLD_INSTANTIATE_REPLY(linkage, type)                                 \
     linkage template caf::mailbox_element_ptr caf::make_mailbox_element(       \
       caf::strong_actor_ptr, caf::message_id,                                  \
       caf::mailbox_element::forwarding_stack, type&&);
 
-/// For a message that cannot leave its process. CAF 0.17 would send one that
-/// is merely allowed to be unsafe, and leave out its content. Global scope.
+/// Declares a message that cannot leave its process. CAF's own macro for unsafe
+/// types is not enough: CAF 0.17 would send such a message without its content.
+/// Use it at global scope.
 #  define LEASEHOLD_LOCAL_MESSAGE(type)                                        \
     namespace leasehold {                                                      \
     template <class Inspector>                                                 \
@@ -230,7 +232,8 @@ inspect_result<Inspector> flagged_fields(Inspector& f, T& x, Tag& tag,
   auto raw
     = static_cast<std::uint8_t>(static_cast<int>(tag) | (is_plain ? 0 : flag));
   auto result = released(raw);
-  // An error on CAF 0.17, success on CAF 1.x.
+  // Return if the inspection has failed. On CAF 0.17 a true result is an error,
+  // and on CAF 1.x it is a success.
   if (static_cast<bool>(result) == (LEASEHOLD_CAF_017 != 0))
     return result;
   if constexpr (is_loading<Inspector>) {
@@ -251,10 +254,11 @@ inspect_result<Inspector> flagged_fields(Inspector& f, T& x, Tag& tag,
 
 } // namespace detail
 
-/// Inspects a type whose binary form must stay as released while the fields
-/// `added` have their default values. Otherwise they follow the released ones,
-/// announced by the bit `flag` of `tag`: an enum or bool among those.
-/// `released(tag, more...)` inspects the released fields, and then `more`.
+/// Inspects a type that has gained the fields `added` since its release. While
+/// they have their default values, the binary form stays as released. Otherwise
+/// they follow the released fields, and the bit `flag` is set in `tag`, which
+/// is a released enum or bool field. `released(tag, more...)` must inspect the
+/// released fields, and then `more`.
 template <int flag = 0x80, class Inspector, class T, class Tag, class Released,
           class... Ts>
 inspect_result<Inspector> extended_fields(Inspector& f, T& x, Tag& tag,
@@ -272,7 +276,8 @@ inspect_result<Inspector> extended_fields(Inspector& f, T& x, Tag& tag,
 
 // -- bytes: CAF's binary format, without an actor system ----------------------
 
-/// Differs between CAF versions that do not read each other's bytes.
+/// The version of the binary format. It differs between CAF versions that
+/// cannot read each other's bytes.
 #if LEASEHOLD_CAF_017
 inline constexpr int binary_format = 0;
 #else

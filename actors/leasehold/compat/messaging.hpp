@@ -33,7 +33,7 @@ using typed_actor
 using caf::typed_actor;
 #endif
 
-/// A name that stays clear beside `using namespace caf`.
+/// An alias that does not collide with CAF's after `using namespace caf`.
 template <class... Sigs>
 using actor_with = typed_actor<Sigs...>;
 
@@ -55,7 +55,8 @@ constexpr bool takes_message() {
 // -- error codes -------------------------------------------------------------
 
 #if LEASEHOLD_CAF_017
-/// Global scope. `category`: at most 10 characters.
+/// Declares an enum as an error code. Use it at global scope. `category` has at
+/// most 10 characters.
 #  define LEASEHOLD_ERROR_CODE(type, category)                                 \
     CAF_ERROR_CODE_ENUM(type, category)
 #else
@@ -108,7 +109,8 @@ public:
     });
   }
 
-  // A timespan rather than any duration: CAF 0.17 knows no unit above minutes.
+  // Takes a timespan and not any duration, because CAF 0.17 knows no unit above
+  // minutes.
   template <class Handle>
   auto request(const Handle& to, caf::timespan timeout) && {
     return apply(
@@ -168,7 +170,8 @@ void post_anon(const Handle& to, Ts&&... xs) {
 
 // -- monitoring with a callback ----------------------------------------------
 
-/// Owned by the watching actor; runs one callback per watched actor.
+/// Monitors actors for its owner, and runs a callback when one of them ends.
+/// Each monitored actor has one callback.
 class watches {
 public:
   using callback = std::function<void(const caf::error&)>;

@@ -18,19 +18,20 @@ caf::config_option text_option(const std::string& group,
                                const std::string& name,
                                const std::string& about);
 
-/// All that is set in a group, as people write it. Lists and dictionaries have
-/// no text.
+/// The options that are set in a group, each with its value as text. The value
+/// is absent for a list or a dictionary.
 std::map<std::string, std::optional<std::string>>
 texts_in(const caf::actor_system_config& cfg, const std::string& group);
 
 /// Whether `parse` has printed the help or the configuration.
 bool has_printed_help(const caf::actor_system_config& cfg);
 
-/// What `--help`, if it was given, has left out of `options`.
+/// The help for `options` if `--help` was given, since CAF 0.17 leaves them
+/// out. Otherwise empty.
 std::string missing_help(const caf::actor_system_config& cfg,
                          const caf::config_option_set& options);
 
-/// The arguments behind the options.
+/// The command-line arguments that follow the options.
 std::vector<std::string> remainder_of(const caf::actor_system_config& cfg);
 
 } // namespace leasehold::internal

@@ -18,8 +18,9 @@ using namespace std::chrono_literals;
 
 constexpr duration default_poll = 2s;
 
-// A caller that tries again within this time recovers its own grant.
-constexpr duration comeback_time = 2s;
+// After a lost reply, the caller has this long to try again and recover its
+// grant. Then the LEASE gives the grant back.
+constexpr duration caller_retry_time = 2s;
 
 // Polls at an expiry are rounded up to this, so that they share a statement.
 constexpr caf::actor_clock::duration_type expiry_granularity = 4ms;
@@ -127,7 +128,8 @@ void acquirer::attempt(std::uint64_t id) {
   auto& x = acquisitions_.at(id);
   x.in_flight = true;
   arm(id, x);
-  // Otherwise this process would find the lease held by itself.
+  // Send a paused release of this unit first, or the attempt would find the
+  // lease still held by this process.
   repeater_.hurry_release(x.request.work_id);
   unanswered attempted;
   if (auto node = unanswered_.extract(x.request.work_id))
@@ -150,22 +152,24 @@ void acquirer::attempt(std::uint64_t id) {
 }
 
 void acquirer::submit(std::uint64_t id, const std::string& work_id,
-                      unanswered attempted, bool clears_doubts) {
+                      unanswered attempted, bool resolves_doubt) {
   auto op = backend::operation::acquire(work_id, options_.holder_id,
                                         attempted.ttl, attempted.request);
   op.contact = options_.contact;
   op.due = attempted.due;
   if (attempted.skips_retired)
     op.exit = exit_mode::retired;
-  // One state always passes. The sizes of the others must be known first.
+  // On an acquire, `repeat` lets the store leave out a large state. Only the
+  // first acquire in flight gets its state at once, which bounds the bytes in
+  // transit.
   op.repeat = in_flight_++ > 0;
-  auto conclude = [this, id, attempted, clears_doubts](
+  auto conclude = [this, id, attempted, resolves_doubt](
                     const std::string& unit, backend::outcome& got,
                     const send_time& sent) mutable {
     --in_flight_;
     // A grant whose reply was lost lapses within one ttl.
     attempted.until = self_->clock().now() + attempted.ttl;
-    if (clears_doubts && got.code == ec::unknown_outcome
+    if (resolves_doubt && got.code == ec::unknown_outcome
         && !attempted.doubt_since) {
       attempted.doubt_since = sent.actor;
       settle_by_ = std::max(
@@ -173,7 +177,7 @@ void acquirer::submit(std::uint64_t id, const std::string& work_id,
     }
     on_attempt(id, unit, attempted, got, sent);
     if (attempted.doubt_since && is_outage(got.code) && !outbox_.is_closed())
-      plan_clearing();
+      schedule_doubt_check();
     end_if_settled();
   };
   auto then = [this, id, conclude, unit = op.work_id](
@@ -204,13 +208,13 @@ void acquirer::fetch_state(std::uint64_t id, const std::string& work_id,
   then(got, sent);
 }
 
-void acquirer::plan_clearing() {
+void acquirer::schedule_doubt_check() {
   if (!alarms_.contains(0))
     alarms_.set(0, self_->clock().now() + outage_wait::pause);
   alarms_.arm(self_, lease_impl{self_});
 }
 
-void acquirer::clear_doubts() {
+void acquirer::resolve_doubtful_attempts() {
   auto now = self_->clock().now();
   for (auto pos = unanswered_.begin(); pos != unanswered_.end();) {
     auto own = pos++;
@@ -219,11 +223,12 @@ void acquirer::clear_doubts() {
       x.doubt_since.reset();
     if (!x.doubt_since)
       continue;
-    if (!after_attempts_ && now < x.until - x.ttl + comeback_time) {
-      plan_clearing();
+    if (!after_attempts_ && now < x.until - x.ttl + caller_retry_time) {
+      schedule_doubt_check();
       continue;
     }
-    // No caller may use this request ID meanwhile, or it would share the grant.
+    // Erase the entry, because a caller that reused this request ID would share
+    // the grant that is about to be given back.
     submit(0, work_id, x, true);
     unanswered_.erase(own);
   }
@@ -235,7 +240,7 @@ void acquirer::end_if_settled() {
   auto is_in_doubt = [](auto& x) { return x.second.doubt_since.has_value(); };
   if (self_->clock().now() < settle_by_
       && (in_flight_ > 0 || std::ranges::any_of(unanswered_, is_in_doubt)))
-    plan_clearing();
+    schedule_doubt_check();
   else
     std::exchange(after_attempts_, nullptr)();
 }
@@ -264,7 +269,7 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
     pos = acquisitions_.end();
   }
   if (pos == acquisitions_.end()) {
-    // Timed out or cancelled meanwhile.
+    // The call has timed out or was cancelled meanwhile.
     if (got.ok())
       give_back(undo(tok, got.previous.exit), attempted.until);
     return;
@@ -279,7 +284,8 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
     x.outage.on_answer();
   else if (waits_out(id, got, sent))
     return;
-  // Only a grant in doubt is worth an error to a call that outlasts outages.
+  // If a call that waits out outages is cancelled, it reports the outage only
+  // if a grant is in doubt. Otherwise it reports the cancellation.
   auto would_go_on = is_outage(got.code) && !x.outage.is_in_doubt()
                      && x.request.repeats > acquire_repeats::in_doubt;
   if (got.ok()) {
@@ -311,7 +317,8 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
   } else if (got.code == ec::lease_held) {
     refuse(id, fail(ec::lease_held, describe_holder(work_id, got)));
   } else {
-    // It is free, so the next waiter need not wait for its poll.
+    // `not_due` means that the lease is free, so the next waiter need not wait
+    // for its poll.
     if (got.code == ec::not_due)
       x.freed_meanwhile = true;
     refuse(id, to_error(got));
@@ -328,7 +335,7 @@ bool acquirer::waits_out(std::uint64_t id, const backend::outcome& got,
                 : x.request.repeats;
   if (!x.outage.outlasts(to_error(got), rule, x.terms->ttl, sent.actor, now))
     return false;
-  // At the same times for all calls, so that they share a request.
+  // Align the retries of all calls, so that they share one store request.
   x.next_poll
     = now + outage_wait::pause - now.time_since_epoch() % outage_wait::pause;
   arm(id, x);
@@ -345,7 +352,7 @@ bool acquirer::retries_without_rule(std::uint64_t id,
       || pos->second.due_ignored != ec::none)
     return false;
   no_rules_ = got.also == ec::schema_outdated ? got.also : got.code;
-  // The table may be upgraded at any time.
+  // Try due rules again in a minute, since the table may be upgraded.
   no_rules_until_ = self_->clock().now() + 1min;
   attempt(id);
   return true;
@@ -402,7 +409,8 @@ acquirer::acquisition acquirer::take(std::uint64_t id) {
   } else if (was_first) {
     auto next = *ids.begin();
     auto& x = acquisitions_.at(next);
-    // It has waited, and it takes over any grant that is in doubt.
+    // The next waiter inherits the state of the outage, including any grant
+    // that is in doubt.
     x.outage = result.outage;
     // Inherit the poll time, so that waiters that give up early cannot postpone
     // the poll forever.
@@ -428,7 +436,8 @@ void acquirer::on_free(const std::string& work_id) {
 }
 
 void acquirer::on_notification(const freed& what) {
-  // A POOL sends hints too, which other processes do not get.
+  // Only a notification from the store shows that other processes get them too.
+  // A POOL sends the same message, but only within this process.
   if (auto from = self_->current_sender(); !from || from == outbox_.store())
     store_notifies_ = true;
   for (auto& work_id : what.work_ids)
@@ -471,7 +480,8 @@ acquirer::time_point acquirer::next_poll_time(const acquire_request& request,
   if (request.spread <= duration::zero())
     return std::min(expiry, poll);
   if (expiry < poll) {
-    // Leases that were renewed together expire almost together.
+    // Round up, so that leases which were renewed together, and so expire
+    // almost together, are polled together.
     auto past = expiry.time_since_epoch() % expiry_granularity;
     return expiry + (expiry_granularity - past);
   }
@@ -507,7 +517,7 @@ void acquirer::on_wake() {
   while (auto id = alarms_.pop_due(now)) {
     if (*id == 0) {
       end_if_settled();
-      clear_doubts();
+      resolve_doubtful_attempts();
       continue;
     }
     auto& x = acquisitions_.at(*id);

@@ -15,12 +15,13 @@
 
 namespace leasehold::internal {
 
-/// The part of a LEASE that takes each acquire_request to its answer.
+/// The part of a LEASE that handles each acquire_request until it is answered.
 ///
 /// Callers that wait for the same work ID form a queue, of which only the first
 /// asks the store: at its poll interval, when the lease expires, and when it is
 /// reported free. A grant that arrives after its caller gave up or ended is
-/// given back.
+/// given back. An attempt is "in doubt" if its reply was lost, so that the
+/// store may have granted the lease.
 class acquirer {
 public:
   /// Turns a successful outcome into a held lease. Returns nothing if its
@@ -29,7 +30,7 @@ public:
     const token&, const lease_terms_ptr&, bool managed, backend::outcome&,
     const send_time&)>;
 
-  /// `out`, `again`, `states` and `options` must outlive it.
+  /// `out`, `again`, `states` and `options` must outlive the acquirer.
   acquirer(lease_impl::base* self, outbox& out, repeater& again,
            state_fetcher& states, const lease_options& options,
            installer install);
@@ -46,8 +47,9 @@ public:
 
   void on_notification(const freed& what);
 
-  /// This process is releasing the lease: lets the first waiter acquire it in
-  /// the same store request, unless it is another process's turn.
+  /// Called when this process releases the lease. Lets the first waiter acquire
+  /// it in the same store request, unless this process has passed the lease on
+  /// within itself for longer than `local_turn`.
   void hand_off(const std::string& work_id);
 
   void on_wake();
@@ -55,14 +57,14 @@ public:
   /// Fails all calls with `cancelled`.
   void close();
 
-  /// After `close`: calls `then` when any grant that was in flight or in doubt
-  /// is being given back, or is no longer worth waiting for.
+  /// Call it after `close`. Calls `then` when each grant that was in flight or
+  /// in doubt is being given back, or is no longer worth waiting for.
   void after_attempts(std::function<void()> then);
 
   /// The number of operations that are remembered for a retry.
   std::size_t unresolved() const;
 
-  /// Forgets those whose lease has lapsed in any case.
+  /// Forgets the unanswered attempts whose grant, if there was one, has lapsed.
   void prune();
 
 private:
@@ -77,19 +79,22 @@ private:
     std::optional<time_point> deadline;
     time_point next_poll;
     bool in_flight = false;
-    /// Its attempt was granted without the state.
+    /// The store has granted the lease, but left the large state out of its
+    /// reply.
     bool lacks_state = false;
-    /// Not 0 while its grant waits for the state.
+    /// The ID of the read at the state_fetcher while the grant waits for its
+    /// state; otherwise 0.
     state_fetcher::serial fetch = 0;
     /// The lease was reported free during the attempt, whose result may be
     /// stale.
     bool freed_meanwhile = false;
-    /// Cancelled, unless the attempt in flight succeeds and brings the state.
+    /// The caller has cancelled. It still gets the grant if the attempt in
+    /// flight succeeds and includes the state.
     bool cancelled = false;
     /// The attempt shares a request with the release, so no other process
     /// competes.
     bool local_handoff = false;
-    /// Why its attempt has no due rule.
+    /// Why the attempt leaves out the request's optional due rule, or `none`.
     ec due_ignored = ec::none;
     outage_wait outage;
   };
@@ -106,29 +111,33 @@ private:
     std::int64_t request = 0;
     time_point until{};
     duration ttl{0};
-    /// A later caller may get the grant of any attempt with this request ID, so
-    /// each attempt must carry the conditions.
+    /// The conditions of the acquire. A later caller may get the grant of any
+    /// attempt with this request ID, so each attempt must carry them.
     backend::due_rule due{};
     bool skips_retired = false;
-    /// Since when a run or a lock may have a grant that it does not know of.
+    /// Since when the store may have granted the lease without this process
+    /// knowing. Set only for calls whose `repeats` is not `never`.
     std::optional<time_point> doubt_since{};
   };
 
   void attempt(std::uint64_t id);
 
-  /// `id` 0 is nobody's: a grant is given back.
+  /// Sends an attempt for the acquisition `id`. With `id` 0 no caller waits for
+  /// the attempt, so a grant is given back.
   void submit(std::uint64_t id, const std::string& work_id,
-              unanswered attempted, bool clears_doubts);
+              unanswered attempted, bool resolves_doubt);
 
-  /// Has `then` called once a grant has its state, or is no longer wanted.
+  /// Reads the state that the store has left out of a grant. Calls `then` once
+  /// the state is there, or the grant is no longer wanted.
   void fetch_state(std::uint64_t id, const std::string& work_id,
                    backend::outcome& got, const send_time& sent,
                    outbox::on_outcome then);
 
-  /// Repeats the attempts in doubt that no caller has come back for.
-  void clear_doubts();
+  /// Repeats the attempts in doubt that no caller has retried, in order to give
+  /// back any grant that they got.
+  void resolve_doubtful_attempts();
 
-  void plan_clearing();
+  void schedule_doubt_check();
 
   void end_if_settled();
 
@@ -136,10 +145,12 @@ private:
                   unanswered attempted, backend::outcome& got,
                   const send_time& sent);
 
-  /// Repeats an attempt whose optional due rule the store cannot apply.
+  /// Repeats an attempt without its optional due rule if the store cannot apply
+  /// that rule. Returns whether it has done so.
   bool retries_without_rule(std::uint64_t id, const backend::outcome& got);
 
-  /// Plans another attempt, if the call outlasts this failure.
+  /// Schedules another attempt and returns true if the call waits out this
+  /// failure of the store.
   bool waits_out(std::uint64_t id, const backend::outcome& got,
                  const send_time& sent);
 
@@ -154,7 +165,7 @@ private:
 
   bool is_first(std::uint64_t id, const acquisition& x);
 
-  /// When to poll a lease that is held for another `left`.
+  /// When to poll next for a lease that somebody holds for the time `left`.
   time_point next_poll_time(const acquire_request& request, duration left);
 
   void arm(std::uint64_t id, const acquisition& x);
@@ -171,7 +182,7 @@ private:
   bool store_notifies_ = false;
   std::unordered_map<std::uint64_t, acquisition> acquisitions_;
   std::unordered_map<std::string, wait_queue> queues_;
-  /// Acquisitions that may be cancelled, by ticket.
+  /// Maps the ticket of a request to the ID of its acquisition, for `cancel`.
   std::unordered_multimap<std::uint64_t, std::uint64_t> tickets_;
   /// Scheduled poll times, which waiters with a `spread` may join.
   std::set<time_point> shared_polls_;
@@ -183,10 +194,11 @@ private:
   time_point no_rules_until_;
   std::size_t in_flight_ = 0;
   std::function<void()> after_attempts_;
-  /// How long an ending LEASE waits for attempts.
+  /// The time until which an ending LEASE waits for attempts in flight or in
+  /// doubt.
   time_point settle_by_;
   std::uint64_t last_id_ = 0;
-  /// 0 is for clear_doubts.
+  /// The deadlines by acquisition ID. Key 0 is for `resolve_doubtful_attempts`.
   alarms<std::uint64_t> alarms_;
 };
 

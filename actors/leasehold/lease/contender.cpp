@@ -12,12 +12,12 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A waiter that has died holds up one place for this long.
-// The waiters that are next poll this often, where no notices come.
+// How often the waiters at the front of the queue poll if the store sends no
+// notifications. Waiters further back poll less often.
 constexpr duration next_waiter_poll = 100ms;
 
-/// Has one request in flight at a time. The order of the waiters is a courtesy:
-/// only the leases of the places limit how many work.
+/// Has one store request in flight at a time. The queue of waiters only makes
+/// the order fair: the leases of the places alone limit how many holders work.
 class contender : public contender_actor::base {
 public:
   contender(caf::actor_config& cfg, const lease_actor& lease,
@@ -47,7 +47,8 @@ protected:
         return promise;
       },
       [this](const cancel_acquire&) {
-        // An attempt at a place gets the time of one call to the store.
+        // An acquire of a place that is in flight may go on for one store
+        // timeout before it is cancelled.
         if (!std::exchange(is_cancelled_, true) && is_busy_)
           reminder_.send(this, lease_, fleet::facts_of(lease_)->store_timeout,
                          cancel_acquire{ticket_});
@@ -57,8 +58,8 @@ protected:
         store_notifies_ = true;
         auto is_ours = [this](auto& id) { return id.starts_with(prefix()); };
         auto count = std::ranges::count_if(x.work_ids, is_ours);
-        skips_ -= count;
-        if (x.work_ids.empty() || (count > 0 && skips_ < 0))
+        releases_to_skip_ -= count;
+        if (x.work_ids.empty() || (count > 0 && releases_to_skip_ < 0))
           step();
       },
       [this](const wake&) {
@@ -84,8 +85,8 @@ private:
   }
 
   void step() {
-    has_news_ = std::exchange(is_busy_, true);
-    if (has_news_)
+    is_list_stale_ = std::exchange(is_busy_, true);
+    if (is_list_stale_)
       return;
     auto title = "a place of " + printable(call_.work_id);
     if (is_cancelled_ || is_gone(caller_))
@@ -118,8 +119,10 @@ private:
   void on_list(const backend::listing& got) {
     if (got.code != ec::none)
       return on_failure(fail(got.code, got.detail, got.also));
-    auto choice = fleet::choose_place(call_.work_id, call_.places, turn_, got);
-    skips_ = (static_cast<std::ptrdiff_t>(choice.ahead) - call_.places) / 2;
+    auto choice
+      = fleet::choose_place(call_.work_id, call_.places, waiter_token_, got);
+    releases_to_skip_
+      = (static_cast<std::ptrdiff_t>(choice.ahead) - call_.places) / 2;
     std::vector<backend::operation> ops;
     for (auto& x : choice.lapsed)
       if (choice.ahead == 0)
@@ -135,10 +138,10 @@ private:
                + (choice.ahead == 0
                     ? ""
                     : ", and a queue of " + std::to_string(choice.ahead))));
-    if (turn_.empty() || io_->now() >= renew_at_)
-      return keep_turn();
+    if (waiter_token_.empty() || io_->now() >= renew_at_)
+      return renew_waiter_record();
     outage_.on_answer();
-    if (has_news_)
+    if (is_list_stale_)
       return step_again();
     is_busy_ = false;
     auto poll = std::min(call_.poll > 0s ? call_.poll : 2s, choice.left + 1ms);
@@ -149,22 +152,23 @@ private:
     io_->wake_at(std::min({io_->now() + poll, renew_at_, deadline_}));
   }
 
-  /// A checkpoint also revives a record that has lapsed.
-  void keep_turn() {
+  /// Creates or renews this waiter's record in the queue. It renews by a
+  /// checkpoint, which also revives a record that has lapsed.
+  void renew_waiter_record() {
     renew_at_ = io_->now() + fleet::waiter_ttl / 3;
-    auto op = turn_.empty()
-                ? backend::operation::acquire(
-                  fleet::waiter_work_id(call_.work_id, random_->next()),
-                  holder_id_, fleet::waiter_ttl)
-                : backend::operation::checkpoint(turn_, fleet::waiter_ttl, {});
+    auto op = waiter_token_.empty() ? backend::operation::acquire(
+                fleet::waiter_work_id(call_.work_id, random_->next()),
+                holder_id_, fleet::waiter_ttl)
+                                    : backend::operation::checkpoint(
+                                      waiter_token_, fleet::waiter_ttl, {});
     io_->execute({op}, [this, id = op.work_id](auto& outcomes) {
       const backend::outcome& got = outcomes.front();
       if (!is_released(got.code))
         return on_failure(to_error(got));
       if (!got.ok())
-        turn_ = {};
-      else if (turn_.empty())
-        turn_ = token_access::make(id, holder_id_, got.number, 0);
+        waiter_token_ = {};
+      else if (waiter_token_.empty())
+        waiter_token_ = token_access::make(id, holder_id_, got.number, 0);
       step_again();
     });
   }
@@ -190,16 +194,18 @@ private:
         [this](caf::error& err) {
           if (err != ec::lease_held)
             return on_failure(err);
-          // A transaction can keep a place that looks free.
+          // An open transaction can hold a place that the list shows as free,
+          // so try again soon.
           is_busy_ = false;
           io_->wake_at(io_->now() + 10ms);
         });
   }
 
-  /// Leaves the queue first, since the process may end after the answer.
+  /// Answers the caller and quits. It deletes the waiter's record first, since
+  /// the process may end right after the answer.
   template <class T>
   void answer(T what) {
-    if (turn_.empty()) {
+    if (waiter_token_.empty()) {
       if constexpr (std::is_same_v<T, grant>)
         if (is_gone(caller_))
           post_anon(lease_,
@@ -208,7 +214,7 @@ private:
       std::exchange(promise_, {}).deliver(std::move(what));
       return quit();
     }
-    io_->execute({backend::operation::forget(std::exchange(turn_, {}))},
+    io_->execute({backend::operation::forget(std::exchange(waiter_token_, {}))},
                  [this, what](auto&) { answer(what); });
   }
 
@@ -220,19 +226,20 @@ private:
   acquire_request call_;
   caf::strong_actor_ptr caller_;
   outage_wait outage_;
-  /// Names its attempts at a place.
+  /// The ticket of this contender's acquires, with which it can cancel them.
   std::uint64_t ticket_ = random_->next() | 1;
   reminder reminder_;
   caf::typed_response_promise<grant> promise_;
-  /// Its record among the waiters.
-  token turn_;
+  /// The token of this waiter's record in the queue; empty if it has none.
+  token waiter_token_;
   fleet::moment renew_at_ = fleet::long_ago;
   fleet::moment deadline_ = fleet::not_planned;
-  /// Far back in the queue, it lets so many releases pass without a list.
-  std::ptrdiff_t skips_ = 0;
+  /// How many notifications of releases to ignore before the next list. It is
+  /// positive for a waiter far back in the queue.
+  std::ptrdiff_t releases_to_skip_ = 0;
   bool is_busy_ = false;
   /// Something has happened since the list in flight was asked for.
-  bool has_news_ = false;
+  bool is_list_stale_ = false;
   bool is_cancelled_ = false;
   bool store_notifies_ = false;
 };

@@ -6,11 +6,13 @@
 
 namespace leasehold::internal {
 
-/// Serves one acquire_request with `places` for a LEASE, and ends.
+/// A contender acquires one place of a semaphore for a LEASE, and then ends. It
+/// serves a single acquire_request with `places`.
 using contender_actor
   = typed_actor<caf::result<grant>(acquire_request),
                 caf::result<void>(cancel_acquire),
-                // From LEASE, and to itself.
+                // `freed` comes from the LEASE, and `wake` from the contender
+                // itself.
                 caf::result<void>(freed), caf::result<void>(wake)>;
 
 contender_actor spawn_contender(caf::actor_system& sys,

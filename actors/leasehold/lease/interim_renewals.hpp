@@ -9,7 +9,8 @@
 namespace leasehold::internal {
 
 /// Renews leases while their large states wait to be read or written. RENEWAL
-/// has not begun with such a lease, or may be done with it.
+/// does not cover these times: it has not been given the lease yet, or has
+/// already been told to stop.
 class interim_renewals {
 public:
   using serial = std::uint64_t;
@@ -17,13 +18,13 @@ public:
   struct lease {
     token tok;
     duration ttl;
-    /// If there is one, the renewals end when it closes.
+    /// If this is not null, the renewals end when the window closes.
     lease_window_ptr window;
     /// Hears of each renewal that succeeded.
     outbox::on_outcome on_renewed;
   };
 
-  /// `out` must outlive it.
+  /// `out` must outlive this object.
   interim_renewals(lease_impl::base* self, outbox& out);
 
   /// Renews after `pause`, and from then on three times in each ttl.

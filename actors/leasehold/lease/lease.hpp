@@ -16,10 +16,11 @@
 
 namespace leasehold::internal {
 
-struct progress_mark;
+struct last_checkpoint;
 
-/// See lease_actor. Tracks the leases that this process holds and serves the
-/// calls that take a token; the acquirer handles everything before the grant.
+/// Implements lease_actor. It tracks the leases that this process holds and
+/// serves the calls that take a token. The acquirer handles everything before
+/// the grant.
 class lease : public lease_impl::base,
               public shares<const fleet::lease_facts>,
               public shares<release_gauge> {
@@ -52,8 +53,8 @@ protected:
 private:
   using attempt = repeater::attempt;
 
-  /// Shared between the store callback and loss handling; the first one
-  /// answers.
+  /// The store's callback and the handling of a loss share a promise. Whichever
+  /// comes first answers it.
   using promise_ptr
     = std::shared_ptr<caf::typed_response_promise<confirmation>>;
 
@@ -64,20 +65,22 @@ private:
     token tok;
     lease_window_ptr window;
     lease_terms_ptr terms;
-    /// Null once it ended.
+    /// Null once the HOLD has ended.
     hold_actor hold;
-    /// What its RENEWAL knows it by.
+    /// The actor ID of the HOLD, by which RENEWAL identifies this lease.
     caf::actor_id hold_id = 0;
     /// The sequence number of the last checkpoint.
     std::int64_t sequence = 0;
     bool managed = true;
-    /// Managed renewal was ended on purpose: windows no longer decide.
+    /// Managed renewal was ended on purpose. From then on, a closed window does
+    /// not make the LEASE refuse calls.
     bool stopped = false;
     /// A release with this mode got no answer.
     exit_mode unanswered_release = exit_mode::none;
-    /// That release has succeeded since its caller was told of the outage.
+    /// A retry of the unanswered release has succeeded after its caller was
+    /// told of the outage.
     bool is_released_late = false;
-    /// The last that its holder has stored; mostly null.
+    /// The last note that the holder has stored; usually null.
     std::unique_ptr<const run_note> note;
     /// Replies deferred until the HOLD is down, so that a worker gets its down
     /// message first.
@@ -96,13 +99,16 @@ private:
                                bool managed, backend::outcome& got,
                                const send_time& sent);
 
-  /// This is also how the LEASE learns of a loss that its RENEWAL found.
+  /// Called when a HOLD has ended. This is also how the LEASE learns of a loss
+  /// that its RENEWAL has found.
   void on_hold_down(const token& tok, caf::actor_id id);
 
-  /// Tells the history, and the callers that wait for the store.
+  /// Notes a loss in the unit's history, and fails the calls that still wait
+  /// for the store.
   void report_loss(const held& x, ec why);
 
-  /// Ends all but the releases that have begun, and quits after those.
+  /// Ends everything except the releases that have begun, and quits after
+  /// those.
   void wind_down(const caf::error& reason);
 
   void await(const await_releases& which, std::function<void()> then);
@@ -143,24 +149,26 @@ private:
   /// Answers with `why`, after the HOLD is down.
   caf::result<confirmation> refuse(const token& tok, caf::error why);
 
-  /// Repeats the calls of a run, and any release. `then` takes an outcome and a
-  /// repeater::attempt.
+  /// Sends an operation. Releases, and calls that have `repeats`, go through
+  /// the repeater. `then` takes an outcome and a repeater::attempt.
   template <class F>
   void submit(const held* entry, backend::operation op, repeats_ptr repeats,
               F then);
 
   caf::result<confirmation> checkpoint(checkpoint_request& request);
 
-  /// Null if the lease is unknown, or its HOLD has ended.
-  static progress_mark* mark_of(const held* entry);
+  /// The record of the last checkpoint that the lease's HOLD shares. Null if
+  /// the lease is unknown, or its HOLD has ended.
+  static last_checkpoint* last_checkpoint_of(const held* entry);
 
-  void mark_progress(const token& tok, std::uint32_t digest);
+  void record_checkpoint(const token& tok, std::uint32_t digest);
 
   caf::result<confirmation> renew(renew_request& request);
 
   caf::result<confirmation> release(release_request& request);
 
-  /// A lease whose release fails will lapse, which must not look like a crash.
+  /// Notes a failed release in the history, because the lease will lapse and
+  /// that must not look like a crash. `sent` is the note that the release had.
   void note_release(const token& tok, ec code, const std::string& sent);
 
   caf::result<confirmation> forget(forget_request& request);
@@ -169,14 +177,15 @@ private:
 
   caf::result<prior> read(read_request& request);
 
-  /// Creates a promise that a loss of `x`, if not null, fails early.
+  /// Creates the promise for a call. If `x` is not null, a loss of that lease
+  /// fails the promise without waiting for the store.
   promise_ptr make_promise(held* x);
 
-  /// Ends managed renewal and the HOLD, normally. A token that was lost before
-  /// stays dead.
+  /// Ends managed renewal, and ends the HOLD normally. If the lease is lost
+  /// already, it stays lost.
   void stop(held& x);
 
-  /// Marks the window, and has the RENEWAL end the HOLD: the lease is lost.
+  /// Handles a loss: marks the window as lost, and has RENEWAL end the HOLD.
   void lose(held& x, ec cause, ec also, const std::string& detail);
 
   /// Applies what an answer says about the lease, then answers the caller.
@@ -192,12 +201,12 @@ private:
   acquirer acquirer_;
   renewal_impl renewal_;
   watches watches_;
-  /// A key is the work ID in the token of its entry.
+  /// The held leases by work ID. Each key points into the token of its entry.
   std::unordered_map<std::string_view, held> held_;
-  /// By the ticket of their call.
+  /// The running contenders, by the ticket of their acquire_request.
   std::multimap<std::uint64_t, contender_actor> contenders_;
   std::size_t prune_at_ = 1000;
-  /// It got an exit message.
+  /// The LEASE has got an exit message.
   bool is_ending_ = false;
 };
 

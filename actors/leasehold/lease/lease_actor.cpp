@@ -95,7 +95,8 @@ lease::behavior_type lease::make_behavior() {
 }
 
 void lease::on_exit() {
-  // It has HOLDs only if it failed, or was killed or abandoned.
+  // HOLDs are left at this point only if the LEASE has failed, was killed, or
+  // has lost its last handle.
   for (auto& [work_id, entry] : held_) {
     if (entry.hold)
       caf::anon_send_exit(entry.hold, caf::exit_reason::user_shutdown);
@@ -137,7 +138,8 @@ std::optional<grant> lease::install(const token& tok,
     lose(pos->second, ec::fenced, ec::none, "acquired again by this process");
     erase(work_id);
   }
-  // A repeated request may be answered with a grant that is older than it.
+  // A repeated request may be answered with the grant of an earlier attempt,
+  // which has less than a ttl left.
   auto lasts = std::min(terms->ttl, duration{got.expires_us - got.now_us});
   auto until = sent.window + lasts - terms->margin;
   if (options_.clock->now() >= until)
@@ -149,7 +151,8 @@ std::optional<grant> lease::install(const token& tok,
   x.window = std::make_shared<lease_window>(*options_.clock, until);
   x.hold = make_passive<hold, hold_actor>(system(), x.tok);
   x.hold_id = x.hold.id();
-  // The first monitor is notified last: see held::after_down.
+  // CAF notifies the first monitor last. So workers get their down messages
+  // before the LEASE sends the replies in held::after_down.
   watches_.add(this, x.hold, [this, tok, id = x.hold_id](const caf::error&) {
     on_hold_down(tok, id);
   });
@@ -161,7 +164,8 @@ std::optional<grant> lease::install(const token& tok,
 
 void lease::on_hold_down(const token& tok, caf::actor_id id) {
   auto* entry = find(tok);
-  // After a failover, a unit may be granted the same number again.
+  // Compare the HOLD's ID too: after a failover of the store, a unit may be
+  // granted the same token number again.
   if (entry == nullptr || entry->hold_id != id)
     return;
   entry->hold = nullptr;
@@ -293,9 +297,9 @@ spawned<lease_actor> spawn_lease(caf::actor_system& sys, backend_actor store,
     return fail(ec::nil_backend, {}, ec::config_invalid);
   if (auto err = check(options))
     return err;
-  auto place = internal::placement_for(options);
+  auto make_where = internal::placement_for(options);
   return lease_actor{internal::spawn_placed<internal::lease>(
-    sys, place, std::move(store), completed(std::move(options)))};
+    sys, make_where, std::move(store), completed(std::move(options)))};
 }
 
 } // namespace leasehold

@@ -9,25 +9,27 @@
 
 namespace leasehold::internal {
 
-/// Decides whether one acquire goes on after a failure of the store.
+/// Decides whether an acquire is tried again after a failure of the store.
 class outage_wait {
 public:
   /// The time between attempts during an outage.
   static constexpr duration pause = std::chrono::milliseconds{500};
 
-  /// How long somebody who has not asked to wait does so for a grant in doubt.
+  /// How long a caller that has not asked to wait out outages still waits to
+  /// learn whether an unanswered attempt was granted.
   static duration doubt_limit(duration ttl) {
     return std::min<duration>(ttl / 3, std::chrono::seconds{20}) + 2 * pause;
   }
 
-  /// The store has answered, and the acquire has to wait.
+  /// Call it when the store has answered that the acquire has to wait. It ends
+  /// the current outage.
   void on_answer() {
     *this = {};
     is_waiting_ = true;
   }
 
-  /// Notes the failure of a call that was `sent` then, and returns whether to
-  /// try again.
+  /// Records the failure of an attempt that began at `sent`, and returns
+  /// whether to try again.
   bool outlasts(const caf::error& why, acquire_repeats rule, duration ttl,
                 caf::actor_clock::time_point sent,
                 caf::actor_clock::time_point now) {
@@ -39,7 +41,8 @@ public:
     if (rule == acquire_repeats::always
         || (is_waiting_ && rule == acquire_repeats::once_waiting))
       return now - *since_ < ttl;
-    // An attempt may take long to fail, and the store be back by then.
+    // Do not count all the time that a slow attempt took to fail, since the
+    // store may be back by now.
     if (rule == acquire_repeats::once_waiting)
       now = std::min(now, sent + 2 * pause);
     return is_in_doubt_ && now - *since_ < doubt_limit(ttl);
@@ -50,7 +53,7 @@ public:
     return is_in_doubt_;
   }
 
-  /// No error unless the store is away.
+  /// The last error of the current outage; no error if there is no outage.
   const caf::error& error() const noexcept {
     return error_;
   }

@@ -32,10 +32,10 @@ std::vector<T> take_at(std::vector<T>& all,
 }
 
 /// If `positions` has both releases and acquires, moves the acquires to its end
-/// and returns their number. In a request of their own, a session can keep them
-/// for its next batch.
-std::size_t set_acquires_apart(const std::vector<backend::operation>& ops,
-                               std::vector<std::size_t>& positions) {
+/// and returns their number. The acquires then go in a request of their own,
+/// which a session can keep for its next batch.
+std::size_t move_acquires_to_end(const std::vector<backend::operation>& ops,
+                                 std::vector<std::size_t>& positions) {
   auto is = [&ops](backend::op_kind kind) {
     return [&ops, kind](std::size_t i) { return ops[i].kind == kind; };
   };
@@ -44,7 +44,8 @@ std::size_t set_acquires_apart(const std::vector<backend::operation>& ops,
       || std::ranges::none_of(positions, is_acquire)
       || std::ranges::none_of(positions, is(backend::op_kind::release)))
     return 0;
-  // Operations on one work ID stay together.
+  // Do not split the request if two operations have the same work ID, because
+  // their order must be kept.
   std::unordered_set<std::string_view> work_ids;
   for (auto i : positions)
     if (!work_ids.insert(ops[i].work_id).second)
@@ -72,7 +73,8 @@ outbox::outbox(lease_impl::base* self, backend_actor store,
 void outbox::submit(backend::operation op, on_outcome then) {
   if (is_closed_)
     return;
-  // Before it is added, so that a release stays with the acquire that follows.
+  // Send a full batch before adding `op`, so that a release stays in one
+  // request with the acquire that follows it.
   if (lane_of(op) != acquires && lanes_[calls].queue.size() >= statement_rows)
     send_request();
   if (std::ranges::all_of(lanes_, [](auto& x) { return x.queue.empty(); }))
@@ -84,7 +86,7 @@ void outbox::submit(backend::operation op, on_outcome then) {
     op.reason = release_reason::none;
     op.note.clear();
   }
-  line_up(std::move(op), std::move(then));
+  enqueue_operation(std::move(op), std::move(then));
 }
 
 outbox::lane_id outbox::lane_of(const backend::operation& op) {
@@ -93,7 +95,7 @@ outbox::lane_id outbox::lane_of(const backend::operation& op) {
   return has_large_state(op) ? states : calls;
 }
 
-void outbox::line_up(backend::operation op, on_outcome then) {
+void outbox::enqueue_operation(backend::operation op, on_outcome then) {
   if (!followers_.empty() && op.kind != backend::op_kind::renew)
     if (auto pos = followers_.find(op.work_id); pos != followers_.end())
       return pos->second.push_back({std::move(op), std::move(then)});
@@ -134,8 +136,8 @@ void outbox::keep_note(backend::operation op) {
   std::pair key{op.number, op.work_id};
   if (unsent_notes_.size() < most)
     unsent_notes_.insert_or_assign(std::move(key), std::move(op));
-  // A unit may be given up unless the report of its loss arrives, and this
-  // holder may have nothing else to send.
+  // Retry on a timer, because this holder may have nothing else to send.
+  // Without the note, a loss counts as a crash, and the unit may be given up.
   if (note_retry_.size() == 0 && !is_closed_) {
     note_retry_.set(0, self_->clock().now() + std::chrono::seconds{2});
     note_retry_.arm(self_, lease_impl{self_});
@@ -186,7 +188,7 @@ bool outbox::send_request() {
     if (id == states)
       for (auto node = followers_.extract(ops.back().work_id);
            auto& x : node.mapped())
-        line_up(std::move(x.op), std::move(x.then));
+        enqueue_operation(std::move(x.op), std::move(x.then));
   }
   if (ops.empty())
     return false;
@@ -206,7 +208,7 @@ void outbox::send_by_session(std::vector<backend::operation> ops,
     std::iota(all.begin(), all.end(), 0);
   }
   for (auto& [session, positions] : parts) {
-    auto apart = set_acquires_apart(ops, positions);
+    auto apart = move_acquires_to_end(ops, positions);
     if (parts.size() == 1 && apart == 0)
       return send(std::move(ops), std::move(then));
     std::span all{positions};
@@ -226,7 +228,8 @@ void outbox::send(std::vector<backend::operation> ops,
     tickets.at(id) = lanes_.at(id).flow.begin(all.at(id));
   send_time sent;
   sent.actor = self_->clock().now();
-  // Read last: windows count from before the request leaves.
+  // Read this clock last, but before sending: a window counts from a time
+  // before its request leaves.
   sent.window = clock_->now();
   requests_.send(
     self_, lease_impl{self_}, std::move(ops),
@@ -252,7 +255,8 @@ void outbox::on_reply(const std::vector<on_outcome>& then, store_reply& reply,
     fail_waiting(ec::unavailable,
                  "it was not sent, because the calls before it failed: "
                    + reply.outcomes.front().detail);
-  // First, so that the store works while the answers are handled.
+  // Send the next requests first, so that the store works while the answers are
+  // handled.
   while (!expects_flush_ && send_request())
     ;
   for (std::size_t i = 0; i < then.size(); ++i)
@@ -264,7 +268,7 @@ void outbox::on_reply(const std::vector<on_outcome>& then, store_reply& reply,
 
 void outbox::fail_waiting(ec code, const std::string& detail) {
   send_time never{window_time{}, self_->clock().now()};
-  // All at once: a callback may submit more.
+  // Empty all queues before the first callback, which may submit more.
   std::vector<on_outcome> all;
   for (auto& each : lanes_)
     for (auto& x : std::exchange(each.queue, {}))
@@ -280,7 +284,7 @@ void outbox::fail_waiting(ec code, const std::string& detail) {
 
 void outbox::on_wake() {
   requests_.look(self_, lease_impl{self_});
-  // The others follow once the store answers.
+  // Retry one note only. The other notes follow once the store answers.
   if (note_retry_.pop_due(self_->clock().now()) && !unsent_notes_.empty())
     send_note(std::move(unsent_notes_.extract(unsent_notes_.begin()).mapped()),
               {});

@@ -18,11 +18,11 @@
 namespace leasehold::internal {
 
 using lease_impl = lease_actor::extend_with<typed_actor<
-  // To itself: flush the outbox; an alarm is due.
+  // From the LEASE itself: send the outbox; a deadline has come.
   caf::result<void>(flush), caf::result<void>(wake),
   // From BACKEND: other processes have released leases.
   caf::result<void>(freed),
-  // From those that stop.
+  // From an actor or a client that ends, and waits for its releases.
   caf::result<confirmation>(await_releases)>>;
 
 /// When an operation was sent, on both clocks.
@@ -31,14 +31,14 @@ struct send_time {
   caf::actor_clock::time_point actor;
 };
 
-/// The store operations of a LEASE. All that it submits during one pass over
-/// its mailbox go to the store as one request for each session, so that no
-/// session's answers wait for another's. Calls with a token leave as soon as
-/// they fill a statement, so that the store works while more arrive.
+/// Collects the store operations of a LEASE. All that the LEASE submits during
+/// one pass over its mailbox go to the store as one request for each session,
+/// so that no session's answers wait for another's. Calls with a token leave as
+/// soon as they fill a statement, so that the store works while more arrive.
 ///
 /// Operations beyond the flow_limit queue here, for as long as the store
-/// answers. Calls with a token do not wait for acquires, nor for the large
-/// states of other work IDs. Nothing else changes the order.
+/// answers. Calls with a token may overtake acquires, and the large states of
+/// other work IDs. Otherwise the order is kept.
 class outbox {
 public:
   using on_outcome = std::function<void(backend::outcome&, const send_time&)>;
@@ -54,11 +54,13 @@ public:
   /// `close`.
   void submit(backend::operation op, on_outcome then);
 
-  /// Stores a note for the history. After an outage it is sent again, once the
-  /// store has answered something else. `then` hears of the first attempt.
+  /// Stores a note for the history. After an outage, the note is sent again
+  /// once the store has answered another call. `then` gets the outcome of the
+  /// first attempt.
   void annotate(const token& tok, const run_note& note, on_outcome then = {});
 
-  /// As `annotate` while the store is known to be down.
+  /// Queues a note without a first attempt, for use while the store is known to
+  /// be down.
   void annotate_later(const token& tok, const run_note& note);
 
   /// Drops a note that has not been sent.
@@ -99,20 +101,22 @@ private:
     flow_limit flow;
   };
 
-  /// No operation overtakes one in a lane before its own.
+  /// The queues of operations, by priority. No operation overtakes an older one
+  /// from a lane with a higher priority (a lower value).
   enum lane_id : std::uint8_t { calls, states, acquires, lane_count };
 
-  /// For each lane.
+  /// An amount of load for each lane, in the units of flow_limit.
   using loads = std::array<std::size_t, lane_count>;
 
   static lane_id lane_of(const backend::operation& op);
 
-  void line_up(backend::operation op, on_outcome then);
+  void enqueue_operation(backend::operation op, on_outcome then);
 
   /// The lane whose first operation may join a request, or `lane_count`.
   lane_id next_lane(const loads& taken, std::size_t token_calls) const;
 
-  /// Returns false if nothing may be sent.
+  /// Sends the next batch of queued operations. Returns false if none may be
+  /// sent.
   bool send_request();
 
   void send_by_session(std::vector<backend::operation> ops,
@@ -123,7 +127,7 @@ private:
   void on_reply(const std::vector<on_outcome>& then, store_reply& reply,
                 const send_time& sent);
 
-  /// Answers all that has not been sent.
+  /// Fails all operations that have not been sent.
   void fail_waiting(ec code, const std::string& detail);
 
   void send_note(backend::operation op, on_outcome then);
@@ -135,7 +139,8 @@ private:
   store_requests requests_;
   duration store_timeout_;
   std::array<lane, lane_count> lanes_;
-  /// For each work ID with a large state in its lane, the later operations.
+  /// For each work ID whose large state is queued, the later operations on that
+  /// work ID, which must wait behind it.
   std::unordered_map<std::string, std::vector<waiting>> followers_;
   std::uint64_t last_order_ = 0;
   bool expects_flush_ = false;

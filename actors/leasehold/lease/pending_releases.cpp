@@ -12,7 +12,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A shorter wait is no news.
+// A wait for a release is announced only once it has lasted this long.
 constexpr duration silent_wait = 1s;
 
 } // namespace
@@ -43,7 +43,8 @@ void pending_releases::note_delay(const lease_window_ptr& window) {
     return;
   if (auto* tell = gauge_.on_delay.load())
     tell();
-  // A LEASE cannot know that its actor system is waiting for it to end.
+  // Log a long delay even if nobody waits here: a LEASE cannot know whether its
+  // actor system is waiting for it to end.
   if (auto& x = pos->second;
       !x.is_announced && !options_.on_release_wait
       && self_->clock().now() - x.began >= longest_release_wait
@@ -60,7 +61,8 @@ pending_releases::select(const await_releases& which) const {
   for (auto& [window, x] : all_)
     if (!which.covers || which.covers(x.work_id))
       result.push_back(window);
-  // Addresses differ from run to run, and a simulation must not.
+  // Sort by work ID. The map's order depends on addresses, and a simulation
+  // must be reproducible.
   std::ranges::sort(result, {}, [this](auto& x) -> const std::string& {
     return all_.at(x).work_id;
   });
@@ -76,7 +78,7 @@ void pending_releases::await(selection these, std::function<void()> then) {
   review();
 }
 
-void pending_releases::look_at_callers() {
+void pending_releases::announce_awaited() {
   auto now = self_->clock().now();
   for (auto& [window, x] : all_)
     if (x.repeats && x.repeats->is_awaited && now - x.began >= silent_wait
@@ -98,7 +100,7 @@ duration pending_releases::time_left(const lease_window_ptr& window) const {
 
 void pending_releases::on_wake() {
   if (callers_alarm_.pop_due(self_->clock().now()))
-    look_at_callers();
+    announce_awaited();
   callers_alarm_.arm(self_, lease_impl{self_});
   if (alarm_.pop_due(self_->clock().now()))
     review();

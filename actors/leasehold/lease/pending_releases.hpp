@@ -12,13 +12,14 @@
 
 namespace leasehold::internal {
 
-/// What other threads may know of the pending releases without a message.
+/// What other threads can read about the pending releases, without a message to
+/// the LEASE.
 struct release_gauge {
   std::atomic<std::size_t> count{0};
   std::atomic<void (*)()> on_delay{nullptr};
 };
 
-/// `whom` must come from spawn_lease.
+/// The gauge of the LEASE `whom`, which must come from spawn_lease.
 release_gauge& gauge_of(const lease_actor& whom);
 
 inline bool has_unreleased(const lease_actor& whom) {
@@ -26,8 +27,9 @@ inline bool has_unreleased(const lease_actor& whom) {
   return gauge != nullptr && gauge->count > 0;
 }
 
-/// The leases of a LEASE whose work has ended and whose last state or release
-/// is still unanswered, and those who wait for them. Its window names a lease.
+/// Tracks the leases whose work has ended and whose final checkpoint or release
+/// is still unanswered, and the callers that wait for them. A lease is
+/// identified by the pointer to its window.
 class pending_releases {
 public:
   using selection = std::vector<lease_window_ptr>;
@@ -65,10 +67,11 @@ private:
 
   struct entry {
     std::string work_id;
-    /// Null for a bare token.
+    /// Null if the release came without `repeats`, as one outside a run does.
     repeats_ptr repeats;
     time_point began;
-    /// Shared by all waits, so that one after another does not add up.
+    /// When the first wait for this release began. All waits count from then,
+    /// so that consecutive waits do not add up.
     std::optional<time_point> awaited_since{};
     bool is_announced = false;
   };
@@ -82,14 +85,16 @@ private:
   /// How long this release is still worth waiting for.
   duration time_left(const lease_window_ptr& window) const;
 
-  /// Announces the releases for which their own callers have waited a while.
-  void look_at_callers();
+  /// Announces the releases for which their own callers have waited for a
+  /// while.
+  void announce_awaited();
 
   void review();
 
   void review_in(duration pause);
 
-  /// Says what is being waited for, unless that has been said.
+  /// Logs which releases are being waited for, unless `example` has been
+  /// announced already.
   void announce(const lease_window_ptr& example);
 
   lease_impl::base* self_;

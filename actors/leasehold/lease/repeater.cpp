@@ -66,7 +66,8 @@ bool repeater::may_repeat(const call& x) const {
   if (outbox_.is_closed() || self_->clock().now() >= x.until
       || (x.repeats && x.repeats->is_given_up))
     return false;
-  // A holder that has given its lease up early may still release it.
+  // A lease that its holder has marked as lost before the end of the window may
+  // still be released until that end.
   return ends_lease(x.op) ? x.window->until_end() > 0s : x.window->held();
 }
 
@@ -80,7 +81,8 @@ void repeater::prolong(call& x, const send_time& sent) {
   x.window->extend(sent.window + x.terms->window());
   if (x.failure)
     return;
-  // The wait for its turn must not use up the time for repeats.
+  // The time that a checkpoint waits in the outbox must not use up the time for
+  // its retries, or for those of its release.
   auto end = calls_.find(writes_.at(x.window).end);
   for (auto* each : {&x, end != calls_.end() ? &end->second : &x})
     if (each->until > sent.actor)
@@ -104,7 +106,8 @@ void repeater::explain_fence(serial id, backend::outcome got,
     on_outcome(id, result, sent);
   };
   auto& op = calls_.at(id).op;
-  // These leave no trace, and no work depends on them.
+  // A forget or an unused release leaves no trace in the history, and no work
+  // depends on it. So it counts as done.
   if (op.kind == backend::op_kind::forget
       || op.reason == release_reason::unused)
     return conclude({});
@@ -137,7 +140,8 @@ void repeater::on_outcome(serial id, backend::outcome& got,
       resume(paused_.size());
     return;
   }
-  // "Unavailable" would promise that nothing was stored.
+  // If an earlier attempt is in doubt, `unavailable` would wrongly promise that
+  // nothing was stored.
   if (x.is_in_doubt)
     got.code = ec::unknown_outcome;
   x.is_in_doubt = got.code == ec::unknown_outcome;
@@ -164,11 +168,13 @@ void repeater::confirm_earlier(serial id, const backend::outcome& got,
 
 void repeater::finish(serial id, backend::outcome got, const attempt& how) {
   auto& x = calls_.at(id);
-  // No release follows a last state that was fenced.
+  // If a final checkpoint is fenced, no release follows, so the pending release
+  // is over.
   auto is_over = got.code == ec::fenced;
   if (got.ok() && x.repeats && x.repeats->ends_run && !ends_lease(x.op))
     x.window->extend(how.sent.window + x.terms->window());
-  // First: if an observer throws, `close` still finds the call.
+  // Call back before erasing the call, so that `close` still finds it if an
+  // observer throws.
   x.then(got, how);
   if (auto pos = writes_.find(x.window); pos != writes_.end()) {
     auto& [checkpoints, end] = pos->second;
@@ -224,7 +230,7 @@ void repeater::resume(std::size_t most) {
                 ids.end());
   has_backlog_ = false;
   for (auto id : ids) {
-    // The end of a checkpoint may have sent its release.
+    // Finishing a checkpoint earlier in this loop may have sent this release.
     if (!paused_.contains(id))
       continue;
     auto& x = calls_.at(id);

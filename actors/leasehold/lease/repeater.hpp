@@ -9,34 +9,38 @@
 
 namespace leasehold::internal {
 
-/// The part of a LEASE that lets work outlast what its lease outlasts: it sends
-/// a call again, unchanged, while the store is away and the window lasts.
+/// The part of a LEASE that retries calls during an outage, so that work
+/// survives any outage that its lease survives. It sends a call again,
+/// unchanged, for as long as the window lasts.
 ///
-/// All calls share one timer. Each round tries only a few, and the first answer
-/// brings on the rest. A large state may have to wait for its turn after
-/// the renewals of its run have ended, so its lease is renewed here meanwhile.
+/// All calls share one timer. Each round retries only a few, and the first
+/// answer from the store triggers the rest. A large state may have to wait for
+/// its turn after the renewals of its run have ended, so the repeater renews
+/// its lease meanwhile.
 class repeater {
 public:
   struct attempt {
     send_time sent;
-    /// If not, the call was given up, or a later one has done its work.
+    /// False if the call ends without a further attempt: it was given up, or a
+    /// later checkpoint has overwritten it.
     bool was_sent = true;
     bool is_last = true;
   };
 
   using on_attempt = std::function<void(backend::outcome&, const attempt&)>;
 
-  /// All arguments must outlive it.
+  /// All arguments must outlive the repeater.
   repeater(lease_impl::base* self, outbox& out, pending_releases& releases,
            const lease_options& options);
 
-  /// `then` hears of each attempt. A release or a forget replaces an earlier
-  /// one, and with `repeats` it follows the checkpoints of its lease.
+  /// Sends `op`, and calls `then` after each attempt. A release or a forget
+  /// replaces an earlier one of the same lease. If it has `repeats`, it also
+  /// waits for the checkpoints of that lease.
   void submit(backend::operation op, lease_window_ptr window,
               const lease_terms_ptr& terms, repeats_ptr repeats,
               on_attempt then);
 
-  /// Sends a paused release or forget of this unit now.
+  /// Sends a release or forget of this unit at once, if one waits for a retry.
   void hurry_release(const std::string& work_id);
 
   /// Gives up the calls of the leases that `is_hit` selects.
@@ -57,7 +61,8 @@ private:
     lease_terms_ptr terms;
     repeats_ptr repeats;
     on_attempt then;
-    /// Renewals may keep the window open while this call fails each time.
+    /// When the retries end at the latest. The window is not enough as a limit,
+    /// since renewals may keep it open while this call fails each time.
     time_point until;
     /// Null before the first failure.
     std::unique_ptr<backend::outcome> failure{};
@@ -68,7 +73,7 @@ private:
   /// The calls of one lease whose order matters.
   struct writes {
     std::set<serial> checkpoints;
-    /// Its release or forget, or 0.
+    /// The ID of the lease's release or forget, or 0.
     serial end = 0;
   };
 
@@ -78,16 +83,19 @@ private:
 
   void send(serial id);
 
-  /// The lease of a checkpoint was renewed.
+  /// Extends the window and the time for retries, after an interim renewal of
+  /// the lease whose checkpoint `x` is.
   void prolong(call& x, const send_time& sent);
 
-  /// A repeated release is fenced also if its first attempt took effect, and a
-  /// successor came in between. The history tells which it was.
+  /// Reads the history to learn why a repeated release was fenced. Either the
+  /// lease was lost, or the first attempt took effect and a successor has
+  /// acquired the lease since.
   void explain_fence(serial id, backend::outcome got, const send_time& sent);
 
   void on_outcome(serial id, backend::outcome& got, const send_time& sent);
 
-  /// Confirms the paused checkpoints that `id` has overwritten.
+  /// Confirms the earlier checkpoints that wait for a retry, since checkpoint
+  /// `id` has overwritten them.
   void confirm_earlier(serial id, const backend::outcome& got,
                        const send_time& sent);
 
@@ -97,7 +105,8 @@ private:
 
   void plan_round();
 
-  /// Ends the paused calls that may not go on, and sends up to `most` others.
+  /// Ends the paused calls that may not be retried, and sends up to `most` of
+  /// the others.
   void resume(std::size_t most);
 
   lease_impl::base* self_;
@@ -106,18 +115,20 @@ private:
   const lease_options& options_;
   std::unordered_map<serial, call> calls_;
   std::unordered_map<lease_window_ptr, writes> writes_;
-  /// The calls that are not in flight.
+  /// The calls that wait for their next attempt.
   std::set<serial> paused_;
   /// The releases and forgets that have failed, by work ID.
   std::unordered_map<std::string, serial> failed_ends_;
   serial last_serial_ = 0;
-  /// Rounds take the paused calls in turn, from here on.
+  /// The ID at which the next round begins, so that rounds take the paused
+  /// calls in turn.
   serial next_turn_ = 0;
   bool has_backlog_ = false;
   int rounds_ = 0;
   alarms<int> round_;
   interim_renewals renewals_;
-  /// Timers refer to the LEASE only weakly.
+  /// Keeps the LEASE alive while calls are paused, because timers refer to it
+  /// only weakly.
   caf::strong_actor_ptr keep_alive_;
 };
 

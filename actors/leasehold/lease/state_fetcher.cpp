@@ -37,7 +37,8 @@ void state_fetcher::conclude(serial id) {
 }
 
 void state_fetcher::send_reads() {
-  // Checkpoints come first, but not for ever: these leases are held as well.
+  // Waiting checkpoints have priority. But one read may always be in flight,
+  // because the leases that wait here are held as well.
   while (!unread_.empty()
          && (flow_.is_idle() || !outbox_.has_waiting_states())) {
     auto id = *unread_.begin();
@@ -70,7 +71,7 @@ void state_fetcher::on_read(serial id, backend::outcome& read) {
   } else if (!std::exchange(x.has_failed, true)) {
     unread_.insert(id);
   } else {
-    // It was not the load, so the store is away.
+    // This read has failed twice, so the cause is an outage and not the load.
     fail_all(read);
   }
 }
@@ -107,7 +108,8 @@ void state_fetcher::keep_renewed(serial id, const entry& x) {
     renewed.got.expires_us = got.expires_us;
     renewed.sent = sent;
   };
-  // A repeated request may be answered with a grant that is older than it.
+  // A repeated request may be answered with the grant of an earlier attempt,
+  // which has less than a ttl left.
   auto left = std::min(x.ttl, duration{x.got.expires_us - x.got.now_us})
               - std::chrono::duration_cast<duration>(self_->clock().now()
                                                      - x.sent.actor);

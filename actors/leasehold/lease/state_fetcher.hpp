@@ -16,27 +16,30 @@ class state_fetcher {
 public:
   using serial = std::uint64_t;
 
-  /// `out` must outlive it.
+  /// `out` must outlive this object.
   state_fetcher(lease_impl::base* self, outbox& out, duration store_timeout);
 
-  /// Gives `then` the outcome `got` with its state, or a failure. `ttl` is that
-  /// of a grant, and zero for a read. @pre `got.lacks_state()`
+  /// Reads the state that `got` lacks, and calls `then` with the complete
+  /// outcome or a failure. `ttl` is the lease's ttl for a grant, and zero for a
+  /// read.
+  /// @pre `got.lacks_state()`
   serial fetch(const token& tok, duration ttl, backend::outcome got,
                const send_time& sent, outbox::on_outcome then);
 
-  /// Gives `then` the outcome as it is now, if that still waits.
+  /// Ends a fetch that is still open: its callback gets the outcome as it is
+  /// now, with or without the state.
   void conclude(serial id);
 
   void on_wake();
 
-  /// For on_exit: nobody is answered any more.
+  /// Drops all fetches without calling back. The LEASE calls it in `on_exit`.
   void clear();
 
 private:
   struct entry {
     token tok;
     duration ttl;
-    /// Its times and `sent` are those of the last renewal.
+    /// Each interim renewal updates `sent` and the times in `got`.
     backend::outcome got;
     send_time sent;
     outbox::on_outcome then;
@@ -58,7 +61,7 @@ private:
   outbox& outbox_;
   flow_limit flow_;
   std::map<serial, entry> entries_;
-  /// Those without a read in flight.
+  /// The entries that have no read in flight.
   std::set<serial> unread_;
   serial last_serial_ = 0;
   interim_renewals renewals_;

@@ -67,7 +67,7 @@ caf::result<confirmation> lease::refuse(const token& tok, caf::error why) {
   auto* entry = find(tok);
   if (entry == nullptr || !entry->hold)
     return why;
-  // A worker must get its down message first.
+  // Defer the reply, because a worker must get its down message first.
   lose(*entry, entry->window->why_lost(), ec::none, {});
   auto promise = make_response_promise<confirmation>();
   entry->after_down.push_back(
@@ -95,14 +95,15 @@ caf::result<confirmation> lease::checkpoint(checkpoint_request& request) {
   auto sequence = entry != nullptr ? ++entry->sequence : 0;
   auto size = request.state ? request.state->size() : 0;
   auto ttl = entry != nullptr ? entry->terms->ttl : options_.ttl;
-  auto* mark = mark_of(entry);
-  auto digest = mark != nullptr && mark->is_watched
+  auto* last = last_checkpoint_of(entry);
+  auto digest = last != nullptr && last->is_watched
                   ? fleet::state_digest(request.state)
                   : 0;
   auto op = backend::operation::checkpoint(request.tok, ttl,
                                            std::move(request.state), sequence);
-  // The IDs of our own tokens were checked at acquisition. The size limit is
-  // ours to enforce: a user's store may have another one, or none.
+  // The IDs in a known token were checked when it was acquired. The LEASE must
+  // enforce the size limit itself, since a user's own store may have another
+  // limit, or none.
   if (entry == nullptr || size > options_.max_state_bytes)
     if (auto bad = check(op, options_.max_state_bytes); !bad.ok())
       return to_error(bad);
@@ -111,7 +112,7 @@ caf::result<confirmation> lease::checkpoint(checkpoint_request& request) {
          [this, promise, size, digest, tok = request.tok](backend::outcome& got,
                                                           const attempt& how) {
            if (digest != 0 && got.ok())
-             mark_progress(tok, digest);
+             record_checkpoint(tok, digest);
            if (how.was_sent)
              options_.observer->on_checkpoint(tok, size,
                                               outbox_.info_of(got, how.sent));
@@ -120,15 +121,16 @@ caf::result<confirmation> lease::checkpoint(checkpoint_request& request) {
   return *promise;
 }
 
-progress_mark* lease::mark_of(const held* entry) {
-  return entry != nullptr && entry->hold ? shared_by<progress_mark>(entry->hold)
-                                         : nullptr;
+last_checkpoint* lease::last_checkpoint_of(const held* entry) {
+  return entry != nullptr && entry->hold
+           ? shared_by<last_checkpoint>(entry->hold)
+           : nullptr;
 }
 
-void lease::mark_progress(const token& tok, std::uint32_t digest) {
-  if (auto* mark = mark_of(find(tok))) {
-    mark->state = digest;
-    mark->at = clock().now();
+void lease::record_checkpoint(const token& tok, std::uint32_t digest) {
+  if (auto* last = last_checkpoint_of(find(tok))) {
+    last->state = digest;
+    last->at = clock().now();
   }
 }
 
@@ -169,7 +171,8 @@ caf::result<confirmation> lease::release(release_request& request) {
   if (request.note.is_afresh && is_success(request.exit, request.reason))
     op.state.emplace();
   auto op_note = op.note = encode_note(request.note);
-  // Cannot be left to the store: an invalid mode must not stop the renewal.
+  // Check the request here and not in the store, because an invalid exit mode
+  // must not stop the renewals.
   if (!valid)
     if (auto bad = check(op, options_.max_state_bytes); !bad.ok())
       return to_error(bad);
@@ -244,7 +247,8 @@ caf::result<prior> lease::annotate(const token& tok, run_note note) {
   }
   outbox_.annotate(tok, note,
                    [promise](backend::outcome& got, const send_time&) mutable {
-                     // A store that knows no notes has read the record instead.
+                     // A store that does not know notes treats the operation as
+                     // a read, which counts as a success here.
                      if (got.ok() || got.code == ec::fenced)
                        promise.deliver(prior{});
                      else
@@ -321,7 +325,8 @@ void lease::settle(const token& tok, std::string_view operation,
   if (got.code == ec::fenced)
     options_.observer->on_fenced(tok, operation);
   auto* entry = find(tok);
-  // If a loss has ended its repeats, report_loss has the better answer.
+  // If a loss has ended the retries of this call, leave the promise pending:
+  // report_loss gives the better answer.
   if (entry != nullptr && (how.was_sent || got.ok() || !loss_error(tok)))
     std::erase(entry->pending, promise);
   if (entry == nullptr || entry->stopped) {
@@ -335,7 +340,8 @@ void lease::settle(const token& tok, std::string_view operation,
   } else if (got.code == ec::lease_expired) {
     lose(*entry, ec::lease_window_exhausted, ec::lease_expired, got.detail);
   } else if (auto why = entry->window->why_lost(); why != ec::none) {
-    // The timer that watches the window may come late, after a suspend say.
+    // The timer that watches the window may fire late, for example after the
+    // machine was suspended.
     lose(*entry, why, ec::none, got.detail);
   }
   if (!got.ok() && entry->window->why_lost() != ec::none && entry->hold)

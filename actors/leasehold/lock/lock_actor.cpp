@@ -18,11 +18,12 @@ namespace {
 using std::chrono::duration_cast;
 using namespace std::chrono_literals;
 
-// A lock that is held for so long says in its note that it is one, so that its
-// record raises no alarm after a crash. Shorter ones save that write.
+// After a lock has been held for this long, it writes a note that marks its
+// record as a lock's, so that the record raises no warning after a crash. Locks
+// that are held for a shorter time save that write.
 constexpr duration note_delay = 250ms;
 
-/// Among the deadlines of releases, which count from 1.
+/// The key in `deadlines_` for writing that note. Releases have keys from 1 on.
 constexpr std::uint64_t note_alarm = 0;
 
 caf::error invalid(std::string detail) {
@@ -58,7 +59,7 @@ caf::error check(std::string_view name, const lock_settings& settings) {
 namespace internal {
 
 using lock_impl = lock_actor::extend_with<typed_actor<
-  // To itself: a release takes too long.
+  // From the LOCK itself: a release has timed out, or the note is due.
   caf::result<void>(wake)>>;
 
 /// See lock_actor. Each acquisition is a separate lease with its own owner, so
@@ -106,7 +107,7 @@ protected:
       post_anon(lease_, stop_request{owned_});
     lease_ = nullptr;
     caller_ = nullptr;
-    // A promise without an answer would keep this actor in memory, too.
+    // Answer all promises, because an open one would keep this actor in memory.
     auto ended = fail(ec::cancelled, "the lock actor ended");
     if (phase_ == phase::locking)
       locking_.deliver(ended);
@@ -118,7 +119,7 @@ protected:
 
 private:
   enum class phase : std::uint8_t {
-    /// Not held; perhaps a record is left of a release that failed.
+    /// The lock is not held. The record of a failed release may be left.
     idle,
     locking,
     held,
@@ -181,7 +182,7 @@ private:
     if (is_gone(std::exchange(caller_, nullptr)))
       cancelled_with_ = ec::cancelled;
     if (cancelled_with_ != ec::none) {
-      // It came while the call was being given up.
+      // The grant has arrived while the request was being cancelled.
       view_->give_up();
       locking_.deliver(
         fail(cancelled_with_, std::string{explain(cancelled_with_)}));
@@ -208,7 +209,8 @@ private:
     on_released({});
   }
 
-  /// Ends a lock_request that waits with `why`, and what is held.
+  /// Fails a waiting lock_request with `why`, or releases the lock if it is
+  /// held.
   caf::result<unlocked> give_up(ec why) {
     switch (phase_) {
       case phase::locking:
@@ -216,7 +218,7 @@ private:
         break;
       case phase::held:
         if (view_->lost()) {
-          // Lost before: there is nothing to release.
+          // The lock is lost already, so there is nothing to release.
           phase_ = phase::idle;
           owned_ = token{};
           return unlocked{};
@@ -268,7 +270,8 @@ private:
 
   void on_released(const caf::error& err) {
     phase_ = phase::idle;
-    // Whatever else the store says, nothing of ours is held any more.
+    // `fenced` and `lease_expired` count as success too, since they mean that
+    // this actor does not hold the lease any more.
     caf::error problem;
     if (err && !is_released(code_of(err))) {
       auto text = detail_of(err);
@@ -316,26 +319,27 @@ private:
   /// Quit as soon as nothing is held.
   bool ending_ = false;
 
-  /// Of the lock_request that is being answered.
+  /// The ticket of the lock_request that is being answered.
   std::uint64_t ticket_ = 0;
   caf::typed_response_promise<lock_grant> locking_;
   caf::strong_actor_ptr caller_;
 
-  /// The error for that request, once it has been cancelled.
+  /// The error for the current lock_request, once it has been cancelled.
   ec cancelled_with_ = ec::none;
 
-  /// What is, or was, held; empty once its record is surely gone or not ours.
+  /// The token of the current or last acquisition. Empty once its record is
+  /// known to be released, or to belong to another holder.
   token owned_;
-  /// The exit mode for its release; none deletes the record.
+  /// The exit mode for the release of `owned_`. `none` deletes the record.
   exit_mode exit_ = exit_mode::none;
   lock_view_ptr view_;
   std::uint64_t times_taken_ = 0;
 
-  /// The release in flight, and how long it may take; see store_requests for
-  /// why CAF does not count that.
+  /// The number of the release in flight, and its deadline. store_requests
+  /// explains why a timeout of CAF's is not used.
   std::uint64_t release_ = 0;
   alarms<std::uint64_t> deadlines_;
-  /// The LEASE goes on with the release after that time.
+  /// Shared with the LEASE, which goes on with a release after its deadline.
   repeats_ptr repeats_;
 
   /// The callers that wait for the release.

@@ -70,17 +70,19 @@ client::client(std::shared_ptr<node_list> nodes, int stop)
 deadline client::connect(std::size_t which, deadline end) {
   index_ = which % nodes_->endpoints.size();
   auto& to = nodes_->endpoints[index_];
-  // Unusable files end the turn of this endpoint.
+  // Reset the dialer before reading the TLS files. If they are unusable, the
+  // remaining addresses of this endpoint are then skipped.
   auto rest = std::exchange(addresses_,
                             dialer{to, std::exchange(picks_at_random_, false)});
   auto tls = nodes_->start_tls(to);
   if (rest.has_more())
     addresses_ = std::move(rest);
-  // A node expects the greeting right after the connection.
+  // Do the slow setup before connecting, because a node expects the handshake
+  // right after the connection.
   basp_session::prepare();
   link_ = std::make_unique<connection>(addresses_.dial(end, stop_),
                                        std::move(tls), side::client, INT32_MAX);
-  note_start();
+  reset_link_state();
   try {
     shake_hands(end);
   } catch (const connection_closed&) {
@@ -94,7 +96,7 @@ deadline client::connect(std::size_t which, deadline end) {
   return end;
 }
 
-void client::note_start() {
+void client::reset_link_state() {
   is_proven_ = owes_answer_ = false;
   since_ = limit_clock::now();
   if (auto spread = nodes_->options.spread; spread > duration::zero())
@@ -105,11 +107,12 @@ void client::note_start() {
 void client::shake_hands(deadline end) {
   auto patience = nodes_->options.timeout / 3;
   while (!link_->next() && !session().is_ready()) {
-    if (age() >= patience ? go_back() : go_back_after_stall())
+    if (age() >= patience ? restore_previous_link()
+                          : restore_link_after_stall())
       return;
-    auto look_at
-      = former_.link ? std::min(end, limit_clock::now() + patience / 8) : end;
-    if (!exchange(look_at) && look_at == end)
+    auto poll_until
+      = previous_.link ? std::min(end, limit_clock::now() + patience / 8) : end;
+    if (!exchange(poll_until) && poll_until == end)
       throw std::runtime_error{std::string{internal::too_late}};
   }
 }
@@ -122,47 +125,49 @@ void client::spread(deadline end) {
 }
 
 void client::leave() {
-  // The rest of a request must not follow later, nor the rest of a large reply.
+  // Keep only a link with empty buffers. The rest of a request must not be sent
+  // later, and the rest of a large reply is not worth receiving.
   if (link_ && session().is_ready() && link_->buffered_bytes() == 0) {
     auto was_silent = is_silent(*link_);
-    former_ = {std::move(link_), index_, addresses_, owes_answer_, was_silent};
+    previous_
+      = {std::move(link_), index_, addresses_, owes_answer_, was_silent};
   }
   link_.reset();
 }
 
-bool client::look_back() {
+bool client::poll_previous_link() {
   constexpr std::size_t most_bytes = std::size_t{64} * 1024;
-  auto& link = former_.link;
+  auto& link = previous_.link;
   if (!link)
     return false;
   try {
     while (link->buffered_bytes() < most_bytes && link->receive())
       while (link->next())
-        former_.owes_answer = false;
+        previous_.owes_answer = false;
     link->flush();
   } catch (const std::exception&) {
-    stay();
+    close_previous_link();
     return false;
   }
   if (link->buffered_bytes() >= most_bytes
       || limit_clock::now() - link->last_heard() > longest_silence)
-    stay();
-  return link && !former_.owes_answer && !is_silent(*link);
+    close_previous_link();
+  return link && !previous_.owes_answer && !is_silent(*link);
 }
 
-bool client::go_back() {
-  if (!look_back())
+bool client::restore_previous_link() {
+  if (!poll_previous_link())
     return false;
-  link_ = std::move(former_.link);
-  index_ = former_.index;
-  addresses_ = std::move(former_.addresses);
-  note_start();
+  link_ = std::move(previous_.link);
+  index_ = previous_.index;
+  addresses_ = std::move(previous_.addresses);
+  reset_link_state();
   return true;
 }
 
-bool client::go_back_after_stall() {
-  return look_back() && former_.was_silent
-         && former_.index == nodes_->recommended && go_back();
+bool client::restore_link_after_stall() {
+  return poll_previous_link() && previous_.was_silent
+         && previous_.index == nodes_->recommended && restore_previous_link();
 }
 
 void client::request(std::uint64_t id, const caf::message& what) {
@@ -204,10 +209,11 @@ bool client::exchange(deadline end) {
   auto state = internal::wait_for_socket(
     link_->fd(), is_sent ? POLLIN : POLLIN | POLLOUT,
     std::min(end, limit_clock::now() + heartbeat_interval), stop_);
-  // Callers that allow long calls also allow long pauses.
+  // The longer the timeout of a call, the longer a node may be silent.
   auto max_silence = std::clamp<duration>(
     nodes_->options.timeout, 3 * heartbeat_interval, longest_silence);
-  // Notifications are not worth a handshake with a node that is struggling.
+  // Only the listener for notifications has `stop_`. It waits longer, because
+  // notifications are not worth a new handshake with an overloaded node.
   if (stop_ >= 0 && has_one_address())
     max_silence = longest_silence;
   auto now = limit_clock::now();
@@ -227,10 +233,11 @@ std::optional<packet> client::wait(deadline end) {
 }
 
 void client::keep_alive() {
-  if (!link_ && !go_back_after_stall())
+  if (!link_ && !restore_link_after_stall())
     return;
   try {
-    // The end of the connection may be queued behind a heartbeat.
+    // Read twice, here and in `wait`, because the end of the connection may be
+    // queued behind a heartbeat.
     link_->receive();
     if (wait(limit_clock::now()))
       move_on();

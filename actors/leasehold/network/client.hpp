@@ -33,7 +33,7 @@ public:
   /// The index of the endpoint for the next connection.
   std::atomic<std::size_t> preferred{0};
 
-  /// That of the endpoint which a new connection last found working.
+  /// The index of the endpoint that a new connection last found working.
   std::atomic<std::size_t> recommended{0};
 
 private:
@@ -42,10 +42,11 @@ private:
 };
 
 /// A connection to one of the nodes. Errors are std::runtime_error, after which
-/// the caller must `move_on`. Not thread-safe.
+/// the caller must call `move_on`. Not thread-safe.
 ///
-/// A handshake is what a busy node can afford least. So the client keeps the
-/// connection that it leaves until it has another, and can go back to it.
+/// Handshakes are the most expensive work for a busy node. So when the client
+/// leaves a connection, it keeps that "previous link" open until it has a new
+/// one, and can return to it.
 class client {
 public:
   /// All waits end when `stop` becomes readable.
@@ -55,19 +56,21 @@ public:
     return link_ != nullptr;
   }
 
-  /// Of the endpoint that was tried last. Each of them is a node.
+  /// The addresses of the endpoint that was tried last. Each of them is a node.
   const dialer& addresses() const noexcept {
     return addresses_;
   }
 
-  /// The endpoint to try first. Disconnects if another session has had to move.
+  /// Returns the index of the endpoint to try first. Disconnects if another
+  /// session has had to change to another node.
   std::size_t choose();
 
   /// Notes that this node and its database work.
   void recommend();
 
-  /// Takes the next address of the endpoint. Returns the end of its part of the
-  /// time. Goes back if that takes a third of the timeout.
+  /// Connects to the next address of endpoint `which`, and returns the end of
+  /// that address's share of the time. If the handshake takes a third of the
+  /// timeout, it restores the previous link if it can.
   deadline connect(std::size_t which, deadline end);
 
   /// Leaves the connection, and makes all sessions prefer the next node.
@@ -78,7 +81,7 @@ public:
     return nodes_->endpoints.size() == 1 && !addresses_.has_several();
   }
 
-  /// How long ago the connection was made, or taken up again.
+  /// How long ago the connection was made or restored.
   limit_clock::duration age() const {
     return limit_clock::now() - since_;
   }
@@ -89,15 +92,17 @@ public:
            && age() >= lifetime_;
   }
 
-  /// Leaves the connection without a complaint, and connects to a random node.
+  /// Leaves the connection without marking its node as failed, and connects to
+  /// a random node.
   void spread(deadline end);
 
-  /// Takes up the connection that it has left, if that works and owes nothing.
-  bool go_back();
+  /// Makes the previous link the current one, if it works and no reply is
+  /// outstanding on it. Returns whether it has done so.
+  bool restore_previous_link();
 
-  /// Closes the connection that it has left.
-  void stay() noexcept {
-    former_ = {};
+  /// Closes the connection that the client has left.
+  void close_previous_link() noexcept {
+    previous_ = {};
   }
 
   /// Queues request number `id`.
@@ -119,12 +124,12 @@ public:
   void keep_alive();
 
 private:
-  struct former_link {
+  struct previous_link {
     std::unique_ptr<connection> link{};
     std::size_t index = 0;
     dialer addresses{};
     bool owes_answer = false;
-    /// It was left because the node had fallen silent.
+    /// The client has left this link because the node sent no heartbeats.
     bool was_silent = false;
   };
 
@@ -132,13 +137,15 @@ private:
 
   void leave();
 
-  /// Keeps the former connection alive. Returns whether it could be used.
-  bool look_back();
+  /// Exchanges heartbeats on the previous link, and closes it if it has failed.
+  /// Returns whether it could be restored.
+  bool poll_previous_link();
 
-  /// Goes back to a node that had only stalled, unless others have left it.
-  bool go_back_after_stall();
+  /// Restores the previous link if its node had only stalled and answers again,
+  /// unless other sessions have changed to another node.
+  bool restore_link_after_stall();
 
-  void note_start();
+  void reset_link_state();
 
   /// One round of I/O. Returns false when the time is up.
   bool exchange(deadline end);
@@ -148,10 +155,11 @@ private:
   std::size_t index_ = 0;
   dialer addresses_;
   std::unique_ptr<connection> link_;
-  former_link former_;
+  previous_link previous_;
   deadline since_;
   limit_clock::duration lifetime_{};
-  /// The next name is that of a new choice, and not of a node that has failed.
+  /// The next `connect` begins at a random address. That is for spreading the
+  /// load, and does not apply after a node has failed.
   bool picks_at_random_;
   bool owes_answer_ = false;
   bool has_sent_ = false;

@@ -77,7 +77,7 @@ internal::source_parts read_node_url(const std::string& text,
     in.refuse(error.what());
   }
   auto open = [nodes] { return network::open_remote_store(nodes); };
-  // The table is the node's business. A process only needs to see that it
+  // The node is responsible for the table, so a client only checks that a list
   // works.
   auto probe = [open] {
     auto got = open()->list(network::probe_query());
@@ -104,7 +104,7 @@ spawned<backend_actor> connect(caf::actor_system& sys,
   std::shared_ptr<network::node_list> nodes;
   try {
     nodes = std::make_shared<network::node_list>(endpoints, std::move(options));
-    // Reports unusable files now.
+    // Read the TLS files now, to report unusable ones early.
     nodes->start_tls(nodes->endpoints.front());
   } catch (const std::runtime_error& error) {
     return fail(ec::config_invalid, error.what());

@@ -40,7 +40,7 @@ bool connection::receive() {
   try {
     tls_->decrypt(bytes, input_);
   } catch (const std::runtime_error&) {
-    // The alert tells the other side why.
+    // Send the TLS alert, which tells the other side what went wrong.
     tls_->drain(output_);
     write_output();
     throw;

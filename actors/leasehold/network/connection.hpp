@@ -30,7 +30,8 @@ public:
     return fd_.get();
   }
 
-  /// What is sent through it goes out with the next `flush`.
+  /// The protocol session. What is sent through it goes out with the next
+  /// `flush`.
   basp_session& session() noexcept {
     return session_;
   }

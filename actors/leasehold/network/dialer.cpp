@@ -19,11 +19,12 @@ std::string address_text(internal::socket_address x) {
   return to_string({x.host(), x.port()});
 }
 
-/// What this process has learned of addresses. Thread-safe.
+/// Remembers which addresses have worked or failed in this process.
+/// Thread-safe.
 class address_ranks {
 public:
   static address_ranks& instance() {
-    // Also for threads that outlive the end of main.
+    // Never destroyed, because threads may use it after the end of main.
     static auto& result = *new address_ranks;
     return result;
   }
@@ -87,7 +88,7 @@ descriptor dialer::dial(deadline& end, int stop) {
     auto part
       = now + (end - now) / static_cast<int>(addresses_.size() - tried_);
     auto& next = addresses_[tried_++];
-    present_ = address_text(next);
+    current_address_ = address_text(next);
     try {
       auto fd = open_connection(next, part, stop);
       end = part;
@@ -106,19 +107,19 @@ void dialer::rewind() {
 }
 
 void dialer::note_success() const {
-  address_ranks::instance().note(present_, true);
+  address_ranks::instance().note(current_address_, true);
 }
 
 void dialer::note_failure() const {
-  address_ranks::instance().note(present_, false);
+  address_ranks::instance().note(current_address_, false);
 }
 
 bool dialer::has_failed() const {
-  return address_ranks::instance().has_failed(present_);
+  return address_ranks::instance().has_failed(current_address_);
 }
 
 std::string dialer::describe() const {
-  return to_string(name_) + (has_several() ? " at " + present_ : "");
+  return to_string(name_) + (has_several() ? " at " + current_address_ : "");
 }
 
 descriptor dial(const endpoint& to, deadline end, int stop) {

@@ -9,20 +9,21 @@
 
 namespace leasehold::network {
 
-/// Goes through the addresses of one name, each of which may be another
+/// Connects to the addresses of one host name in turn; each may be another
 /// machine. All dialers of a process start with an address that has worked, and
 /// end with the one that failed last. Errors are std::runtime_error.
 class dialer {
 public:
-  /// With `is_random`, it starts with a random address instead.
+  /// With `is_random`, the dialer starts at a random address, and ignores which
+  /// ones have worked.
   explicit dialer(endpoint name = {}, bool is_random = false);
 
   const endpoint& name() const noexcept {
     return name_;
   }
 
-  /// Connects to the next address that accepts, and shortens `end` to its part
-  /// of the time. Looks the name up unless it `has_more`.
+  /// Connects to the next address that accepts, and shortens `end` to that
+  /// address's share of the time. Resolves the name first unless `has_more`.
   descriptor dial(deadline& end, int stop);
 
   bool has_more() const noexcept {
@@ -33,18 +34,19 @@ public:
     return addresses_.size() > 1;
   }
 
-  /// Makes all addresses but the present one untried again.
+  /// Marks all addresses except the current one as untried.
   void rewind();
 
-  /// These three concern the present address.
+  /// Records for all dialers of the process that the current address works, or
+  /// has failed.
   void note_success() const;
 
   void note_failure() const;
 
-  /// Also for another dialer.
+  /// Whether the last use of the current address, by any dialer, has failed.
   bool has_failed() const;
 
-  /// The name, with the present address if it has several.
+  /// The name, followed by the current address if the name has several.
   std::string describe() const;
 
 private:
@@ -52,10 +54,10 @@ private:
   bool is_random_;
   std::vector<internal::socket_address> addresses_;
   std::size_t tried_ = 0;
-  std::string present_;
+  std::string current_address_;
 };
 
-/// Gives up at `end`, or when `stop` becomes readable.
+/// Connects to `to`. Gives up at `end`, or when `stop` becomes readable.
 descriptor dial(const endpoint& to, deadline end, int stop);
 
 } // namespace leasehold::network

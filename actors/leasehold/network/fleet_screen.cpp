@@ -16,7 +16,8 @@ namespace leasehold::network {
 
 namespace {
 
-/// Every pool of every group reads each member's record once a second.
+/// A member's record must be small, because every pool of every group reads it
+/// once a second.
 constexpr std::size_t max_member_bytes = std::size_t{32} * 1024;
 constexpr std::size_t max_wish_bytes = mebibyte;
 
@@ -81,7 +82,8 @@ std::string fleet_screen::refusal_of_wish(const backend::operation& op) const {
     if (!rules_.may_see(work_id))
       return "this node does not serve work " + printable(work_id)
              + "; name only the work of its group";
-    // A cancel hands the unit over to its operator.
+    // The only handover allowed here is a cancel, which hands the unit over to
+    // the operator who has asked for it.
     if (x->kind != fleet::wish_kind::trigger && !internal::operator_in(what.to))
       return "this node's clients cannot hand over work; use the database, or "
              "a node without prefixes";
@@ -125,7 +127,7 @@ fleet_screen::show(backend::listing source, const backend::list_query& wanted) {
     if (!selects(wanted, x.work_id)
         || !(fleet::is_member_record(x.work_id) || screen_wish(x)))
       continue;
-    // Records are reused, also by other groups.
+    // Hide the record's past, because records are reused, also by other groups.
     x.previous_holder_id.clear();
     if (x.history)
       x.history->clear();
@@ -153,7 +155,8 @@ void fleet_screen::screen_members(backend::listing& source) {
     if (!x)
       continue;
     auto& key = family_of[record.work_id] = {group, x->pool, x->digest};
-    // Only one member of a family has the roster, and none while that changes.
+    // Only one member of a family publishes the roster (the list of its units),
+    // and none does while that role moves. So a known family stays known.
     if (group == group_ || before.contains(key)
         || (!x->roster.empty() && names_only_own_work(*x)
             && (fleet::is_whole_roster(x->roster)

@@ -14,24 +14,28 @@
 
 namespace leasehold::network {
 
-/// Keeps the members and wishes of a node's group apart from those of other
-/// groups, in both directions (ADR 53). A group is a set of work prefixes.
+/// Keeps the fleet's records (members and wishes) of a node's group apart from
+/// those of other groups, in reads and in writes (ADR 53). A group is a set of
+/// work prefixes.
 class fleet_screen {
 public:
   explicit fleet_screen(const access_rules& rules);
 
-  /// Marks the state of a member as the group's. Returns why that or a wish
-  /// must not be stored, or nothing.
+  /// Checks a write, and adds the group's name to the state of a member's
+  /// record. Returns why the member or wish must not be stored, or an empty
+  /// string.
   std::string admit(backend::operation& op) const;
 
-  /// For the answer about a member's record, which may have been anybody's.
+  /// Removes the previous holder and state from an outcome for one of the
+  /// fleet's records, which may have belonged to another group.
   static void conceal(backend::outcome& got);
 
-  /// For a notice: leaves only that some member or wish has changed.
+  /// Shortens a work ID in a notification, so that it says only that some
+  /// member or wish has changed.
   static void conceal(std::string& work_id);
 
-  /// The query that `show` needs for `wanted`; nothing if that selects only
-  /// work.
+  /// The query whose result `show` needs to answer `wanted`. Returns nothing if
+  /// `wanted` selects none of the fleet's records.
   static std::optional<backend::list_query>
   source_for(const backend::list_query& wanted);
 
@@ -40,8 +44,9 @@ public:
                                  const backend::list_query& wanted);
 
 private:
-  /// Members that have the same units: their group, pool and digest. The group
-  /// is empty for those that did not come through a node with work prefixes.
+  /// Identifies the members that have the same units, by group, pool name and
+  /// digest of the units. The group is empty for members that did not come
+  /// through a node with work prefixes.
   using family = std::tuple<std::string, std::string, std::uint64_t>;
 
   bool names_only_own_work(const fleet::member& x) const;
@@ -56,8 +61,9 @@ private:
 
   const access_rules& rules_;
   std::string group_;
-  /// As of the last list of members. Pools list them before they report, and
-  /// whatever is missing here counts as another group's.
+  /// The group's families and holders, as of the last list of members. Pools
+  /// list the members before they write their own record. Anything that is
+  /// missing here counts as another group's.
   std::set<family> families_;
   std::set<std::string> holders_;
 };

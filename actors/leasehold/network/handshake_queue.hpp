@@ -10,9 +10,9 @@
 
 namespace leasehold::network {
 
-/// Handshakes are costly, and get the time that a node's established
-/// connections leave. Those that have begun come first, and then the newest,
-/// whose clients are the most likely to be still waiting at their end.
+/// Schedules the handshakes of a node. They are costly, so they get only the
+/// time that established connections leave. Handshakes that have begun come
+/// first, and then the newest, whose clients are the least likely to give up.
 class handshake_queue {
 public:
   /// Newer connections have higher IDs.
@@ -29,12 +29,13 @@ public:
     return waiting_.empty();
   }
 
-  /// An established connection has had work.
+  /// Records that an established connection has had work in this round.
   void note_other_work() noexcept {
     has_other_work_ = true;
   }
 
-  /// For the end of a round. Calls `go_on` with each ID whose turn it is.
+  /// Call it at the end of each round of the event loop. Calls `go_on` with the
+  /// ID of each connection whose handshake may continue.
   template <class F>
   void take_turn(const F& go_on) {
     auto must_share = std::exchange(has_other_work_, false);
@@ -54,7 +55,8 @@ private:
   /// Handshakes go on for this long before others get a turn.
   static constexpr std::chrono::milliseconds turn_time{1};
 
-  /// While established connections have work, they get this many times as long.
+  /// While established connections have work, they get this many times the time
+  /// of the handshakes.
   static constexpr int established_share = 4;
 
   std::set<std::pair<bool, std::uint64_t>> waiting_;

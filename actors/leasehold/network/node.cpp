@@ -31,13 +31,15 @@ namespace {
 constexpr std::chrono::seconds max_handshake_time{5};
 constexpr std::chrono::milliseconds max_drain_time{300};
 
-/// A connection is pending until one of its requests was let in.
+/// The most pending connections. A connection is pending until the node has
+/// accepted one of its requests.
 constexpr std::size_t max_pending = 512;
 
-/// Subscribed actors of one connection.
+/// The most actors that one connection may subscribe to notifications.
 constexpr std::size_t max_sinks = 256;
 
-/// For the buffers of all connections, and again for requests in flight.
+/// The memory limit for the buffers of all connections. Requests in flight have
+/// a second budget of the same size.
 constexpr std::size_t memory_budget = 256 * mebibyte;
 
 using internal::event_loop;
@@ -54,12 +56,13 @@ struct peer {
   std::string address;
   deadline accepted = limit_clock::now();
   std::size_t outstanding = 0;
-  /// For each state that those requests may return, the hash of its work ID.
+  /// The hash of the work ID of each outstanding operation that may return a
+  /// state.
   std::unordered_multiset<std::size_t> states;
-  /// Its part of the node's `buffered_`.
+  /// This connection's part of server::buffered_.
   std::size_t buffered = 0;
   deadline last_request;
-  /// It has made a call with a token.
+  /// The client has made a call with a token, so it probably holds a lease.
   bool is_holder = false;
   /// Its handshake waits for its turn.
   bool awaits_handshake = false;
@@ -124,8 +127,8 @@ private:
     return result;
   }
 
-  /// The timer only ends a round, so that input is read before timeouts are
-  /// checked.
+  /// Wakes the loop after `delay`. The timer does nothing itself, so that `run`
+  /// reads input before it checks timeouts.
   void wake_after(duration delay) {
     loop_.arm(timer_, loop_.now() + delay, [] {});
   }
@@ -136,7 +139,7 @@ private:
         tick();
         wake_after(heartbeat_interval / 2);
       }
-      keep_budget();
+      enforce_memory_budget();
       loop_.run_round();
       continue_handshakes();
     }
@@ -172,7 +175,8 @@ private:
     buffered_ += x.buffered;
   }
 
-  /// Callers may still refer to the peer, so `reap` destroys it later.
+  /// Marks a connection as closed. Callers may still refer to the peer, so
+  /// `reap` destroys it later.
   void close(peer_id id, const std::string& why,
              node_refusal kind = node_refusal::connection) {
     auto& x = peers_.at(id);
@@ -195,7 +199,8 @@ private:
     }
   }
 
-  // Only a few at a time, so that a flood cannot starve the others.
+  // Accepts only a few connections at a time, so that a flood of new ones
+  // cannot starve the established ones.
   void accept_some() {
     for (int i = 0; i < 16; ++i) {
       endpoint from;
@@ -222,7 +227,8 @@ private:
     reap();
     if (pending_.size() < max_pending_)
       return;
-    // A real client is silent for a moment as well.
+    // A real client is silent for a moment too, so prefer silent connections
+    // only if they are the majority.
     auto& group = silent_.size() > pending_.size() / 2 ? silent_ : pending_;
     close(*group.begin(), "it sent no request while others were waiting");
   }
@@ -266,7 +272,8 @@ private:
     if (x.link.session().is_ready())
       return read_from(id);
     auto has_begun = !silent_.contains(id);
-    // After a stall, most of those who are waiting have given up.
+    // Skip the handshake of a client that has hung up. After a stall of the
+    // node, most waiting clients have.
     if (!has_begun && tls_ && (events & EPOLLRDHUP) != 0)
       return close(id, {});
     handshakes_.add(id, has_begun);
@@ -278,7 +285,7 @@ private:
       peers_.at(id).awaits_handshake = false;
       read_from(id);
     });
-    // The next round must not wait.
+    // Post an empty task, so that the next round of the loop does not block.
     if (!handshakes_.empty())
       loop_.inbox()->post([] {});
   }
@@ -294,24 +301,26 @@ private:
     });
   }
 
-  /// Returns false if there is no room. A call with a token gets that of the
-  /// connection which is missed least.
+  /// Makes a pending connection established. Returns false if the node is full.
+  /// For a call with a token, it closes an idle connection to make room.
   bool establish(peer_id id, bool is_holder) {
     if (!pending_.contains(id))
       return true;
     if (established_ >= options_.max_connections) {
-      auto idle = is_holder ? least_needed() : 0;
+      auto idle = is_holder ? eviction_candidate() : 0;
       if (idle == 0)
         return false;
-      close(idle, "it was idle, and " + fullness(), node_refusal::full);
+      close(idle, "it was idle, and " + connection_limit_text(),
+            node_refusal::full);
     }
     pending_.erase(id);
     report_.note_connections(++established_);
     return true;
   }
 
-  /// 0 if all established connections are busy.
-  peer_id least_needed() const {
+  /// The idle connection to close first: one without calls with a token if
+  /// possible, and the least recently used. 0 if all established ones are busy.
+  peer_id eviction_candidate() const {
     peer_id result = 0;
     std::pair lowest{true, deadline::max()};
     for (auto& [id, x] : peers_)
@@ -324,7 +333,7 @@ private:
     return result;
   }
 
-  std::string fullness() const {
+  std::string connection_limit_text() const {
     return "the node has reached its limit of "
            + std::to_string(options_.max_connections)
            + " connections; raise max-connections, or add nodes";
@@ -340,7 +349,7 @@ private:
       throw std::runtime_error{"it sends requests but reads no replies"};
     if (request.content.match_elements<watch_freed>())
       return has_room ? subscribe(id, x, request.sender)
-                      : close(id, fullness(), node_refusal::full);
+                      : close(id, connection_limit_text(), node_refusal::full);
     // Until it is answered, each operation takes more memory than on the wire.
     auto weight
       = request.bytes + 512 * (batch != nullptr ? batch->ops.size() + 1 : 128);
@@ -355,10 +364,10 @@ private:
           is_over_limit = x.outstanding > 0
                           && x.states.count(states.back()) > max_state_copies;
         }
-    // The last quarter is kept for calls with a token.
+    // The last quarter of the budget is reserved for calls with a token.
     auto budget = is_holder ? memory_budget : memory_budget / 4 * 3;
     auto refusal = is_stopping_ ? "the node is shutting down"
-                   : !has_room  ? fullness()
+                   : !has_room  ? connection_limit_text()
                    : is_over_limit
                      ? "too many requests of this client are unanswered"
                    : in_flight_ > budget ? "the node is overloaded"
@@ -388,13 +397,15 @@ private:
   }
 
   void subscribe(peer_id id, peer& x, caf::actor_id sink) {
-    // Actor IDs grow, so the first is the most likely to have ended.
+    // Drop the oldest subscriber, which is the most likely to have ended. It
+    // has the lowest actor ID.
     if (x.sinks.size() == max_sinks)
       x.sinks.erase(x.sinks.begin());
     x.sinks.insert(sink);
     subscribers_.insert(id);
     filter_.watch_releases();
-    // It has missed all earlier releases.
+    // The subscriber has missed all earlier releases. An empty `freed` tells it
+    // that any lease may be free.
     x.link.session().send(sink, {}, outgoing{freed{}});
   }
 
@@ -412,12 +423,14 @@ private:
   /// Sends heartbeats, and closes connections that have timed out.
   void tick() {
     accepting_.change(EPOLLIN);
-    // Good files count even if they are spoiled before the next client comes.
+    // Load changed TLS files now, so that a valid version is kept even if the
+    // files are damaged before the next client connects.
     if (tls_)
       tls_->current();
     auto now = limit_clock::now();
     for (auto& entry : peers_) {
-      // This process may have been suspended, and the heartbeats be unread.
+      // Read before judging the silence: if this process was suspended,
+      // heartbeats may be waiting unread.
       if (now - entry.second.link.last_heard() > options_.max_silence
           && !entry.second.awaits_handshake)
         read_from(entry.first);
@@ -432,8 +445,10 @@ private:
     }
   }
 
-  /// The largest buffer does not count, so that any one reply can be sent.
-  void keep_budget() {
+  /// Closes the connections with the largest buffers until the rest fit into
+  /// the budget. The largest buffer does not count, so that any one reply can
+  /// be sent.
+  void enforce_memory_budget() {
     while (reap(), buffered_ > memory_budget) {
       auto largest
         = std::max_element(peers_.begin(), peers_.end(), [](auto& a, auto& b) {

@@ -11,7 +11,7 @@
 
 namespace leasehold::network {
 
-/// Tells the callbacks and the observer of a node what it does.
+/// Reports what a node does to its callbacks and its observer.
 class node_report {
 public:
   /// What is kept of a request until it is answered.
@@ -21,7 +21,7 @@ public:
     std::vector<backend::operation> fences;
   };
 
-  /// `options` must outlive it.
+  /// `options` must outlive this object.
   explicit node_report(const node_options& options);
 
   static request of(const store_request* batch);
@@ -34,7 +34,7 @@ public:
 
   void note_connections(std::size_t count);
 
-  /// Only for `on_refused`, which hears of one problem a second.
+  /// Reports a problem to `on_refused` only, and at most once a second.
   void log(const std::string& peer, const std::string& why);
 
 private:
@@ -46,7 +46,7 @@ private:
   const node_options& options_;
   std::shared_ptr<node_observer> observer_;
   deadline next_log_ = deadline::min();
-  /// The work IDs of recent breaks.
+  /// The work IDs whose leases clients have recently revoked with a fence.
   std::set<std::string> broken_;
 };
 

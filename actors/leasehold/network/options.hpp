@@ -27,9 +27,9 @@ class store_source;
 
 namespace leasehold {
 
-/// What the clients of a node may do. With both fields empty: everything.
-/// Otherwise they cannot sweep, and of the fleet's records they can read all
-/// but write only their own memberships.
+/// What the clients of a node may do. If both fields are empty, they may do
+/// everything. Otherwise they cannot sweep, and of the fleet's records they can
+/// read all but write only their own memberships.
 struct node_rights {
   /// Clients act only as holders whose ID starts with this.
   std::string holder_prefix = {};
@@ -40,7 +40,7 @@ struct node_rights {
 
 /// Why a node has refused a request, or closed a connection.
 enum class node_refusal : std::uint8_t {
-  /// It has `max_connections`.
+  /// The node has reached `max_connections`.
   full,
   /// Too many requests are unanswered.
   overloaded,
@@ -57,17 +57,19 @@ class node_observer {
 public:
   virtual ~node_observer() = default;
 
-  /// The number of connections that it serves, at the start and after a change.
+  /// Reports the number of established connections, at the start and after each
+  /// change.
   virtual void on_connections(std::size_t /*count*/, std::size_t /*limit*/) {
     // nop
   }
 
-  /// It has answered a request that begins with `operation`.
+  /// The node has answered a request whose first operation is `operation`.
   virtual void on_request(std::string_view /*operation*/, duration /*took*/) {
     // nop
   }
 
-  /// So many operations of that request have ended with `code`.
+  /// In the request just answered, `count` operations of this kind have ended
+  /// with `code`.
   virtual void on_operations(std::string_view /*operation*/, ec /*code*/,
                              std::size_t /*count*/) {
     // nop
@@ -90,9 +92,9 @@ struct node_options {
   /// Larger checkpoints are refused with `state_too_large`.
   std::size_t max_state_bytes = default_max_state_bytes;
 
-  /// Lowered to half of the process's limit on open files. At the limit, a call
-  /// with a token takes the place of an idle connection, and others are
-  /// refused.
+  /// The most connections. It is lowered to half of the process's limit on open
+  /// files. At the limit, the node closes an idle connection for a call with a
+  /// token, and refuses other calls.
   std::size_t max_connections = 4096;
 
   /// A client that sends nothing for this long, not even a heartbeat, is
@@ -104,11 +106,13 @@ struct node_options {
   std::function<void(const std::string& peer, const std::string& why)>
     on_refused = {};
 
-  /// Told after each call whether the store failed, or `none`. Likewise.
+  /// Told after each call whether the store failed; the code is `none` if not.
+  /// Called on the node's thread; must not block or throw.
   std::function<void(ec code, const std::string& detail)> on_store = {};
 
   /// Told that the client at `peer` has ended a lease by a fence. `note` has
-  /// the user and the reason that the client gave. Likewise.
+  /// the user and the reason that the client gave. Called on the node's thread;
+  /// must not block or throw.
   std::function<void(const std::string& peer, const token& tok,
                      const run_note& note)>
     on_break = {};
@@ -116,8 +120,8 @@ struct node_options {
   /// May be null.
   std::shared_ptr<node_observer> observer = {};
 
-  /// The source of its store. With it, clients also learn of a seal, a quota
-  /// and the state of the schema. May be null.
+  /// The source from which the node's store was opened. With it, the node also
+  /// tells clients of the store's seal, quota and schema. May be null.
   std::shared_ptr<const backend::store_source> source = {};
 };
 
@@ -147,14 +151,16 @@ struct peer_options {
   /// sends. Any address other than loopback needs `tls` or `trusted_network`.
   std::string listen = {};
 
-  /// The certificate serves as a client's and, with `listen`, as a server's.
+  /// The files for mutual TLS. The certificate is used as a client certificate,
+  /// and with `listen` also as a server certificate.
   tls_files tls = {};
 
   /// The name that the certificates of other processes must have. Empty: the
   /// host in their contact.
   std::string server_name = {};
 
-  /// Accepts that anyone who can reach `listen` controls this process.
+  /// Allows `listen` without TLS. Anyone who can reach that address then
+  /// controls this process.
   bool trusted_network = false;
 };
 

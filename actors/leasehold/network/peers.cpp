@@ -28,13 +28,15 @@ namespace {
 
 using internal::event_loop;
 
-// For a connection with its handshakes, and for the acknowledgement of bytes.
+// The time limit for making a connection with its handshakes, and for the peer
+// to acknowledge bytes that were sent.
 constexpr std::chrono::seconds peer_limit{5};
 
-/// Accepted connections that have not shown a certificate yet.
-constexpr std::size_t max_strangers = 256;
+/// The most accepted connections that have not shown a certificate yet.
+constexpr std::size_t max_unauthenticated = 256;
 
-/// CAF's heartbeats are the application's business, and off on CAF 0.17.
+/// Turns on TCP keepalive. CAF's own heartbeats cannot be relied on: the
+/// application configures them, and they are off on CAF 0.17.
 void notice_dead_hosts(const descriptor& fd) {
   auto set = [&](int level, int option, std::int64_t value) {
     auto narrow = static_cast<int>(value);
@@ -46,11 +48,11 @@ void notice_dead_hosts(const descriptor& fd) {
   set(IPPROTO_TCP, TCP_USER_TIMEOUT, peer_limit.count() * 1000);
 }
 
-/// Everything that belongs to the thread.
-class switchboard {
+/// Accepts and makes the connections to peers. It runs on the thread of `loop`.
+class peer_connector {
 public:
-  switchboard(caf::actor_system& sys, peer_options options,
-              caf::actor directory)
+  peer_connector(caf::actor_system& sys, peer_options options,
+                 caf::actor directory)
     : options_(std::move(options)), middleman_(sys),
       directory_(std::move(directory)) {
     if (!options_.tls.empty())
@@ -73,10 +75,10 @@ public:
     or_errno(accepting_ ? 0 : -1);
   }
 
-  switchboard(const switchboard&) = delete;
-  switchboard& operator=(const switchboard&) = delete;
+  peer_connector(const peer_connector&) = delete;
+  peer_connector& operator=(const peer_connector&) = delete;
 
-  ~switchboard() {
+  ~peer_connector() {
     loop.inbox()->close();
     internal::inbox::close(caf::actor_cast<caf::strong_actor_ptr>(directory_));
   }
@@ -94,23 +96,26 @@ public:
   }
 
   event_loop loop;
-  /// Absent if it does not listen. Constant.
+  /// The address at which this process listens, if it does. It never changes,
+  /// so any thread may read it.
   std::optional<endpoint> where;
 
 private:
   /// A process that this one connects to.
   struct remote {
-    /// Each address has its own, and all are over by `end`.
+    /// The ID of the current attempt. Each address gets one attempt, and all
+    /// must be over by `end`.
     std::uint64_t attempt = 0;
     deadline end;
     dialer addresses;
-    /// Why the earlier ones failed.
+    /// Why the earlier attempts have failed.
     std::string problems;
-    /// Null during the attempt.
+    /// The peer's directory actor; null until the connection is made.
     caf::actor directory;
     std::vector<peers::on_connect> callers;
     event_loop::timer limit;
-    /// The middleman has the original. Through this copy, an attempt is ended.
+    /// A duplicate of the socket that the middleman owns. Shutting it down ends
+    /// the attempt.
     descriptor socket;
   };
 
@@ -121,7 +126,7 @@ private:
       auto to = std::exchange(x.addresses, dialer{});
       if (!to.has_more())
         to = dialer{parse_endpoint(contact, default_peer_port)};
-      dial_aside(contact, x.attempt, to, x.end);
+      dial_in_background(contact, x.attempt, to, x.end);
     } catch (const std::runtime_error& error) {
       refuse(contact, x.attempt, error.what());
     }
@@ -136,9 +141,10 @@ private:
              });
   }
 
-  /// On a thread of its own, which may outlive this object.
-  void dial_aside(const std::string& contact, std::uint64_t id, dialer to,
-                  deadline end) {
+  /// Resolves and connects on a thread of its own, which may outlive this
+  /// object.
+  void dial_in_background(const std::string& contact, std::uint64_t id,
+                          dialer to, deadline end) {
     internal::start_thread([=, this, home = loop.inbox()]() mutable {
       try {
         auto fd = std::make_shared<descriptor>(to.dial(end, -1));
@@ -214,7 +220,8 @@ private:
       then(*got);
   }
 
-  /// Ends an attempt, unless it is over.
+  /// Fails an attempt unless it is over, and tries the next address if there is
+  /// one.
   void refuse(const std::string& contact, std::uint64_t id,
               const std::string& why) {
     auto* x = find(contact, id);
@@ -238,7 +245,8 @@ private:
     endpoint from;
     auto fd = accept_from(listener_.get(), from);
     if (!fd) {
-      // Out of descriptors or memory: the listener would be ready at once.
+      // The process is out of descriptors or memory. Pause, because the
+      // listener would be ready again at once.
       if (errno != EAGAIN && errno != ECONNABORTED) {
         accepting_.change(0);
         loop.arm(pause_, loop.now() + std::chrono::milliseconds{100},
@@ -249,26 +257,26 @@ private:
     notice_dead_hosts(fd);
     if (!server_tls_)
       return middleman_.serve(std::move(fd), where->port, directory_);
-    if (strangers_.size() >= max_strangers)
-      turn_away(strangers_.begin()->first);
+    if (unauthenticated_.size() >= max_unauthenticated)
+      drop_incoming(unauthenticated_.begin()->first);
     auto id = ++last_id_;
-    loop.arm(strangers_[id], loop.now() + peer_limit,
-             [this, id] { turn_away(id); });
+    loop.arm(unauthenticated_[id], loop.now() + peer_limit,
+             [this, id] { drop_incoming(id); });
     auto on_open = [this, id](descriptor plain) {
-      strangers_.erase(id);
+      unauthenticated_.erase(id);
       middleman_.serve(std::move(plain), where->port, directory_);
     };
     try {
       tunnels_.try_emplace(
         id, loop, std::move(fd), tls_session{server_tls_->current(), ""},
-        tunnel::events{on_open, [this, id](auto&) { turn_away(id); }});
+        tunnel::events{on_open, [this, id](auto&) { drop_incoming(id); }});
     } catch (const std::runtime_error&) {
-      turn_away(id);
+      drop_incoming(id);
     }
   }
 
-  void turn_away(std::uint64_t id) {
-    strangers_.erase(id);
+  void drop_incoming(std::uint64_t id) {
+    unauthenticated_.erase(id);
     tunnels_.erase(id);
   }
 
@@ -281,25 +289,29 @@ private:
   event_loop::watch accepting_;
   event_loop::timer pause_;
   std::uint64_t last_id_ = 0;
-  /// By contact.
+  /// The outgoing connections, by the contact of the peer.
   std::map<std::string, remote> peers_;
   std::map<std::uint64_t, tunnel> tunnels_;
-  /// The tunnels that have not opened yet, and when they are closed.
-  std::map<std::uint64_t, event_loop::timer> strangers_;
+  /// The accepted tunnels whose TLS handshake is not complete, each with the
+  /// timer that closes it.
+  std::map<std::uint64_t, event_loop::timer> unauthenticated_;
 };
 
 class socket_peers final : public peers {
 public:
   socket_peers(caf::actor_system& sys, peer_options options)
-    : board_(std::make_shared<switchboard>(sys, std::move(options),
-                                           make_directory(sys))),
-      thread_(internal::start_thread([board = board_] { board->loop.run(); })) {
+    : connector_(std::make_shared<peer_connector>(sys, std::move(options),
+                                                  make_directory(sys))),
+      thread_(internal::start_thread(
+        [connector = connector_] { connector->loop.run(); })) {
     // nop
   }
 
   ~socket_peers() override {
-    board_->loop.inbox()->post([board = board_.get()] { board->loop.stop(); });
-    // A caller of `connect` may have held the last reference.
+    connector_->loop.inbox()->post(
+      [connector = connector_.get()] { connector->loop.stop(); });
+    // A callback of `connect` may have dropped the last reference on the thread
+    // itself, which cannot join itself.
     if (thread_.get_id() == std::this_thread::get_id())
       thread_.detach();
     else
@@ -307,7 +319,7 @@ public:
   }
 
   caf::expected<std::string> contact(const std::string& wanted) const override {
-    auto& where = board_->where;
+    auto& where = connector_->where;
     if (!where)
       return wanted;
     try {
@@ -326,14 +338,14 @@ public:
   }
 
   void connect(const std::string& contact, on_connect then) override {
-    board_->loop.inbox()->post(
-      [board = board_.get(), contact, fn = std::move(then)] {
-        board->connect(contact, fn);
+    connector_->loop.inbox()->post(
+      [connector = connector_.get(), contact, fn = std::move(then)] {
+        connector->connect(contact, fn);
       });
   }
 
 private:
-  std::shared_ptr<switchboard> board_;
+  std::shared_ptr<peer_connector> connector_;
   std::thread thread_;
 };
 

@@ -23,7 +23,8 @@ namespace {
 using backend::failure;
 using internal::result_of;
 
-/// A session leaves the only address at most this often for a failing store.
+/// If the only address answers that its store fails, a session reconnects at
+/// most this often.
 constexpr std::chrono::seconds reconnect_pause{1};
 
 /// The parts of a reply that have a code and a detail.
@@ -68,23 +69,23 @@ public:
     while (result.size() < ops.size()) {
       auto rest = ops.subspan(result.size());
       store_request request;
-      std::vector<std::size_t> places;
+      std::vector<std::size_t> positions;
       for (auto& op : rest.first(batch_length(rest, message_allowance / 2))) {
         result.push_back(backend::check(op, nodes_->options.max_state_bytes));
         if (result.back().ok()) {
-          places.push_back(result.size() - 1);
+          positions.push_back(result.size() - 1);
           request.ops.push_back(op);
         }
       }
-      if (places.empty())
+      if (positions.empty())
         continue;
       store_reply reply;
       auto why = outage.ok() ? call(std::move(request), reply, end) : outage;
-      if (why.ok() && reply.outcomes.size() != places.size())
+      if (why.ok() && reply.outcomes.size() != positions.size())
         why = {ec::unknown_outcome, ec::none,
                "the node returned the wrong number of outcomes"};
-      for (std::size_t i = 0; i < places.size(); ++i)
-        result[places[i]]
+      for (std::size_t i = 0; i < positions.size(); ++i)
+        result[positions[i]]
           = why.ok() ? std::move(reply.outcomes[i]) : result_of(why);
       // Later operations must not overtake those that may still arrive.
       if (is_outage(why.code))
@@ -168,7 +169,8 @@ private:
     return to_changes(std::move(got));
   }
 
-  /// Tries each node once, for as long as the request has had no effect.
+  /// Sends a request, and tries each node once for as long as the request
+  /// cannot have had an effect.
   template <class Request, class Reply>
   failure call(Request request, Reply& reply, deadline end) {
     constexpr auto writes = !std::is_same_v<Request, list_request>;
@@ -190,8 +192,8 @@ private:
         .append(error.what());
     };
     auto has_reply = false;
-    // The endpoint at which a certificate was refused. That stays the verdict
-    // if nothing listens on its other addresses.
+    // The endpoint at which a certificate was refused. The call reports that
+    // error even if nothing listens on the endpoint's other addresses.
     auto distrusted = count;
     auto& addresses = client_.addresses();
     for (std::size_t i = 0; i < count; i += addresses.has_more() ? 0 : 1) {
@@ -207,8 +209,9 @@ private:
           auto share = connect(first + i,
                                now + (end - now) / static_cast<int>(count - i),
                                i + 1 == count);
-          // Every command starts with a read. If this node's database hangs,
-          // find out while there is time for the next node.
+          // Every command of the program starts with a read. Probe first, to
+          // notice a hanging database while there is still time for the next
+          // node.
           if (!writes && !is_last())
             round_trip(list_request{probe_query()}, share);
         }
@@ -245,7 +248,8 @@ private:
     return has_reply ? failure{} : result;
   }
 
-  /// Judges a node by its answers. False if the next one should be asked.
+  /// Notes from its answers whether a node works. Returns false if the next
+  /// node should be asked.
   template <class Answer>
   bool is_final(std::span<Answer> answers, bool is_last) {
     auto works = false;
@@ -287,11 +291,11 @@ private:
       auto got = round_trip(list_request{probe_query()}, until);
       if (auto* page = content_as<backend::listing>(got);
           page != nullptr && page->code == ec::none)
-        return client_.stay();
+        return client_.close_previous_link();
     } catch (const std::exception&) {
       // The call goes on with the connection that it had.
     }
-    if (!client_.go_back())
+    if (!client_.restore_previous_link())
       client_.move_on();
   }
 
@@ -301,11 +305,11 @@ private:
       share = client_.connect(which, end);
     } catch (const std::runtime_error&) {
       if (!is_last || client_.addresses().has_more()
-          || limit_clock::now() >= end || !client_.go_back())
+          || limit_clock::now() >= end || !client_.restore_previous_link())
         throw;
     }
-    client_.stay();
-    // Between calls, nobody else would send or miss heartbeats.
+    client_.close_previous_link();
+    // Start a thread that sends and checks heartbeats between calls.
     if (!heartbeats_)
       heartbeats_ = internal::start_listener([this](internal::listener_stop) {
         if (std::unique_lock lock{mtx_, std::try_to_lock})

@@ -26,13 +26,15 @@ Result unanswered(ec code) {
   return result_of<Result>({code, ec::none, "the node's store has shut down"});
 }
 
-/// A point on the client's clock means nothing here.
+/// Keeps a relative time limit, and drops an absolute one, because a point on
+/// the client's clock means nothing on the node.
 actor_time relative_only(actor_time limit) {
   return limit >= within(max_duration) ? limit : 0;
 }
 
 listing unless_stale(listing answer) {
-  // The client would take stale rows for current ones.
+  // Refuse the answer of a replica, because the client would take its stale
+  // rows for current ones.
   if (answer.is_replica)
     return result_of<listing>({ec::unavailable, ec::none,
                                "the node's database is a replica; point "
@@ -40,7 +42,8 @@ listing unless_stale(listing answer) {
   return answer;
 }
 
-/// Takes a small state off `room`, and leaves others out of the reply.
+/// Keeps a small state in the reply and subtracts it from `room`. A state that
+/// does not fit is left for a later read, unless it is under 1 KiB.
 void defer_beyond(std::size_t& room, backend::outcome& got) {
   auto bytes = got.ok() && got.previous.state ? got.previous.state->size() : 0;
   if (bytes <= std::min<std::size_t>(room, backend::small_state_bytes))
@@ -79,8 +82,9 @@ struct request_filter::partial_list {
       prefixes.erase(prefixes.begin());
     else
       cursor = rules.cursor_after(page.back().work_id);
-    // A work prefix such as "l" selects the fleet's records too, and the
-    // entities of others.
+    // Filter the rows again: a work prefix such as "l" also matches records
+    // under "leasehold", which belong to the fleet or to other groups'
+    // entities.
     for (auto& x : page)
       if (!rules.hides_work()
           || (!fleet::is_fleet_record(x.work_id) && rules.may_see(x.work_id)))
@@ -94,9 +98,9 @@ struct request_filter::partial_list {
 
   void add_fleet(std::vector<backend::row> shown) {
     fleet.reset();
-    auto place = std::ranges::lower_bound(rows, std::string{reserved_prefix},
-                                          {}, &backend::row::work_id);
-    rows.insert(place, std::make_move_iterator(shown.begin()),
+    auto pos = std::ranges::lower_bound(rows, std::string{reserved_prefix}, {},
+                                        &backend::row::work_id);
+    rows.insert(pos, std::make_move_iterator(shown.begin()),
                 std::make_move_iterator(shown.end()));
     rows.resize(std::min<std::size_t>(rows.size(), request.query.limit));
   }
@@ -193,16 +197,16 @@ void request_filter::execute(store_request request, const on_reply& reply) {
   store_request allowed{{}, relative_only(request.not_after)};
   auto result = std::make_shared<store_reply>();
 
-  /// Of an allowed operation.
-  struct place {
+  /// What the reply needs to know about an operation that goes to the store.
+  struct op_origin {
     std::size_t index;
-    /// The lease that it would free.
+    /// The work ID that the operation frees if it succeeds; otherwise empty.
     std::string freed_id;
     bool is_screened;
     bool may_defer_state;
   };
 
-  std::vector<place> places;
+  std::vector<op_origin> origins;
   for (auto& op : request.ops) {
     auto verdict = backend::check(op, max_state_bytes_);
     auto why = rules_.refusal_of(op);
@@ -212,21 +216,22 @@ void request_filter::execute(store_request request, const on_reply& reply) {
     if (verdict.ok() && !why.empty())
       verdict = result_of({ec::store_failed, not_allowed, std::move(why)});
     if (verdict.ok()) {
-      // A BACKEND releases a grant that comes after the deadline. By then the
-      // client may have recovered it through another node, and be working.
+      // Drop the deadline, because a BACKEND releases a grant that comes after
+      // it. By then the client may have recovered that grant through another
+      // node, and be working.
       if (op.kind == op_kind::acquire && op.request != 0)
         allowed.not_after = 0;
       auto frees = op.kind == op_kind::release || op.kind == op_kind::forget
                    || op.kind == op_kind::fence;
-      places.push_back({result->outcomes.size(), frees ? op.work_id : "",
-                        is_screened, op.may_defer_state()});
+      origins.push_back({result->outcomes.size(), frees ? op.work_id : "",
+                         is_screened, op.may_defer_state()});
       allowed.ops.push_back(std::move(op));
       verdict = unanswered<backend::outcome>(ec::unknown_outcome);
     }
     result->outcomes.push_back(std::move(verdict));
   }
   ask(std::move(allowed), store_reply{},
-      [this, reply, result, at = std::move(places)](store_reply answer) {
+      [this, reply, result, at = std::move(origins)](store_reply answer) {
         freed notice;
         auto room = inline_state_bytes;
         if (answer.outcomes.size() == at.size())
@@ -278,7 +283,8 @@ void request_filter::list_changes(const internal::change_query& wanted,
           if (screen_)
             result.rows = screen_->show(result, whole);
           result = to_listing(changes_in(std::move(result), wanted));
-          // The client then finds the sum wrong, and reads in pages.
+          // If there are too many changes, send none. The client then finds
+          // that the checksum is wrong, and reads all records in pages.
           if (result.rows.size() > max_batch)
             result.rows.clear();
         }

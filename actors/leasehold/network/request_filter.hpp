@@ -24,8 +24,8 @@ class request_filter {
 public:
   using on_reply = std::function<void(outgoing)>;
 
-  /// The store's messages are handled as tasks of `thread`, which must be
-  /// closed before the filter is destroyed.
+  /// The store's messages are handled as tasks in the mailbox `thread`, which
+  /// must be closed before the filter is destroyed.
   request_filter(caf::actor_system& sys, const backend_actor& store,
                  const node_options& options,
                  const std::shared_ptr<internal::mailbox>& thread,
@@ -50,8 +50,8 @@ private:
 
   void on_freed(freed notice);
 
-  /// `then` gets the store's answer on this thread, or `fallback` if that has
-  /// shut down.
+  /// Sends a request to the store. `then` gets the answer on this thread, or
+  /// `fallback` if the store has shut down.
   template <class Request, class Reply, class F>
   void ask(Request request, Reply fallback, F then);
 
@@ -69,7 +69,7 @@ private:
   void note_health(std::span<Answer> answers);
 
   access_rules rules_;
-  /// Only if the rules hide work.
+  /// Set only if the node has work prefixes.
   std::optional<fleet_screen> screen_;
   std::size_t max_state_bytes_;
   decltype(node_options::on_store) on_store_;

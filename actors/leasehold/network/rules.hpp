@@ -17,14 +17,14 @@ namespace leasehold::network {
 
 inline constexpr std::size_t mebibyte = std::size_t{1} << 20;
 
-/// Operations in a request, and rows in a reply.
+/// The most operations in a request, and the most rows in a reply.
 inline constexpr std::uint32_t max_batch = 4096;
 
-/// Acquires and reads of one work ID that a connection has in flight: each may
-/// return the state.
+/// The most acquires and reads of one work ID that a connection may have in
+/// flight, since each may return the state.
 inline constexpr int max_state_copies = 8;
 
-/// Unanswered requests on one connection.
+/// The most unanswered requests on one connection.
 inline constexpr std::size_t max_outstanding = 64;
 
 /// A message may be this much larger than the largest state.
@@ -35,8 +35,8 @@ inline bool may_return_state(const backend::operation& op) noexcept {
          || op.kind == backend::op_kind::read;
 }
 
-/// What a reply includes of the small states that may be deferred, beyond those
-/// under 1 KiB.
+/// How many bytes of small states a reply includes if it may leave them out.
+/// States under 1 KiB are always included.
 inline constexpr std::size_t inline_state_bytes = mebibyte / 4;
 
 /// The second code of a `store_failed` that comes from the node's rights.
@@ -47,7 +47,8 @@ inline bool is_store_fault(ec code, ec also) noexcept {
   return is_outage(code) || (code == ec::store_failed && also != not_allowed);
 }
 
-/// Matches no record, but shows that the store answers, and its time.
+/// A query that matches no record. Its answer shows that the store works, and
+/// has the store's time.
 inline backend::list_query probe_query() {
   return {{}, std::string{reserved_prefix}, {}};
 }
@@ -70,11 +71,11 @@ public:
 
   bool hides_work() const noexcept;
 
-  /// Whether `holder_id` has the holder prefix, if there is one at all.
+  /// Whether the rights have a holder prefix, and `holder_id` starts with it.
   bool owns_holder(std::string_view holder_id) const;
 
-  /// For work. An entity counts as "TYPE:ID". `fleet_screen` decides about the
-  /// fleet's records.
+  /// Whether clients may see the record of a unit or an entity. An entity
+  /// counts as "TYPE:ID". `fleet_screen` decides about the fleet's records.
   bool may_see(std::string_view work_id) const;
 
   /// Disjoint prefixes, in byte order, that cover what is visible of `prefix`.
@@ -90,7 +91,8 @@ public:
 
 private:
   node_rights rights_;
-  /// Each is sorted and disjoint. `visible_` covers the other two.
+  /// The prefixes of visible units, of visible entities, and of both together.
+  /// Each list is sorted and disjoint.
   std::vector<std::string> work_;
   std::vector<std::string> entities_;
   std::vector<std::string> visible_;

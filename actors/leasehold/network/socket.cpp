@@ -39,7 +39,8 @@ address_list resolve(const endpoint& x, deadline end) {
   static std::mutex mtx;
   static auto& running
     = *new std::map<std::string, std::shared_future<address_list>>;
-  // A forked child inherits the entries, but not their threads.
+  // The key includes the process ID, because a forked child inherits the
+  // entries but not their threads.
   auto key = std::to_string(::getpid()) + ' ' + to_string(x);
   std::unique_lock lock{mtx};
   auto& entry = running[key];

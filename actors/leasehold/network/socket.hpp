@@ -39,17 +39,18 @@ std::string to_string(const endpoint& x);
 /// Returns `result`, or throws for errno if it is negative.
 int or_errno(int result);
 
-/// Never empty.
+/// Returns at least one address of `x`, or throws.
 std::vector<internal::socket_address> resolve(const endpoint& x, deadline end);
 
-/// Binds to `where`, and sets it to the actual address and port. If there is a
-/// `refusal`, it is thrown for an address other than loopback.
+/// Binds to `where`, and sets it to the actual address and port. If `refusal`
+/// is not null, an address other than loopback throws an error with that text.
 descriptor listen_on(endpoint& where, const char* refusal = nullptr);
 
-/// Holds -1, with errno set, if there is no connection to accept.
+/// Accepts a connection. If there is none, the descriptor is -1 and errno is
+/// set.
 descriptor accept_from(int listener, endpoint& peer);
 
-/// Gives up at `end`, or when `stop` becomes readable.
+/// Connects to `to`. Gives up at `end`, or when `stop` becomes readable.
 descriptor open_connection(const internal::socket_address& to, deadline end,
                            int stop);
 

@@ -17,7 +17,7 @@ constexpr std::string_view settings_question = "leasehold:store settings";
 constexpr std::string_view seal_question = "leasehold:store seal";
 constexpr std::string_view space_question = "leasehold:store space";
 
-/// Has the fields for any of the questions.
+/// The answer to any of the four questions. Each uses only some of the fields.
 struct store_answer {
   backend::failure found;
   std::string seal;
@@ -41,8 +41,8 @@ void each_key(store_answer& x, F&& f) {
   f("warning", x.space.warning);
 }
 
-std::string look_at(const backend::store_source& source,
-                    std::string_view question) {
+std::string answer_question(const backend::store_source& source,
+                            std::string_view question) {
   store_answer x;
   const auto& parts = source.parts();
   try {
@@ -66,7 +66,8 @@ store_answer ask_node(const std::function<backend::store_ptr()>& open,
                       std::string_view question) {
   auto got = open()->list({.work_id = std::string{question}});
   store_answer x;
-  // The node has just answered a plain list, so this only took too long.
+  // The node has just answered a plain list, so a failure here means only that
+  // the question took too long.
   if (got.code != ec::none)
     x.found.detail = "the node has not finished its look at the database; run "
                      "this with the URL of the database";
@@ -126,10 +127,10 @@ void store_reporter::answer_first() {
   try {
     internal::start_thread([deliver, source = source_, thread = thread_,
                             work_id = questions_.front().work_id] {
-      thread->post(std::bind_front(deliver, look_at(*source, work_id)));
+      thread->post(std::bind_front(deliver, answer_question(*source, work_id)));
     }).detach();
   } catch (const std::exception&) {
-    // Out of threads: it answers as an older node does.
+    // No thread could be started. Send an empty answer, as an older node does.
     thread_->post(std::bind_front(deliver, std::string{}));
   }
 }

@@ -17,18 +17,19 @@
 
 namespace leasehold::network {
 
-/// Makes the parts of a `leasehold://` source ask the node. `parts.open` and
-/// `parts.check_briefly` must be set.
+/// Makes a `leasehold://` source ask its node about the schema, the settings,
+/// the seal and the space of the store. `parts.open` and `parts.check_briefly`
+/// must be set.
 void ask_node_about_store(internal::source_parts& parts);
 
-/// Answers those questions, one at a time and on a thread of its own. Used by
-/// the node's thread.
+/// Answers the questions of `ask_node_about_store` at the node, one at a time
+/// and on a thread of its own. Only the node's thread calls this class.
 class store_reporter {
 public:
   using on_answer = std::function<void(backend::listing)>;
 
-  /// Without a `source`, it answers nothing. `thread` must be closed before the
-  /// reporter is destroyed.
+  /// Without a `source`, the reporter answers nothing. `thread` must be closed
+  /// before the reporter is destroyed.
   store_reporter(std::shared_ptr<const backend::store_source> source,
                  std::shared_ptr<internal::mailbox> thread);
 
@@ -37,7 +38,8 @@ public:
   void ask(const backend::list_query& query, on_answer then);
 
 private:
-  /// Those who ask the same before the answer is begun share it.
+  /// Clients that ask the same question before work on it has begun share one
+  /// answer.
   struct question {
     std::string work_id;
     std::vector<on_answer> askers;
@@ -47,7 +49,7 @@ private:
 
   std::shared_ptr<const backend::store_source> source_;
   std::shared_ptr<internal::mailbox> thread_;
-  /// The first is being answered.
+  /// The open questions. The first one is being answered.
   std::deque<question> questions_;
 };
 

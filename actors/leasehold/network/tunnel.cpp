@@ -12,7 +12,8 @@ namespace leasehold::network {
 
 namespace {
 
-// One side is not read while this much waits for the other.
+// The tunnel stops reading one side while this many bytes wait to be written to
+// the other.
 constexpr std::size_t max_tunnel_backlog = std::size_t{256} * 1024;
 
 } // namespace
@@ -40,7 +41,7 @@ void tunnel::on_event(end& x, std::uint32_t ready) {
       return;
   } catch (const std::runtime_error& error) {
     why = error.what();
-    // The alert tells the other side why.
+    // Send the TLS alert, which tells the other side what went wrong.
     flush();
   }
   std::exchange(tell_.on_end, nullptr)(why);

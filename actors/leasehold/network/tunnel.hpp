@@ -14,10 +14,12 @@ namespace leasehold::network {
 class tunnel {
 public:
   struct events {
-    /// The other side has shown its certificate. Gets the local socket.
+    /// Called when the TLS handshake is complete, with the local socket for the
+    /// middleman.
     std::function<void(descriptor)> on_open;
 
-    /// Must destroy the tunnel. The reason is empty after an orderly end.
+    /// Called when the tunnel has ended, and must destroy it. The reason is
+    /// empty after an orderly end.
     std::function<void(const std::string& why)> on_end;
   };
 
@@ -29,7 +31,7 @@ private:
   struct end {
     descriptor fd;
     internal::event_loop::watch watch;
-    /// What is to be written to it.
+    /// The bytes that wait to be written to `fd`.
     std::string output;
     bool is_closed = false;
   };

@@ -30,7 +30,8 @@ public:
 
   /// Sets, or moves, the deadline of `key`.
   void set(const Key& key, time_point when) {
-    // First, so that an exception leaves no key without a place.
+    // Reserve first, so that an exception cannot leave a key in `when_` that is
+    // missing from the heap.
     if (order_.size() == order_.capacity())
       order_.reserve(2 * order_.size() + 1);
     auto [pos, fresh] = when_.try_emplace(key, deadline{when, order_.size()});
@@ -43,7 +44,7 @@ public:
   void clear(const Key& key) {
     if (auto pos = when_.find(key); pos != when_.end()) {
       auto& last = *order_.back();
-      swap_places(*pos, last);
+      swap_in_heap(*pos, last);
       order_.pop_back();
       if (&last != &*pos)
         sift(last);
@@ -95,8 +96,8 @@ public:
 private:
   struct deadline {
     time_point when;
-    /// In `order_`.
-    std::size_t place;
+    /// The index of this entry in `order_`.
+    std::size_t heap_index;
   };
 
   using entry = std::pair<const Key, deadline>;
@@ -105,32 +106,32 @@ private:
     return std::tie(x.second.when, x.first) < std::tie(y.second.when, y.first);
   }
 
-  void swap_places(entry& x, entry& y) {
-    std::swap(order_[x.second.place], order_[y.second.place]);
-    std::swap(x.second.place, y.second.place);
+  void swap_in_heap(entry& x, entry& y) {
+    std::swap(order_[x.second.heap_index], order_[y.second.heap_index]);
+    std::swap(x.second.heap_index, y.second.heap_index);
   }
 
-  /// Moves `x` up or down to its place.
+  /// Moves `x` up or down the heap until the heap is in order.
   void sift(entry& x) {
-    auto& at = x.second.place;
+    auto& at = x.second.heap_index;
     while (at > 0 && is_before(x, *order_[(at - 1) / 2]))
-      swap_places(x, *order_[(at - 1) / 2]);
+      swap_in_heap(x, *order_[(at - 1) / 2]);
     for (auto child = 2 * at + 1; child < order_.size(); child = 2 * at + 1) {
       if (child + 1 < order_.size()
           && is_before(*order_[child + 1], *order_[child]))
         ++child;
       if (!is_before(*order_[child], x))
         return;
-      swap_places(x, *order_[child]);
+      swap_in_heap(x, *order_[child]);
     }
   }
 
-  /// A binary heap. Each lease has an entry, and a tree would need twice the
-  /// memory.
+  /// A binary heap of the deadlines. It is not a tree, because each lease has
+  /// an entry, and a tree would need twice the memory.
   std::vector<entry*> order_;
   std::unordered_map<Key, deadline> when_;
-  /// Wakes that are still to come, the next one last: nobody can take them
-  /// back, so none is asked for twice.
+  /// The times of the wakes that are still to come, with the earliest last. A
+  /// wake cannot be cancelled, so this list avoids asking for one twice.
   std::vector<time_point> armed_;
   reminder reminder_;
 };

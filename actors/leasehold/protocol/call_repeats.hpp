@@ -17,19 +17,20 @@ namespace leasehold::internal {
 /// The longest that a stop, a close or an exit waits for a release.
 inline constexpr duration longest_release_wait = std::chrono::minutes{1};
 
-/// A call that carries one of these is repeated while the store is away, for as
-/// long as its window lasts. The caller shares it with the LEASE, so it never
-/// leaves the process. Thread-safe.
+/// Controls the retries of a call. A call that carries this object is repeated
+/// during an outage of the store, for as long as its window lasts. The caller
+/// shares the object with the LEASE, so it never leaves the process.
+/// Thread-safe.
 class call_repeats {
 public:
-  /// Nothing is sent again, and the calls fail with their last error. A caller
-  /// that stops waiting for a checkpoint must set this.
+  /// If set, nothing is sent again, and the calls fail with their last error. A
+  /// caller that stops waiting for a checkpoint must set this.
   std::atomic<bool> is_given_up{false};
 
-  /// Somebody cannot go on, or exit, before the answer.
+  /// A caller is blocked until the answer comes, so a long wait is announced.
   std::atomic<bool> is_awaited{false};
 
-  /// Its checkpoint is the last state of a run, and a release will follow.
+  /// The checkpoint is the final state of a run, and a release will follow.
   std::atomic<bool> ends_run{false};
 
   /// No error if no attempt has failed yet.
@@ -52,12 +53,15 @@ using repeats_ptr = std::shared_ptr<call_repeats>;
 
 repeats_ptr make_repeats();
 
-/// Which failures of the store an acquire outlasts, for one ttl at most.
+/// After which failures of the store an acquire is retried, for one ttl at
+/// most.
 enum class acquire_repeats : std::uint8_t {
   never,
-  /// Those after which the lease may be its own, and would lapse unused.
+  /// After failures that leave open whether the lease was granted. Such a lease
+  /// would otherwise lapse unused.
   in_doubt,
-  /// Also any outage that begins after it has found the lease held.
+  /// Like `in_doubt`, and in any outage that begins after the acquire has found
+  /// the lease held.
   once_waiting,
   always,
 };

@@ -23,12 +23,13 @@ struct find_host {
   std::int64_t number = 0;
 };
 
-/// The answer. Its sender is the HOST, unless `session` is 0.
+/// The answer to find_host. Its sender is the HOST, unless `session` is 0.
 struct host_found {
   std::string work_id;
   std::int64_t number = 0;
 
-  /// Names the grant in requests; 0 = nobody serves it, or not yet.
+  /// Identifies the grant in later requests. 0 means that no HOST serves the
+  /// grant, or not yet.
   std::uint64_t session = 0;
 
   /// How many shards the type has at the HOST; 0 for a singleton.
@@ -40,14 +41,15 @@ struct entity_request {
   std::uint64_t session = 0;
   std::string entity;
 
-  /// It must not be delivered later than this after its arrival. A message for
-  /// which nobody waits has max_duration.
+  /// The HOST must not deliver the request later than this after its arrival. A
+  /// message for which nobody waits has max_duration.
   duration time_left{0};
 
   parcel body;
 };
 
-/// Without requests, it asks for a sign of life.
+/// A batch from an ENTITY_ROUTER to a HOST. An empty batch asks whether the
+/// HOST is alive.
 struct entity_requests {
   std::vector<entity_request> items;
 
@@ -74,7 +76,8 @@ struct entity_replies {
 
 // -- within a process ---------------------------------------------------------
 
-/// Only the batch_queue that has sent these items can open them.
+/// A batch within one process. The items are type-erased, so only the
+/// batch_queue that has sent them can read them.
 struct batch_ready {
   std::shared_ptr<void> items;
 };

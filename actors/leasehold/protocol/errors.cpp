@@ -3,7 +3,8 @@
 
 #include "leasehold/compat/error_text.hpp"
 
-// Reading a code needs its type ID, which CAF 1.x declares there.
+// On CAF 1.x, reading an error code needs its type ID, which this header
+// declares.
 #include "leasehold/messages.hpp"
 
 #include <utility>
@@ -31,8 +32,8 @@ bool has_our_context(const caf::error& err) {
              && err.context().match_elements<std::string, std::uint8_t>());
 }
 
-/// Whether an error that is not ours is what the receiver has answered, and not
-/// CAF's report that there is no answer.
+/// Whether `err` is not a leasehold error and is the receiver's own answer, as
+/// opposed to CAF's report that no answer came.
 bool is_foreign_answer(const caf::error& err) {
   auto is_like
     = [&](const caf::error& x) { return err.category() == x.category(); };

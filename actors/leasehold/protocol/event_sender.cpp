@@ -20,7 +20,8 @@ constexpr internal::enum_names<9> slot_events{
   {"acquired", "lost", "backoff", "released", "retired", "dead", "stuck",
    "entity_failed", "gave_up"}};
 
-/// event_kind lists the values of each message's kind in order, from `first`.
+/// Converts an event_kind to the `Kind` of an event message. event_kind lists
+/// the values of that `Kind` in the same order, beginning at `first`.
 template <class Kind>
 constexpr Kind message_kind(event_kind x, event_kind first) {
   return static_cast<Kind>(static_cast<int>(x) - static_cast<int>(first));
@@ -127,7 +128,8 @@ void event_sender::on_event(const event_view& x) {
   auto receiver = caf::actor_cast<caf::actor>(receiver_.lock());
   if (!receiver)
     return;
-  // A unit with attempts left has failed for good, which `dead` tells.
+  // Skip a `slot_gave_up` for a unit that still has attempts. Such a unit has
+  // failed permanently, which the event `dead` reports.
   if (x.note != nullptr && x.note->standing && x.note->standing->attempts != 0
       && !x.note->standing->is_quarantined)
     return;

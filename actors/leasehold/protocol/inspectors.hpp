@@ -22,8 +22,9 @@
   }                                                                            \
   LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, type)
 
-// For types that gained the fields `added`, in parentheses, after they were
-// released: see extended_fields. The other fields refer to `flagged` as `tag`.
+// For types that gained the fields `added` (a list in parentheses) after their
+// release: see extended_fields. `flagged` is the member that carries the flag
+// bit; in the list of released fields, write `tag` for it.
 #define LEASEHOLD_INSPECT_EXTENDED(type, flagged, added, ...)                  \
   template <class Inspector>                                                   \
   inspect_result<Inspector> inspect(Inspector& f, type& x) {                   \
@@ -37,7 +38,8 @@
   }                                                                            \
   LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, type)
 
-// The same for types that gained the fields `later` in another release.
+// Like LEASEHOLD_INSPECT_EXTENDED, for types that gained the further fields
+// `later` in a second release.
 #define LEASEHOLD_INSPECT_EXTENDED_TWICE(type, flagged, added, later, ...)     \
   template <class Inspector>                                                   \
   inspect_result<Inspector> inspect(Inspector& f, type& x) {                   \
@@ -306,8 +308,8 @@ LEASEHOLD_INSPECT(resume_request, field("prefix", x.prefix),
 LEASEHOLD_INSPECT(resume_report, field("withdrawn", x.withdrawn),
                   field("remaining", x.remaining))
 
-// No released field has room for a flag, so `finish` follows the reason, behind
-// a NUL. Earlier versions refuse such a reason.
+// No released field has room for a flag bit, so `finish` is appended to
+// `reason`, after a NUL. Earlier versions refuse such a reason.
 template <class Inspector>
 inspect_result<Inspector> inspect(Inspector& f, handover_request& x) {
   auto reason = x.reason;
@@ -349,8 +351,8 @@ LEASEHOLD_INSPECT_EXTENDED(trigger_report, x.was_running,
                            field("number", x.number), field("was_running", tag),
                            field("ending", x.ending), field("note", x.note))
 
-// As in handover_request: the prefix and each further unit follow the work ID,
-// behind a NUL.
+// No released field has room for a flag bit, so `prefix` and `work_ids` are
+// appended to `work_id`, each after a NUL.
 template <class Inspector>
 inspect_result<Inspector> inspect(Inspector& f, reset_request& x) {
   auto names = x.work_id;

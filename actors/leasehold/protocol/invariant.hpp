@@ -13,7 +13,8 @@ namespace leasehold::internal {
 /// Writes one line to standard error.
 void log_line(const std::string& text);
 
-/// Is offered each of those lines first, and returns whether it has taken it.
+/// If set, log_line offers each line to this function first, which returns
+/// whether it has taken the line.
 extern std::atomic<bool (*)(const std::string&)> log_taker;
 
 /// Reports that `invariant` does not hold for a unit, and returns the text of
@@ -23,7 +24,8 @@ extern std::atomic<bool (*)(const std::string&)> log_taker;
 /// environment, as in all tests, the process then aborts.
 std::string broken(std::string_view invariant, std::string_view work_id);
 
-/// Gets the reports instead, if it is set. Set it while no actor runs.
+/// If set, gets the reports of `broken` instead of the log. Set it only while
+/// no actor runs.
 extern std::function<void(const std::string&)> on_broken_invariant;
 
 } // namespace leasehold::internal

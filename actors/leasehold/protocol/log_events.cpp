@@ -19,7 +19,8 @@ constexpr std::chrono::minutes log_period{1};
 /// What has gone wrong; empty for other events.
 std::string problem_in(const event_view& x) {
   auto code = x.result.code;
-  // A refusal is the normal course, and a loss has an event of its own.
+  // A refusal is normal, and a loss has an event of its own, so neither is
+  // logged as a failed call.
   auto call = [code](const char* text) {
     return code == ec::none || code == ec::lease_held || code == ec::not_due
                || code == ec::cancelled || code == ec::fenced
@@ -126,7 +127,7 @@ public:
               + (got.detail.starts_with(to_string(got.code) + ':')
                    ? std::string{got.detail}
                    : render(got.code, got.also, std::string{got.detail}));
-    // The detail of a failure is the work's own text.
+    // Replace control characters, since the detail may be any text of the work.
     std::ranges::replace_if(
       line, [](unsigned char c) { return c < ' ' || c == 0x7f; }, ' ');
     options_.write(is_problem, line + *note);
@@ -139,7 +140,8 @@ private:
     std::uint64_t left_out = 0;
   };
 
-  /// What to add to the line of a problem; nothing if it is to be left out.
+  /// Applies the rate limit to a problem. Returns the text to append to its
+  /// line, or nothing if the line must be left out.
   std::optional<std::string> admit(const event_view& x) {
     auto& own = quotas_[{x.kind, x.result.code}];
     if (auto now = options_.clock->now(); now >= own.until)

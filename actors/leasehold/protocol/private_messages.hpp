@@ -22,7 +22,7 @@ namespace leasehold::internal {
 /// An actor to itself: process what has been queued.
 struct flush {};
 
-/// An alarm went off; the state says what for.
+/// A timer has fired. The receiver's own state says what is due.
 struct wake {};
 
 /// See slot/semaphore_place.hpp.
@@ -30,9 +30,9 @@ class semaphore_place;
 
 /// POOL to SLOT: the permit to acquire.
 struct slot_go {
-  /// Whether to leave the waiting to the LEASE, which asks the store for all of
-  /// its callers at once. Not where permits are scarce: a slot that waits would
-  /// keep one from a slot that could work.
+  /// Whether the acquire waits in the LEASE, which polls the store for all of
+  /// its callers at once. False if permits are scarce, because a waiting SLOT
+  /// would keep its permit from a SLOT that could work.
   bool wait = false;
   backend::due_rule due{};
   /// Null unless the pool has a semaphore.
@@ -50,8 +50,8 @@ struct slot_asks {
   std::uint32_t index = 0;
   std::int64_t number = 0;
   ec due_ignored = ec::none;
-  /// A digest of the state, if the last run was no success or its state must
-  /// be cleared; else 0, and the unit has no failures.
+  /// A digest of the stored state, if the last run was no success or its state
+  /// must be cleared. Otherwise 0, which means that the unit has no failures.
   std::uint32_t state = 0;
   /// The unit has never had a holder.
   bool is_new = false;
@@ -60,25 +60,28 @@ struct slot_asks {
 /// The answer to slot_asks: start the work.
 struct slot_start {
   std::int64_t number = 0;
-  /// The due time and the standing. Without a standing, the SLOT goes by the
-  /// failures that it has seen itself.
+  /// The due time of the run, and in `standing` the unit's failure count. If
+  /// `standing` is absent, the SLOT uses the failures that it has seen itself.
   run_note note{};
-  /// The real predecessor, if marks came after it. Has no state.
+  /// The previous real run, if later entries in the history are only marks:
+  /// grants under which no work was done. Its `state` is not set.
   std::optional<prior> found{};
-  /// The state is that of a success, or of another due time.
+  /// The stored state is left from a success or from another due time, so
+  /// `afresh` clears it.
   bool has_spent_state = false;
-  /// Clear it even without `afresh`.
+  /// Clear the stored state even without `afresh`.
   bool discards_state = false;
 };
 
-/// The other answer: release the grant unused.
+/// The negative answer to slot_asks: release the grant unused.
 struct slot_give_back {
   std::int64_t number = 0;
   ec code = ec::none;
   std::string detail{};
 };
 
-/// POOL or RUNNER to SLOT: stop the work of this grant, for a wish or a share.
+/// POOL or RUNNER to SLOT: stop the work of this grant, because of a pause, a
+/// handover or the pool's share.
 struct slot_interrupt {
   std::int64_t number = 0;
   ec code = ec::none;
@@ -94,16 +97,17 @@ bool from_string(std::string_view name, unit_phase& x);
 
 bool from_integer(std::uint8_t raw, unit_phase& x);
 
-/// What the run that has just ended says about this member.
+/// How the run that has just ended counts in this pool's own record of
+/// successes and failures.
 enum class run_tally : std::uint8_t { none, succeeded, failed, unstarted };
 
-/// SLOT to POOL: the unit has moved on, and is still the SLOT's or has ended.
+/// SLOT to POOL: the unit is in a new active phase, or has ended.
 struct slot_is {
   std::uint32_t index = 0;
   unit_phase phase{};
   bool yielded = false;
   run_tally tally = run_tally::none;
-  /// Its worker has not ended, and its lease is left to lapse.
+  /// The worker has not ended, and its lease is left to lapse.
   bool is_stuck = false;
 };
 
@@ -112,9 +116,9 @@ struct slot_sleeps {
   std::uint32_t index = 0;
   duration pause{0};
 
-  /// not_due: the due time is done or missed. lease_held: another holder has
-  /// it. work_failed: the work failed here. store_failed or an outage: the
-  /// acquire has failed.
+  /// Why the unit rests. `not_due`: the due time is done or missed.
+  /// `lease_held`: another holder has the unit. `work_failed`: the work has
+  /// failed here. `store_failed` or an outage: the acquire has failed.
   ec cause = ec::none;
   run_tally tally = run_tally::none;
 };
@@ -128,9 +132,9 @@ struct slot_yields {
 /// To a LEASE: answer when the releases that have begun are over, their windows
 /// have ended, or they have been awaited for longest_release_wait.
 struct await_releases {
-  /// Selects them by work ID; null means all.
+  /// Selects the releases by work ID; null means all.
   std::function<bool(const std::string&)> covers{};
-  /// Do not repeat them any more, and end all waits for them.
+  /// Stop retrying the selected releases, and end all waits for them.
   bool gives_up = false;
 };
 
@@ -144,7 +148,7 @@ struct run_report {
   ec also = ec::none;
   std::string detail;
 
-  /// The exit that was stored, none if none was.
+  /// The exit mode that the store has recorded, or `none` if there is none.
   exit_mode recorded = exit_mode::none;
 
   /// fenced or lease_window_exhausted if the lease was lost, else none.

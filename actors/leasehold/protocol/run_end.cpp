@@ -8,8 +8,8 @@ namespace leasehold::internal {
 
 namespace {
 
-/// Sets `work`, `is_overdue` and `reason`. Returns the exit that was declared,
-/// if it stands.
+/// Sets `work`, `is_overdue` and `reason` of the verdict. Returns the exit that
+/// the work has declared if that is valid, and otherwise `none`.
 exit_mode judge_work(const run_facts& x, run_verdict& out) {
   out.work = x.work;
   out.reason = x.reason;
@@ -18,8 +18,8 @@ exit_mode judge_work(const run_facts& x, run_verdict& out) {
     out.work = ec::work_failed;
     declared = exit_mode::none;
   }
-  // Work that retires is complete, whatever it was asked. Work that declares
-  // its exit also gives the reason.
+  // Work that retires is complete, even if it was asked to stop. Work that
+  // declares its exit also gives its own release reason.
   if (out.work == ec::retire || declared != exit_mode::none)
     return declared;
   if (x.is_overdue || x.is_stalled) {
@@ -30,7 +30,8 @@ exit_mode judge_work(const run_facts& x, run_verdict& out) {
   }
   if (out.reason == release_reason::none)
     out.reason = x.stop;
-  // The end of its HOLD stops a function, and ends an actor normally.
+  // If the HOLD ended without a loss, a function was stopped and an actor ended
+  // normally. Neither counts as a success.
   if (x.is_dropped && out.work == ec::none) {
     if (out.reason == release_reason::none)
       out.reason = release_reason::stop;
@@ -65,7 +66,7 @@ void judge_held(const run_facts& x, exit_mode declared, run_verdict& out) {
   }
 }
 
-/// The same for a lease that is lost.
+/// Sets `release` and `result` for a lease that is lost.
 void judge_lost(const run_facts& x, exit_mode declared, run_verdict& out) {
   // Work that threw, or had to be killed, gave no result of its own.
   auto has_thrown = out.work == ec::work_threw;
@@ -156,7 +157,8 @@ bool shows_release(const backend::listing& found,
     if (run.number == release.number && run.holder_id == release.holder_id)
       return run.ending != run_ending::crashed && run.ending != run_ending::lost
              && run.ending != run_ending::broken;
-  // A fence keeps the holder, and the exit of the run before.
+  // Without a history, use the record's previous exit. It is valid only if the
+  // holder has changed, because a fence keeps both the holder and that exit.
   return row.holder_id != release.holder_id
          && row.previous_holder_id == release.holder_id
          && row.previous_exit == release.exit;

@@ -15,9 +15,9 @@ namespace leasehold::internal {
 
 /// Who gave the result of a run.
 enum class result_source : std::uint8_t {
-  /// The worker or one of its children has reported it.
+  /// The worker or one of its children has reported the result.
   work,
-  /// The worker has ended without one, so it follows from its exit reason.
+  /// The worker has ended without a result, so its exit reason decides.
   exit,
   /// The work never began.
   nobody,
@@ -31,19 +31,21 @@ struct run_facts {
   bool has_state = false;
   exit_mode declared = exit_mode::none;
   release_reason reason = release_reason::none;
-  /// Its note says how the run has ended.
+  /// The note of the result says how the run has ended.
   bool has_ending = false;
   result_source source = result_source::work;
-  /// A child has not handled all that was sent to it.
+  /// After a success, a child has not handled all messages that were sent to
+  /// it.
   bool is_cut_short = false;
 
   // -- why the hold ended -----------------------------------------------------
 
   /// Why the work was asked to stop, if that was no fault of its own.
   release_reason stop = release_reason::none;
-  /// It was asked to stop for its time limit.
+  /// The work was asked to stop because of its time limit.
   bool is_overdue = false;
-  /// It was asked to stop for lack of progress, which no result makes good.
+  /// The work was asked to stop for lack of progress. The run then fails,
+  /// whatever its result.
   bool is_stalled = false;
   /// The HOLD ended before the run did, without a loss.
   bool is_dropped = false;
@@ -53,7 +55,8 @@ struct run_facts {
   // -- the rules of this run --------------------------------------------------
 
   bool afresh = false;
-  /// Nothing of the work runs any more, even if it threw.
+  /// Release the lease even if the work threw, because nothing of the work runs
+  /// any more.
   bool releases_thrower = false;
 
   // -- the answers of the store, once it has given them -----------------------
@@ -62,19 +65,20 @@ struct run_facts {
   std::optional<ec> released = {};
 };
 
-/// The facts that a result states by itself.
+/// The facts that follow from a work_result alone.
 run_facts facts_in(const work_result& result);
 
-/// What a run amounts to, if the store confirms all that it has not answered.
+/// The outcome of a run. Calls that the store has not answered yet are assumed
+/// to succeed.
 struct run_verdict {
-  /// What the work has achieved, which may be less than it said.
+  /// What the work has achieved, which may be less than it has reported.
   ec work = ec::none;
-  /// Its time limit, or its lack of progress, has made it fail.
+  /// The run has failed because of its time limit or its lack of progress.
   bool is_overdue = false;
 
-  /// Its final state must be stored next.
+  /// The final state must be stored next.
   bool stores_state = false;
-  /// Then the lease is released with this exit; none = leave it alone.
+  /// The exit mode for the release after that; `none` means no release.
   exit_mode release = exit_mode::none;
   release_reason reason = release_reason::none;
 
@@ -86,11 +90,11 @@ struct run_verdict {
   run_tally tally = run_tally::none;
 };
 
-/// The one place that decides what the end of a run means. Fenced comes first,
-/// then a lost window, then what the work said. What is lost is not stored, and
-/// is released only with a declared exit: otherwise the successor must read
-/// `expired`. After a stop, only work that retires or declares its exit is a
-/// success, and after a loss none is.
+/// Decides what the end of a run means; no other code does. A fence has
+/// priority, then a lost window, then the work's own result. After a loss, no
+/// state is stored, and the lease is released only if the work has declared an
+/// exit: otherwise the successor must find `expired`. After a stop, a run is a
+/// success only if it retires or declares its exit. After a loss, it never is.
 run_verdict verdict_on(const run_facts& facts);
 
 /// Success and retirement are the two ways in which work does not fail.
@@ -101,14 +105,14 @@ inline bool did_not_fail(ec work) {
 /// Whether `code` says that the lease itself was lost.
 bool is_loss(ec code);
 
-/// Tells the history that the holder of a lapsed lease has not crashed. `why`
-/// is `fenced`, `lease_window_exhausted`, or how its release failed. Keeps what
-/// the `last` note says, including an ending.
+/// The note that tells the history that the holder of a lapsed lease has not
+/// crashed. `why` is `fenced`, `lease_window_exhausted`, or the error of the
+/// release. The note is based on `last`, and keeps an ending that `last` has.
 run_note loss_note(ec why, run_note last = {});
 
-/// What to declare for a lease that was granted but not used: the exit that was
-/// found, so that work that was finished or retired does not read as a partial
-/// run; abandoned if that cannot be declared.
+/// The exit mode for the release of a lease that was granted but not used. It
+/// is the exit that was found, so that finished or retired work does not look
+/// like a partial run. It is `abandoned` if a release cannot declare that exit.
 exit_mode unused_exit(exit_mode found);
 
 /// Gives back a lease that was granted and not used. If there was no record
@@ -119,8 +123,8 @@ backend::operation undo(const token& tok, exit_mode found);
 /// be on its way and end the lease at any time.
 bool is_released(ec got);
 
-/// Whether a record that has passed to another grant shows that `release` had
-/// taken effect before.
+/// Whether the record in `found`, which has a newer grant, shows that `release`
+/// took effect before that grant.
 bool shows_release(const backend::listing& found,
                    const backend::operation& release);
 

@@ -15,11 +15,11 @@ LEASEHOLD_LOCAL_MESSAGE(leasehold::keep)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::await_releases)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::look_request)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::look_reply)
-// A SLOT is in the process of its POOL.
+// These stay in one process, because a SLOT is in the process of its POOL.
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::slot_go)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::slot_asks)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::slot_start)
-// These come from the process of their HOST or ENTITY_ROUTER.
+// These are sent only within the process of their HOST or ENTITY_ROUTER.
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::batch_ready)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::route_failed)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::shard_granted)
@@ -32,8 +32,9 @@ namespace leasehold::internal {
 
 using leasehold::inspect;
 
-// CAF 0.17 knows a type by its name as it is spelled below. Under their plain
-// names, version 0.1 accepts these messages and ignores their fields.
+// CAF 0.17 identifies a type by its name as it is spelled below. This alias
+// gives the fleet's messages new names, because under their plain names version
+// 0.1 would accept them and ignore their fields.
 namespace fleet2 = leasehold::fleet;
 
 } // namespace leasehold::internal
@@ -169,7 +170,7 @@ CAF_BEGIN_TYPE_ID_BLOCK(leasehold, LEASEHOLD_FIRST_TYPE_ID)
   CAF_ADD_TYPE_ID(leasehold, (leasehold::work_list_actor))
 CAF_END_TYPE_ID_BLOCK(leasehold)
 
-// The range that the guide reserves.
+// The documentation reserves 250 type IDs for leasehold.
 static_assert(caf::id_block::leasehold::end - caf::id_block::leasehold::begin
               <= 250);
 

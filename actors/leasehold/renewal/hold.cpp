@@ -24,7 +24,8 @@ std::shared_ptr<std::atomic<bool>> hold::new_busy_flag(const hold_actor& whom) {
   if (auto* flags = shared_by<busy_flags>(whom)) {
     std::lock_guard guard{flags->mtx};
     auto& all = flags->all;
-    // Pruning only a full vector keeps the cost of a child constant.
+    // Remove unused flags only when the vector is full, so that adding a flag
+    // takes amortized constant time.
     if (all.size() == all.capacity()) {
       std::erase_if(all, [](auto& x) { return x.use_count() == 1; });
       all.reserve(2 * all.size());

@@ -10,40 +10,44 @@
 
 namespace leasehold::internal {
 
-/// One flag for each worker under a lease, set while it runs a handler.
+/// One flag for each worker under a lease. A flag is set while its worker runs
+/// a handler.
 struct busy_flags {
   std::mutex mtx;
   std::vector<std::shared_ptr<std::atomic<bool>>> all;
 };
 
-/// The last checkpoint that the store has confirmed under a lease. The LEASE
-/// keeps it up to date while it `is_watched`.
-struct progress_mark {
+/// The last checkpoint that the store has confirmed under a lease. The SLOT
+/// sets `is_watched` if it checks for progress; the LEASE then keeps this up to
+/// date.
+struct last_checkpoint {
   std::atomic<bool> is_watched{false};
-  /// A digest, written before `at`.
+  /// A digest of the checkpoint's state. The LEASE writes it before `at`.
   std::atomic<std::uint32_t> state{0};
   std::atomic<caf::actor_clock::time_point> at{};
 };
 
-/// See hold_actor. Has no timer and sends nothing: its LEASE or RENEWAL ends it
-/// by an exit message, whose reason becomes its own.
+/// Implements hold_actor. A HOLD has no timer of its own. Its LEASE or RENEWAL
+/// ends it by an exit message, and its monitors then get a down message with
+/// the reason of that exit message.
 class hold : public passive_actor<get_token, token>,
              public shares<busy_flags>,
-             public shares<progress_mark> {
+             public shares<last_checkpoint> {
 public:
   hold(caf::actor_config& cfg, token tok);
 
   const char* name() const override;
 
-  /// Whether anything besides its LEASE monitors it or is attached to it.
+  /// Whether anything besides the LEASE monitors the HOLD or is attached to it.
   /// True for an actor of another class, whose monitors are unknown.
   static bool is_watched(const hold_actor& whom);
 
-  /// For a worker under this lease, to set while it runs a handler.
+  /// Returns a new flag, which a worker under this lease sets while it runs a
+  /// handler.
   static std::shared_ptr<std::atomic<bool>>
   new_busy_flag(const hold_actor& whom);
 
-  /// Whether any of those flags is set.
+  /// Whether any worker under this lease is running a handler.
   static bool is_busy(const hold_actor& whom);
 
 protected:

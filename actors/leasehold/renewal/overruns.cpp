@@ -26,7 +26,8 @@ void report_overrun(const keep& lost, const lease_options& options) {
     std::abort();
 }
 
-// A RENEWAL that is ending waits for a handler this much longer at most.
+// How often a running handler is checked. An ending RENEWAL therefore notices
+// within this time that the handler has returned.
 constexpr duration overrun_poll = std::chrono::milliseconds{100};
 
 } // namespace
@@ -39,8 +40,9 @@ void overruns::clear() {
 bool overruns::add(const keep& ended, time_point now) {
   if (!hold::is_busy(ended.hold))
     return false;
-  // A stop token may fire only as the window ends. Work that obeys it gets a
-  // part of the margin to return, which is over before the lease is.
+  // A stop token may fire only as the window ends, so work that obeys it needs
+  // some time to return. It gets a part of the margin, which ends before the
+  // lease does.
   auto leeway = std::min<duration>(ended.terms->margin / 2,
                                    std::chrono::milliseconds{100});
   auto limit

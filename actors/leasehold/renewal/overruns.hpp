@@ -14,14 +14,15 @@ class overruns {
 public:
   using time_point = caf::actor_clock::time_point;
 
-  /// For a lease that is no longer renewed: watches it if a handler is running.
+  /// Takes a lease that is no longer renewed, and watches it if one of its
+  /// workers is still running a handler.
   template <class Self, class Handle>
   void watch(Self* self, const Handle& to, const keep& ended) {
     if (add(ended, self->clock().now()))
       alarms_.arm(self, to);
   }
 
-  /// Call it on each `wake`.
+  /// Checks the watched leases that are due. Call it on each `wake`.
   template <class Self, class Handle>
   void look(Self* self, const Handle& to, const lease_options& options) {
     auto now = self->clock().now();
@@ -39,7 +40,7 @@ public:
 private:
   struct entry {
     keep held;
-    /// When its handler must have returned.
+    /// The time by which the running handler must have returned.
     time_point limit;
   };
 
@@ -47,7 +48,7 @@ private:
 
   void check(caf::actor_id id, time_point now, const lease_options& options);
 
-  /// By the ID of the HOLD.
+  /// The watched leases, by the actor ID of their HOLD.
   std::unordered_map<caf::actor_id, entry> watched_;
   alarms<caf::actor_id> alarms_;
 };

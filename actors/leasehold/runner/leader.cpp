@@ -59,7 +59,7 @@ duration pause_before(const run_report& got, duration idle, duration backoff,
       return jittered(idle > duration::zero() ? std::min(idle, max_duration)
                                               : std::chrono::seconds{1},
                       fraction);
-    // The caller's own limit.
+    // The caller has cancelled or run out of time, so reply at once.
     if (got.code == ec::cancelled || got.code == ec::deadline_exceeded)
       return duration::zero();
   }
@@ -68,7 +68,7 @@ duration pause_before(const run_report& got, duration idle, duration backoff,
 
 namespace {
 
-/// See term_handler.
+/// The term_handler of a LEADER: tells the observer how a term has ended.
 struct term_end {
   duration operator()(const run_report& got, bool is_stopped) const {
     if (got.lost != ec::none)

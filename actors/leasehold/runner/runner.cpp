@@ -33,9 +33,9 @@ caf::error check(const runner_options& options) {
 
 namespace internal {
 
-/// See runner_actor and leader_actor; README.md has the stages of a call. One
-/// SLOT per attempt. If it is killed before them, they are stopped as by
-/// stop_runs.
+/// Implements runner_actor and leader_actor; README.md has the stages of a
+/// call. It spawns one SLOT for each attempt. If it is killed, its SLOTs are
+/// stopped as by stop_runs.
 class runner : public runner_impl::base {
 public:
   runner(caf::actor_config& cfg, std::shared_ptr<const slot_options> options,
@@ -83,7 +83,8 @@ protected:
   }
 
   void on_exit() override {
-    // Not an exit message: a SLOT must end its work, and give back its lease.
+    // Send slot_stop and not an exit message, because a SLOT must end its work
+    // and give back its lease.
     for (auto& [id, x] : std::exchange(calls_, {})) {
       if (x.actor)
         post_anon(x.actor, slot_stop{});
@@ -99,15 +100,17 @@ protected:
 private:
   using time_point = caf::actor_clock::time_point;
 
-  /// Between reads of the wishes, and between attempts during an outage.
+  /// The time between reads of the wishes (pauses and handovers), and between
+  /// attempts during an outage.
   static constexpr duration poll_interval = std::chrono::seconds{1};
 
   static constexpr std::int64_t second_us = 1'000'000;
 
-  /// Short, since the store may be why the lease was lost.
+  /// How long to wait for the note about a loss. It is short, since an outage
+  /// of the store may be why the lease was lost.
   static constexpr duration loss_note_timeout = std::chrono::milliseconds{500};
 
-  /// Wishes are polled in the stages up to `admitting`.
+  /// The order matters: wishes are polled in the stages up to `admitting`.
   enum class call_stage : std::uint8_t {
     reading,
     blocked,
@@ -123,13 +126,13 @@ private:
     run_work request;
     caf::typed_response_promise<run_result> promise;
     call_stage stage = call_stage::resting;
-    /// Set while attempting and admitting.
+    /// The call's SLOT. Set in the stages `attempting` and `admitting`.
     slot_impl actor{};
-    /// The fencing token of that SLOT, once its work is admitted.
+    /// The fencing token of the SLOT's grant once its work may start; else 0.
     std::int64_t number = 0;
     time_point deadline{};
     time_point began{};
-    /// Of the last run.
+    /// The report of the last run.
     run_report report{};
     bool awaits_holder = false;
     bool is_stopped = false;
@@ -196,7 +199,8 @@ private:
     if (!reason || exit_reason_)
       return;
     exit_reason_ = reason;
-    // Whoever sent the exit message may be destroying what these refer to.
+    // Drop the policy's callbacks, because the sender of the exit message may
+    // be destroying what they refer to.
     policy_ = {};
     if (calls_.empty())
       quit_if_done();
@@ -212,7 +216,8 @@ private:
     after_releases(this, options_->lease, {}, [this] { quit(exit_reason_); });
   }
 
-  /// A copy, since a call may end while the others are visited.
+  /// Returns a copy of the list, since a call may end while the others are
+  /// visited.
   std::vector<call*> all_calls() {
     std::vector<call*> result;
     result.reserve(calls_.size());
@@ -221,7 +226,8 @@ private:
     return result;
   }
 
-  /// Changes the stage, and calls on_alarm at `until` if it lasts that long.
+  /// Changes the stage of a call. If the call is still in that stage at
+  /// `until`, on_alarm is called.
   void enter(call& x, call_stage stage, time_point until = time_point::max()) {
     auto polled = std::exchange(x.stage, stage) <= call_stage::admitting;
     auto polls = stage <= call_stage::admitting;
@@ -264,7 +270,8 @@ private:
       attempt(x, timeout);
   }
 
-  /// Attempts, waits or gives up, by the last read of the wishes.
+  /// Starts an attempt, waits or gives up, according to the last read of the
+  /// wishes.
   void decide(call& x) {
     if (x.is_stopped)
       return end_run(x, stopped_before_start());
@@ -282,8 +289,9 @@ private:
       end_run(x, std::move(refusal));
   }
 
-  /// Whether the attempt must not wait, so that on_wait learns of the holder.
-  /// Foreign work often serves as a lock, and keeps its turn instead.
+  /// Whether the next attempt is a probe: one that does not wait, so that
+  /// on_wait learns who the holder is. Foreign work never probes, because it
+  /// often serves as a lock and must keep its position among the waiters.
   bool is_probe(const call& x) const {
     return x.request.wait && policy_.on_wait && !x.awaits_holder
            && !options_->foreign;
@@ -311,7 +319,8 @@ private:
   void on_report(call& x, run_report got) {
     x.actor = nullptr;
     auto code = got.tok.empty() ? got.code : ec::none;
-    // At its deadline, a call has only run out of patience.
+    // Report a failure of the store. `deadline_exceeded` at the call's own
+    // deadline is none, but only the end of the wait.
     if ((is_outage(code) || code == ec::store_failed) && !x.is_stopped
         && (code != ec::deadline_exceeded || clock().now() < x.deadline))
       options_->observer->on_slot_backoff(x.request.work_id, {}, code,
@@ -324,21 +333,22 @@ private:
       enter(x, call_stage::retrying, clock().now() + poll_interval);
     else if (is_outage(code) && policy_.waits_out_outages && x.request.wait
              && x.is_stopped)
-      // The stop has ended the wait; the outage would not have.
+      // The call would have waited out the outage, so report the stop instead.
       end_run(x, stopped_before_start());
     else
       end_run(x, std::move(got));
   }
 
-  /// A waiting acquire outlasts an outage in the LEASE. The read and the probe
-  /// before it get the same time here.
+  /// Whether the call goes on after an outage. The LEASE retries a waiting
+  /// acquire for one ttl, and the read of the wishes and the probe before that
+  /// acquire get the same time here.
   bool outlasts_outage(const call& x) {
     auto* facts = fleet::facts_of(options_->lease);
     return policy_.waits_out_outages
            || (facts != nullptr && clock().now() < x.began + facts->ttl);
   }
 
-  /// Whether the call outlasts this refusal; if so, tells on_wait.
+  /// Whether the call keeps waiting after this refusal. If so, tells on_wait.
   bool waits_after(call& x, const run_report& refusal) {
     if (!x.request.wait || x.is_stopped || clock().now() >= x.deadline)
       return false;
@@ -352,7 +362,7 @@ private:
     return true;
   }
 
-  /// Zero without a deadline.
+  /// The time until the call's deadline, or zero if it has no deadline.
   duration time_left(const call& x) {
     if (x.deadline == time_point::max())
       return duration::zero();
@@ -377,7 +387,8 @@ private:
   }
 
   void on_grant(const slot_asks& what) {
-    // The report of a SLOT that was stopped may overtake its question.
+    // The call may be over: the report of a SLOT that was stopped can overtake
+    // its slot_asks.
     auto pos = calls_.find(what.index);
     if (pos == calls_.end() || !pos->second.actor)
       return;
@@ -452,7 +463,8 @@ private:
     auto& run = x.report;
     auto lapses = !run.tok.empty() && run.recorded == exit_mode::none
                   && (run.lost != ec::none || run.code == ec::lease_expired);
-    // The SLOT has recorded why such a lease was left to lapse.
+    // For foreign work that passed its time limit, the SLOT has already noted
+    // why the lease was left to lapse.
     auto was_overdue = options_->foreign && run.code == ec::work_failed
                        && run.also == ec::deadline_exceeded;
     if (!policy_.explains_losses || !lapses || was_overdue)
@@ -504,14 +516,15 @@ private:
   run_policy policy_;
   term_handler on_term_;
   const bool is_leader_;
-  /// Callbacks may refer to a call: none is answered while it awaits a reply.
+  /// Callbacks may keep a reference to a call, because no call is erased while
+  /// it awaits a reply.
   std::unordered_map<std::uint32_t, call> calls_;
   std::uint32_t last_id_ = 0;
   std::size_t polling_calls_ = 0;
   alarms<std::uint32_t> alarms_;
   std::string holder_id_;
   std::optional<fleet::actor_port<runner_impl>> io_;
-  /// Absent if wishes do not apply.
+  /// Reads the wishes. Absent if pauses and handovers do not apply.
   std::optional<fleet::view_poller> poller_;
   /// The error of the poller's last read, if any.
   run_report last_read_;

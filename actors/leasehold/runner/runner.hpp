@@ -10,13 +10,14 @@ namespace leasehold::internal {
 
 using runner_impl
   = typed_actor<caf::result<run_result>(run_work), caf::result<void>(stop_runs),
-                // As a LEADER.
+                // The requests that the actor serves as a LEADER.
                 caf::result<run_result>(elect), caf::result<void>(resign),
-                // From SLOTs, and to itself.
+                // `slot_asks` comes from SLOTs, and `wake` from the actor
+                // itself.
                 caf::result<void>(slot_asks), caf::result<void>(wake)>;
 
-/// Makes a RUNNER a LEADER: announces the end of a term, and returns the pause
-/// before the reply.
+/// A RUNNER that has this handler is a LEADER. The handler announces the end of
+/// a term, and returns the pause before the reply.
 using term_handler
   = std::function<duration(const run_report&, bool is_stopped)>;
 

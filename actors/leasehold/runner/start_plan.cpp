@@ -10,7 +10,8 @@ namespace {
 
 fleet::veto refuse_named_time(const run_work& call, const slot_asks& grant,
                               const backend::listing& got) {
-  // Without a history, a store drops each run when the next one begins.
+  // A due time needs the history. A store without one forgets each run when the
+  // next one begins.
   if (got.rows.empty() || !got.rows.front().history
       || (!grant.is_new && lines_of(got.rows.front(), got.now_us).size() < 2))
     return {ec::invalid_argument,
@@ -58,13 +59,15 @@ start_plan plan_start(const run_work& call, const slot_asks& grant, bool afresh,
     start.has_spent_state = afresh && standing.tried_us != call.due_us;
     fleet::turn_to_named(standing, start.note.due_us = call.due_us,
                          past.failed_us != 0);
-    // The time that a pool owes anyway keeps its attempts.
+    // A due time that a pool has to run anyway does not count as named by the
+    // caller, so it keeps its count of attempts.
     standing.is_named = call.due_us != standing.owed_us;
   } else {
     start.has_spent_state
       = afresh
         && (fleet::turn_to_present(past, got.now_us) || past.has_spent_state);
-    // It finishes the time whose state it resumes.
+    // A run without a due time that resumes the state of a named due time
+    // counts for that due time.
     if (afresh && standing.is_named && !start.has_spent_state)
       start.note.due_us = past.due_of_state();
   }

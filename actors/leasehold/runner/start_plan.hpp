@@ -18,8 +18,10 @@ struct start_plan {
   std::string warning{};
 };
 
-/// A single run ignores the standing of its unit, but hands it on. `got` is the
-/// answer to `past_query`, under the lease.
+/// Decides from a unit's history whether a single run starts, and with which
+/// state. The run ignores the unit's failure count and due times, but copies
+/// them into its note. `got` is the answer to `past_query`, read under the
+/// lease.
 start_plan plan_start(const run_work& call, const slot_asks& grant, bool afresh,
                       const backend::listing& got);
 

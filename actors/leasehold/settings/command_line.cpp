@@ -25,7 +25,8 @@ constexpr std::streamsize max_config_bytes = 1 << 20;
   std::exit(1);
 }
 
-/// CAF's own text repeats the whole argument, with any password in it.
+/// Explains an error of CAF's parser. CAF's own text is not shown for an
+/// argument, because it repeats all of it, including any password.
 std::string parse_problem(const caf::error& why) {
   auto text = caf::to_string(why);
   auto quote = text.find("\"-");
@@ -40,8 +41,8 @@ std::string parse_problem(const caf::error& why) {
                + " is no option, or has a wrong value; see --long-help";
 }
 
-/// Without what one version of CAF or the other refuses: a byte order mark,
-/// carriage returns, and lines with the other's mark for comments.
+/// Reads a configuration file, and removes what some version of CAF refuses: a
+/// byte order mark, carriage returns, and comment lines (`#` or `;`).
 std::string read_config_file(const std::string& path) {
   std::string text(max_config_bytes + 1, '\0');
   std::ifstream in{path};
@@ -64,8 +65,9 @@ std::string read_config_file(const std::string& path) {
   return internal::join(lines, "\n") + '\n';
 }
 
-/// CAF 0.17 skips a group that is not closed or comes again, without a word,
-/// and the process would then use another store.
+/// Exits unless the group `leasehold` is well-formed. CAF 0.17 silently skips a
+/// group that is not closed or is repeated, and the process would then use
+/// another store.
 void check_our_group(const std::string& path, const std::string& text) {
   std::istringstream in{text};
   auto groups = caf::actor_system_config::parse_config(in);

@@ -63,7 +63,8 @@ std::string unknown_setting(const std::string& name) {
                           : "did you mean leasehold." + meant + "?");
 }
 
-/// Never shows the value of a text, which may be a URL with a password.
+/// Says what is wrong with an option; empty if nothing is. It never shows the
+/// value of a text option, which may be a URL with a password.
 std::string setting_problem(const std::string& name,
                             const std::optional<std::string>& value) {
   const auto* known = find_setting(name);

@@ -8,7 +8,7 @@
 
 namespace leasehold::internal {
 
-/// Nothing for an unknown name.
+/// The policy with this name, or nothing for an unknown name.
 inline std::optional<backend::schema_policy>
 schema_named(std::string_view name) {
   constexpr enum_names<3> names{"schema_policy", {"check", "apply", "off"}};

@@ -42,7 +42,8 @@ void slot::begin_attempt(slot_start start) {
     start.note.discarded_us = 0;
     return note_start(std::move(start.note), is_spent);
   }
-  // In this order, since the note claims the state for this due time.
+  // Clear the old state before noting the start, because the note says that the
+  // stored state belongs to this due time.
   ask_before_start<confirmation>(
     checkpoint_request{x.held.tok, {}, x.control->repeats()},
     [this, note = std::move(start.note)] {
@@ -80,8 +81,9 @@ void slot::note_start(run_note start, bool follows_spent_state) {
     return on_start();
   }
   auto request = note_request(x.held.tok, note);
-  // A start that the store has not heard of would be one attempt too many, and
-  // its state would seem to be that of the due time before.
+  // In these cases the work starts only once the store has the note. Without
+  // it, a crash would not count as an attempt, and the new state would seem to
+  // belong to the previous due time.
   if (x.policy.attempts != 0 || (follows_spent_state && !single_)
       || fleet::is_for_named_time(note))
     return ask_before_start<prior>(std::move(request), [this] { on_start(); });
@@ -100,7 +102,8 @@ void slot::end_attempt() {
     watches_.remove(this, place->held.hold.address());
     place->lapses = facts.work == ec::work_threw && !has_singleton_ended();
   }
-  // The HOLD's down message may still be on its way; the window knows.
+  // The HOLD's down message may still be on its way, so ask the window below
+  // whether the lease is lost.
   watches_.remove(this, x.held.hold.address());
   facts.is_dropped
     = is_gone(caf::actor_cast<caf::strong_actor_ptr>(x.held.hold));
@@ -108,12 +111,14 @@ void slot::end_attempt() {
   facts.is_overdue = x.overdue == ec::deadline_exceeded;
   facts.is_stalled = x.overdue == ec::work_failed;
   facts.afresh = options_->afresh;
-  // The callers of a singleton need not wait for its lease to lapse.
+  // If a singleton threw and has ended, release its lease, so that its callers
+  // need not wait for the lease to lapse.
   facts.releases_thrower = has_singleton_ended();
-  // A stop has taken the time that the children needed.
+  // If an immediate stop has cut the children's drain short, the run counts as
+  // stopped and not as failed.
   if (facts.is_cut_short && state_.stop == stop_mode::now)
     facts.stop = release_reason::stop;
-  // On a schedule, only this due time is hopeless.
+  // On a schedule, a permanent failure ends only this due time, not the unit.
   if (facts.work == ec::work_permanent && options_->pace().has_schedule)
     facts.work = ec::work_failed;
   auto verdict = verdict_on(facts);
@@ -129,7 +134,8 @@ void slot::end_attempt() {
     x.count_without_state = count_failure(0);
     return conclude();
   }
-  // The work may have stored its state in a transaction of its own.
+  // Read the state to see whether the failed run has made progress: the work
+  // may have stored it in a transaction of its own.
   auto repeats = x.repeats = make_repeats();
   auto is_awaited
     = [this, repeats] { return run_ && run_->repeats == repeats; };
@@ -146,13 +152,13 @@ void slot::end_attempt() {
         if (is_awaited())
           conclude();
       });
-  limit_count();
+  limit_count_wait();
 }
 
-void slot::limit_count() {
+void slot::limit_count_wait() {
   if (state_.stop && run_ && run_->repeats && !run_->ended_at)
-    wake_at(run_->count_by
-            = std::min(run_->count_by, clock().now() + answer_limit() / 5));
+    wake_at(run_->count_deadline = std::min(
+              run_->count_deadline, clock().now() + answer_limit() / 5));
 }
 
 slot::failure_count slot::count_failure(std::uint32_t state) const {
@@ -171,10 +177,12 @@ slot::failure_count slot::count_failure(std::uint32_t state) const {
                               .ending = run_ending::failed,
                               .seen_us = length.count(),
                               .note = note});
-  // Otherwise the next grant shows whether it has made progress.
+  // If the stored state is unknown, the next grant shows whether this run has
+  // made progress.
   if (state != 0)
     fleet::note_progress(standing, state);
-  // Bad requests must not keep a singleton from its other callers ever longer.
+  // If a singleton threw after it had served a request, reset its failure
+  // count. Otherwise bad requests would lengthen its backoff for all callers.
   if (result.code == ec::work_threw && has_singleton_ended()
       && x.control->link->has_served)
     fleet::clear_failures(standing);
@@ -188,15 +196,16 @@ slot::failure_count slot::count_failure(std::uint32_t state) const {
   auto is_permanent
     = result.code == ec::work_permanent && x.overdue == ec::none;
   if (is_permanent && !pace.has_schedule) {
-    // Each member tries once, and its slot ends. The first reports it.
+    // After a permanent failure, each pool of the fleet tries the unit once and
+    // then ends its SLOT. Only the first pool reports that it gives up.
     out.gives_up = !std::exchange(standing.has_given_up, true);
   } else if (is_permanent) {
     policy.attempts = 1;
     standing.crashed_attempts.clear();
     out.gives_up = fleet::judge_failure(standing, note, policy);
   } else if (state != 0 && !fleet::rests_on_crashes(standing)) {
-    // Otherwise the planner judges, since it sees the state and the reports of
-    // losses.
+    // Without the state, or if the count includes crashes, the pool's planner
+    // decides instead. It sees the state and the notes about losses.
     out.gives_up = fleet::judge_failure(standing, note, policy);
   }
   note.standing = std::move(standing);

@@ -7,8 +7,9 @@
 
 namespace leasehold::internal {
 
-/// The rules for work that a caller of the C interface does. Nothing can end
-/// such work, so its lease outlasts every stop but that of its time limit.
+/// The rules for work that a caller of the C interface does. leasehold cannot
+/// end such work, so it keeps the lease after any stop, except a stop for the
+/// time limit.
 struct foreign_work {
   /// How long the lease is kept after the time limit.
   duration overdue_grace{0};

@@ -13,41 +13,43 @@ void slot::set_limits() {
   if (auto limit = x.policy.time_limit; limit > duration::zero())
     x.overdue_at = x.began + std::min(limit, max_duration);
   if (x.control->progress_within > duration::zero()) {
-    if (auto* mark = shared_by<progress_mark>(x.held.hold))
-      mark->is_watched = true;
+    if (auto* last = shared_by<last_checkpoint>(x.held.hold))
+      last->is_watched = true;
     x.progress_at = x.began;
     x.progress_digest = fleet::state_digest(x.held.found.state);
-    look_for_progress();
+    check_progress();
   }
   watch_limits();
 }
 
-void slot::look_for_progress(bool has_read) {
+void slot::check_progress(bool has_read) {
   auto& x = *run_;
   if (state_.phase != unit_phase::running)
     return;
-  if (auto* mark = shared_by<progress_mark>(x.held.hold);
-      mark != nullptr && mark->at.load() > x.progress_at) {
-    x.progress_at = mark->at;
-    x.progress_digest = mark->state;
+  if (auto* last = shared_by<last_checkpoint>(x.held.hold);
+      last != nullptr && last->at.load() > x.progress_at) {
+    x.progress_at = last->at;
+    x.progress_digest = last->state;
   }
   auto limit = std::min(x.control->progress_within, max_duration);
   if (clock().now() < x.progress_at + limit)
-    return wake_at(x.look_at = x.progress_at + limit);
+    return wake_at(x.progress_check_at = x.progress_at + limit);
   if (has_read)
     return on_overdue(ec::work_failed);
-  // Only the state shows a checkpoint in a transaction of the work's own.
+  // Read the state before giving up. If the work stores checkpoints in a
+  // transaction of its own, only a changed state shows them.
   auto repeats = make_repeats();
   auto go_on = [this, repeats, number = x.held.tok.number()](const prior* now) {
     if (!is_current(number))
       return;
     auto digest = now != nullptr ? fleet::state_digest(now->state)
                                  : run_->progress_digest;
-    // The work could not have stored anything during an outage.
+    // An outage during the read also restarts the clock, since the work could
+    // not have stored anything meanwhile.
     if (std::exchange(run_->progress_digest, digest) != digest
         || (now != nullptr && repeats->last_error()))
       run_->progress_at = clock().now();
-    look_for_progress(true);
+    check_progress(true);
   };
   post(this, read_request{x.held.tok, {}, repeats})
     .request(options_->lease, caf::infinite)
@@ -56,7 +58,8 @@ void slot::look_for_progress(bool has_read) {
 }
 
 void slot::on_overdue(ec why) {
-  // An earlier stop has already set a limit, unless the work is foreign.
+  // Work that is ending already needs no second stop. Foreign work does,
+  // because an earlier stop has set no deadline for it.
   if (options_->foreign ? !has_result() && run_->lost == ec::none
                         : !hurry_if_ending())
     step(unit_events::overdue{},

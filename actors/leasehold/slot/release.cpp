@@ -15,8 +15,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Most releases are over by then, and a timer cannot be taken back.
-constexpr duration first_look = 250ms;
+// The first timer for a release is this short, because most releases are over
+// by then and a timer cannot be cancelled.
+constexpr duration first_release_check = 250ms;
 
 } // namespace
 
@@ -34,15 +35,18 @@ void slot::conclude() {
     x.lost = x.held.window->why_lost();
   x.facts.lost = x.lost;
   auto verdict = verdict_on(x.facts);
-  // After a loss the worker only knows that it was stopped.
+  // After a loss, prefer the reason of the loss: the worker only knows that it
+  // was stopped.
   x.detail = !x.lost_detail.empty() ? x.lost_detail
              : x.lost != ec::none   ? std::string{explain(x.lost)}
                                     : x.result->detail;
-  // Never renew after the work has ended; and a renewal in flight is ignored.
+  // Stop renewing now that the work has ended. The result of a renewal in
+  // flight is ignored.
   post(this, stop_request{x.held.tok}).send(options_->lease);
   if (verdict.release != exit_mode::none)
     return release();
-  // Its lease is left to lapse, though this process lives.
+  // The lease is left to lapse although this process lives. Note the failure,
+  // so that the history does not show a crash.
   if (verdict.result == ec::work_threw && (!x.detail.empty() || x.count)) {
     auto failure = note();
     failure.ending = std::max(failure.ending, run_ending::failed);
@@ -60,11 +64,11 @@ run_note slot::note() const {
     result.detail = x.detail;
   if (!x.interruption.empty() && x.result->exit == exit_mode::none)
     result.reason = x.interruption;
-  return single_ ? with_call(std::move(result))
+  return single_ ? with_call_details(std::move(result))
                  : with_start(std::move(result), x.start);
 }
 
-run_note slot::with_call(run_note result) const {
+run_note slot::with_call_details(run_note result) const {
   if (single_->call.places != 0)
     fleet::note_place(result);
   result.period = single_->call.at_most_every;
@@ -110,9 +114,11 @@ void slot::watch_release() {
   else if (why)
     end = now;
   if (now < end)
-    return wake_at(now < since + first_look ? std::min(end, since + first_look)
-                                            : end);
-  // The LEASE goes on, unless the stop was `now`.
+    return wake_at(now < since + first_release_check
+                     ? std::min(end, since + first_release_check)
+                     : end);
+  // Stop waiting. The LEASE goes on with the release, unless the stop mode was
+  // `now`.
   if (!why)
     why = fail(ec::deadline_exceeded, "the store did not answer in time");
   auto unanswered = x.facts;
@@ -125,8 +131,8 @@ void slot::on_release(const run_facts& answered, std::string detail) {
   x.facts = answered;
   if (x.facts.stored.value_or(ec::none) != ec::none)
     x.count = x.count_without_state;
-  // A grant that the wishes turned down was never reported as acquired, and a
-  // loss is reported as such.
+  // Do not report the release of a grant that a wish has turned down, since it
+  // was never reported as acquired. A loss has an event of its own.
   auto is_vetoed
     = state_.phase == unit_phase::returning && state_.veto != ec::none;
   if (auto recorded = verdict_on(x.facts).recorded;

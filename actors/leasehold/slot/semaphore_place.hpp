@@ -5,8 +5,8 @@
 
 namespace leasehold::internal {
 
-/// A place in the semaphore of a pool. The POOL releases it. If the POOL ends
-/// first, it is released when its SLOT no longer needs it.
+/// A place in the semaphore of a pool. Normally the POOL releases it. If the
+/// POOL ends first, the destructor does so when the SLOT drops the place.
 class semaphore_place {
 public:
   semaphore_place(lease_actor lease, grant won)
@@ -24,16 +24,17 @@ public:
       post_anon(lease_, take_release());
   }
 
-  /// The caller must send it.
+  /// Returns the request that releases the place. The caller must send it.
   release_request take_release() {
     is_released_ = true;
     return {held.tok, exit_mode::finished, release_reason::unused};
   }
 
-  /// Work has started in it.
+  /// Work has started under this place.
   bool is_used = false;
   const grant held;
-  /// Its work may still be running.
+  /// The work may still be running, so the place must lapse and not be
+  /// released.
   bool lapses = false;
 
 private:

@@ -20,7 +20,7 @@ using namespace std::chrono_literals;
 // Added to the grace period, so that a worker that stops on time is not killed.
 constexpr duration kill_slack = 500ms;
 
-// The pause after a read of the wishes that met an outage.
+// The pause before asking again about pauses and handovers after an outage.
 constexpr duration wishes_retry = 500ms;
 
 } // namespace
@@ -44,7 +44,8 @@ std::shared_ptr<const slot_options> share(slot_options options) {
 }
 
 void answer_grant(const slot_impl& whom, slot_start start, fleet::veto why) {
-  // If an observer throws in the slot, CAF 1.1 would end the sender too.
+  // Send anonymously: if an observer throws in the SLOT, CAF 1.1 would end the
+  // sender too.
   if (why.code == ec::none)
     post_anon(whom, std::move(start));
   else
@@ -117,8 +118,8 @@ slot::behavior_type slot::make_behavior() {
 }
 
 void slot::on_exit() {
-  // Only if this actor failed in the middle of a run: let the lease lapse, or
-  // our own process would keep it from our successor forever.
+  // `run_` is set only if this actor has failed during a run. Stop renewing, or
+  // this process would keep the lease from the next SLOT forever.
   if (run_) {
     post_anon(options_->lease, stop_request{run_->held.tok});
     run_->control->request_stop();
@@ -132,7 +133,8 @@ void slot::on_exit() {
   single_.reset();
   pool_ = nullptr;
   admission_ = nullptr;
-  // A timer may keep this object for a whole grace, but not its LEASE.
+  // A timer may keep this object alive for a whole grace period. That must not
+  // keep the LEASE alive too.
   options_.reset();
 }
 
@@ -142,7 +144,7 @@ void slot::step(const unit_events::any& event, const run_report& cause,
                 std::optional<duration> due_in) {
   auto before = state_;
   auto effect = advance(state_, event, work_id_);
-  // Effects may take further steps.
+  // Copy the state, because the effect may call `step` again.
   auto after = state_;
   auto tell_pool = [&] {
     if (pool_)
@@ -150,7 +152,7 @@ void slot::step(const unit_events::any& event, const run_report& cause,
                          std::exchange(tally_, {}), after.is_stuck()})
         .send(pool_);
   };
-  // slot_asks and slot_sleeps tell of the other phases.
+  // The POOL learns of the other phases from slot_asks and slot_sleeps.
   if (after.is_active() && after.phase != unit_phase::checking
       && (after.phase != before.phase || after.yielded != before.yielded
           || after.is_stuck() != before.is_stuck()))
@@ -188,7 +190,8 @@ void slot::on_retired(const token& tok) {
 
 void slot::on_grant(grant& won) {
   if (run_) {
-    // The step is illegal, and on_exit stops only the first lease.
+    // A second grant is an illegal step, and on_exit stops only the first
+    // lease.
     post(this, stop_request{won.tok}).send(options_->lease);
   } else {
     run_ = std::make_unique<run>();
@@ -208,7 +211,7 @@ void slot::on_stop(stop_mode how) {
     how = stop_mode::drain;
   }
   step(unit_events::stop{how});
-  limit_count();
+  limit_count_wait();
   watch_release();
 }
 
@@ -221,8 +224,8 @@ void slot::on_wake() {
     on_work_over();
   if (run_ && has_come(run_->overdue_at))
     on_overdue(ec::deadline_exceeded);
-  if (run_ && has_come(run_->look_at))
-    look_for_progress();
+  if (run_ && has_come(run_->progress_check_at))
+    check_progress();
   if (run_ && has_come(run_->stop_at))
     step(unit_events::stop{stop_mode::stop});
   if (run_ && has_come(run_->grace_end) && run_->worker) {
@@ -236,9 +239,10 @@ void slot::on_wake() {
   }
   if (run_ && has_come(run_->ask_at) && state_.phase == unit_phase::checking)
     check_wishes();
-  if (run_ && has_come(run_->count_by) && !run_->ended_at)
+  if (run_ && has_come(run_->count_deadline) && !run_->ended_at)
     conclude();
-  // The LEASE gives back a later grant, if it is still alive.
+  // Stop waiting for the acquire. The LEASE gives back a grant that comes
+  // later.
   if (has_come(cancel_at_))
     post(this, cancel_acquire{ticket_, false}).send(options_->lease);
   if (has_come(timer_at_))
@@ -249,7 +253,8 @@ void slot::on_wake() {
 }
 
 void slot::on_give_back(const slot_give_back& why) {
-  // A pool tries again by itself, but a call has only this grant.
+  // After an outage, a RUNNER's call keeps its grant and asks again. A pool
+  // gives the grant back, since it retries by itself.
   auto when = clock().now() + wishes_retry;
   if (!single_ || !is_outage(why.code) || when >= run_->ask_until)
     return step(unit_events::give_back{why.code},
@@ -273,7 +278,7 @@ void slot::on_hold_down(const caf::error& reason) {
   auto code = code_of(reason);
   if (code == ec::none)
     return; // The verdict asks the HOLD, whose message may come too late.
-  // Anything but a lease code means that the LEASE itself ended.
+  // Any reason other than a loss means that the LEASE itself has ended.
   run_->lost = is_loss(code) ? code : ec::cancelled;
   run_->lost_also = also_of(reason);
   run_->lost_detail = detail_of(reason);
@@ -284,7 +289,8 @@ void slot::on_worker_down(const caf::error& reason) {
   if (!run_)
     return;
   auto& family = run_->control->family();
-  // The down message may come before the worker's thread has done this.
+  // start_work makes the worker's thread tell the family too, but the down
+  // message may come first.
   if (run_->result && !did_not_fail(run_->result->code))
     family.end_children(reason);
   else
@@ -298,7 +304,8 @@ void slot::on_worker_down(const caf::error& reason) {
     return on_work_over();
   run_->awaits_children = true;
   family.after_children([self = slot_impl{this}] { post_anon(self, wake{}); });
-  // This time only decides when the wait is logged. A drain has its own limit.
+  // Here `grace_end` only decides when the wait for the children is logged. A
+  // drain has its own limit.
   if (!family.is_draining())
     wake_at(run_->grace_end
             = std::min(run_->grace_end, clock().now() + slot_timing{}.grace));
@@ -312,8 +319,8 @@ bool slot::has_result() const {
 bool slot::hurry_if_ending() {
   if (!has_result() && !run_->control->stop_requested())
     return false;
-  // A run that has ended by itself has no limit yet for a handler that is
-  // stuck.
+  // Work that has ended by itself has no deadline yet, and a handler of the
+  // worker or a child may be stuck.
   if (run_->worker && run_->control->family().has_had_children()
       && options_->timing.grace < max_duration)
     escalate_in(options_->timing.grace + kill_slack);
@@ -355,12 +362,13 @@ void slot::settle() {
   auto ended = std::exchange(run_, nullptr);
   auto& facts = ended->facts;
   if (facts.source == result_source::nobody) {
-    // As if there had been no grant: nobody worked with it.
+    // The work never began, so treat the grant as a refusal.
     return facts.work == ec::retire
              ? on_retired(ended->held.tok)
              : on_refusal(fail(facts.work, ended->result->detail));
   }
-  // A look at retired work says nothing about this member.
+  // A successful run on a unit that was retired already does not count as a
+  // success of this pool.
   if (verdict.tally != run_tally::succeeded
       || ended->held.found.exit != exit_mode::retired)
     tally_ = verdict.tally;
@@ -433,8 +441,8 @@ void slot::perform(unit_effect effect, const run_report& cause,
         run_->control->request_stop(release_reason::stop);
       if (effect == unit_effect::stop_worker)
         return ask_worker(caf::exit_reason::user_shutdown, timing.grace);
-      // Not a kill: a worker that owns child processes must have ended them
-      // before the lease is released.
+      // Do not send a kill: a worker that owns child processes must have ended
+      // them before the lease is released.
       return ask_worker(fail(ec::cancelled, "stopped at once"), 0s);
     case unit_effect::stop_overdue_worker:
       run_->overdue = cause.code;
@@ -453,8 +461,8 @@ void slot::perform(unit_effect effect, const run_report& cause,
              run_->lost_detail),
         0s);
     case unit_effect::kill_worker:
-      // Its child processes may live on for a while, so its lease is not
-      // released but lapses.
+      // The worker's child processes may live on for a while, so the lease is
+      // not released but lapses.
       return ask_worker(caf::exit_reason::kill, 0s);
     case unit_effect::abandon_worker:
       return abandon_worker();
@@ -477,16 +485,17 @@ void slot::perform(unit_effect effect, const run_report& cause,
       auto is_counted = failed_ && !cause.tok.empty();
       auto pace = options_->pace();
       auto pause = is_counted ? failed_->pause : pace.backoff;
-      // The backoff of a schedule is long by default, and its run is due.
+      // A schedule's backoff is long by default, but the run is still due after
+      // an outage. So retry soon.
       if (!is_counted && is_outage(cause.code) && pace.has_schedule)
         pause = std::min(pause, slot_timing{}.backoff);
       if (!is_counted || (failed_->attempts != 0 && !failed_->is_quarantined))
         observer.on_slot_backoff(work_id_, cause.tok, cause.code, cause.detail,
                                  pause);
-      // It has given this due time up.
+      // No pause means that the unit has given up this due time.
       if (pause == 0s)
         return sleep(pause, ec::not_due);
-      // Its acquire has failed.
+      // Without a token, it was the acquire that failed, and not the work.
       if (cause.tok.empty()
           && (cause.code == ec::store_failed || is_outage(cause.code)))
         return sleep(pause, cause.code);
@@ -504,7 +513,8 @@ void slot::perform(unit_effect effect, const run_report& cause,
 }
 
 void slot::acquire() {
-  // After a fence, it has to get a new place from its POOL.
+  // After a fenced run, the SLOT has no place in the semaphore, and must get a
+  // new one from its POOL.
   if (options_->needs_place && !place_)
     return step(unit_events::refused{ec::handover});
   ticket_ = options_->random->next() | 1;
@@ -539,7 +549,7 @@ void slot::acquire() {
 
 void slot::check_wishes() {
   auto& found = run_->held.found;
-  // Its store has not refused it: see operation::skips_retired.
+  // A store may ignore operation::skips_retired, so check the grant here too.
   if (options_->skips_retired && found.exit == exit_mode::retired)
     return step(unit_events::give_back{ec::retire}, failed_run(ec::retire, {}));
   if (!admission_)
@@ -572,7 +582,8 @@ void slot::start_worker() {
     watches_.add(this, place_->held.hold, [this](const caf::error& why) {
       if (!is_loss(code_of(why)))
         return;
-      // Work without a place ends as after the loss of its own lease.
+      // If the place in the semaphore is lost, end the work as if its own lease
+      // were lost.
       run_->held.window->lose(ec::lease_window_exhausted);
       post(this, stop_request{run_->held.tok}).send(options_->lease);
     });
@@ -588,14 +599,17 @@ void slot::start_worker() {
 }
 
 void slot::ask_worker(const caf::error& reason, duration grace) {
-  // Children that handle their last messages must not skip them.
+  // Do not fire the stop token during a drain, or the children might skip their
+  // last messages.
   if (!run_->control->family().is_draining())
     run_->control->request_stop();
   send_exit(run_->worker, reason);
-  // The timer of an endless grace would keep this object for ever.
+  // Set no timer for an endless grace period: it would keep this object alive
+  // forever.
   if (grace >= max_duration)
     return;
-  // Without any grace, the worker may still handle the exit message.
+  // Even with a grace period of zero, give the worker a moment to handle the
+  // exit message.
   run_->grace_end = std::min(run_->grace_end,
                              clock().now() + (grace > 0s ? grace : kill_slack));
   wake_at(run_->grace_end);
@@ -605,19 +619,20 @@ void slot::ask_worker(const caf::error& reason, duration grace) {
 void slot::abandon_worker() {
   auto& observer = *options_->observer;
   observer.on_slot_stuck(run_->held.tok, options_->timing.grace);
-  // Nobody else would name it.
+  // Log the problem here if no observer of the user reports it.
   if (single_ || typeid(observer) == typeid(pool_observer))
     log_line("the work on " + printable(work_id_)
              + " has not stopped within its grace period, so its lease "
                "will lapse; make it end when it is asked to stop");
-  // The history would otherwise show a crash. A POOL counts it as one.
+  // Note the failure, or the history would show a crash. In a pool, the run
+  // does count as a crash.
   if (single_ && run_->overdue != ec::none && run_->lost == ec::none) {
     work_result failure;
     mark_overdue(failure);
     failure.note.ending = run_ending::failed;
     failure.note.detail = failure.detail;
     post_anon(options_->lease,
-              note_request(run_->held.tok, with_call(failure.note)));
+              note_request(run_->held.tok, with_call_details(failure.note)));
   }
   post(this, stop_request{run_->held.tok}).send(options_->lease);
 }
@@ -632,7 +647,8 @@ void slot::escalate_in(duration pause) {
 
 void slot::watch_limits() {
   wake_at(run_ ? std::min({run_->overdue_at, run_->stop_at, run_->grace_end,
-                           run_->ask_at, run_->count_by, run_->look_at})
+                           run_->ask_at, run_->count_deadline,
+                           run_->progress_check_at})
                : cancel_at_);
 }
 
@@ -651,14 +667,15 @@ void slot::wake_at(time_point when) {
 }
 
 void slot::rest(std::optional<duration> time) {
-  // The POOL knows better, also if the store's clock has gone back.
+  // With a due time, the POOL computes the real pause. It also handles a store
+  // whose clock has gone back.
   if (due_.at_us != 0)
     return time ? sleep(std::clamp<duration>(*time, 1ms, 1s))
                 : sleep(0s, ec::not_due);
   auto pause = std::clamp<duration>(time.value_or(options_->timing.idle), 1ms,
                                     max_duration);
-  // Members wake at nearly the same time, so that each can take over from the
-  // one that gets the unit.
+  // Jitter only the last seconds of the pause. All pools then wake at nearly
+  // the same time, and each can take over from the one that gets the unit.
   auto base
     = admission_ ? std::min<duration>(options_->pace().rerun, 5s) : pause;
   sleep(pause - base + jittered(base, options_->random->fraction()));

@@ -19,7 +19,7 @@ namespace leasehold::internal {
 
 /// What a SLOT needs of the timetable of its pool.
 struct slot_pace {
-  /// Due times or triggers take the place of `rerun`.
+  /// Due times or triggers decide when the unit runs, instead of `rerun`.
   bool has_schedule = false;
   duration rerun;
   duration backoff;
@@ -36,16 +36,18 @@ struct slot_options {
 
   bool obeys_wishes = true;
 
-  /// Of a pool, for the history.
+  /// The name of the pool, for the history. Empty under a RUNNER.
   std::string pool = {};
-  /// Read this, `late_after` and the pauses of `timing` through `pace`.
+  /// Do not read this field, `late_after`, or `rerun` and `backoff` of `timing`
+  /// directly. Use `pace`, which prefers `current_timetable`.
   bool has_schedule = false;
   bool needs_place = false;
   /// Null if failures are not counted.
   std::function<failure_policy()> failures = {};
-  /// Its RUNNER repeats a waiting acquire after an outage, and says so.
+  /// The RUNNER itself retries a waiting acquire after an outage and reports
+  /// that, so the LEASE must not retry it.
   bool reports_outages = false;
-  /// See run_policy.
+  /// See run_policy::waits_for_release.
   bool waits_for_release = true;
   bool afresh = false;
   duration late_after{0};
@@ -66,26 +68,27 @@ struct slot_options {
 std::shared_ptr<const slot_options> share(slot_options options);
 
 using slot_impl = typed_actor<
-  // From its worker.
+  // From the worker.
   caf::result<void>(work_result), caf::result<void>(slot_yields),
   // From POOL.
   caf::result<void>(slot_go),
   // From RUNNER.
   caf::result<run_report>(run_once),
-  // From either.
+  // From POOL or RUNNER.
   caf::result<void>(slot_stop), caf::result<void>(slot_recall),
   caf::result<void>(slot_start), caf::result<void>(slot_give_back),
   caf::result<void>(slot_interrupt),
   // From close_run.
   caf::result<void>(run_report),
-  // To itself: a time of `run` has come.
+  // From the SLOT itself: one of the deadlines in `run` has come.
   caf::result<void>(wake)>;
 
-/// The POOL of a SLOT.
+/// The interface through which a SLOT reports to its POOL.
 using slot_keeper
   = typed_actor<caf::result<void>(slot_is), caf::result<void>(slot_sleeps)>;
 
-/// The actor that reads the wishes for a SLOT, between its grant and its work.
+/// The actor that a SLOT asks, after a grant, whether a pause or a handover
+/// keeps the work from starting.
 using slot_admission = typed_actor<caf::result<void>(slot_asks)>;
 
 /// Whether a unit is new or its last run has succeeded.
@@ -98,8 +101,9 @@ inline bool follows_success(const prior& found) {
 void answer_grant(const slot_impl& whom, slot_start start, fleet::veto why);
 
 /// Runs one unit: turns messages into the events of unit_state.hpp, and carries
-/// out the effects. It ends normally, and never while its worker lives, unless
-/// a worker function ignores its stop token past the grace of a shutdown.
+/// out the effects. A SLOT ends normally, and only after its worker. The
+/// exception is a worker function that ignores its stop token beyond the grace
+/// period of a shutdown.
 class slot : public slot_impl::base {
 public:
   slot(caf::actor_config& cfg, std::string work_id, std::uint32_t index,
@@ -116,22 +120,22 @@ protected:
 private:
   using time_point = caf::actor_clock::time_point;
 
-  /// The call of a RUNNER.
+  /// The call that this SLOT serves if it belongs to a RUNNER.
   struct single_run {
     run_work call;
     caf::typed_response_promise<run_report> promise;
-    /// The detail of a slot_recall.
+    /// The text of the slot_recall that has cancelled the acquire, if any.
     std::string recall;
   };
 
   struct failure_count {
-    /// Of the failed run, with the standing of its unit.
+    /// The history note of the failed run, with the unit's new failure count.
     run_note note;
-    /// This failure has given the unit up.
+    /// With this failure, the pool gives the unit up.
     bool gives_up = false;
   };
 
-  /// From the grant to the end of the release.
+  /// The state of one run, from the grant to the end of the release.
   struct run {
     grant held;
     std::shared_ptr<work_control> control;
@@ -140,61 +144,68 @@ private:
     bool awaits_children = false;
     caf::error exit_reason;
     std::optional<work_result> result;
-    /// The detail of a slot_interrupt.
+    /// The text of the slot_interrupt that has stopped the work, if any.
     std::string interruption;
     /// Why the HOLD ended before the worker did.
     ec lost = ec::none;
     ec lost_also = ec::none;
     std::string lost_detail;
-    /// When the grace period ends, and when to insist.
+    /// When the grace period ends, and when to take the next `escalation` step
+    /// against the worker.
     time_point grace_end = time_point::max();
     std::optional<time_point> escalate_at;
-    /// From the end of the work on.
+    /// The facts about the end of the run. Set once the work has ended.
     run_facts facts;
-    /// The same with the answers of the store. `close_run` writes them before
-    /// it reports.
+    /// A copy of `facts` with the answers of the store. `close_run` writes it
+    /// before it sends its report.
     std::shared_ptr<run_facts> answered;
-    /// If it has failed: when its final state is stored, and when it is not.
+    /// The count of a failed run, in two versions: one for when its final state
+    /// gets stored, and one for when it does not.
     std::optional<failure_count> count;
     std::optional<failure_count> count_without_state;
     /// A human-readable reason for the result.
     std::string detail;
-    /// Of the call to the LEASE that ends the run.
+    /// Controls the retries of the calls to the LEASE that end the run.
     repeats_ptr repeats;
     /// When its final checkpoint or release was sent.
     std::optional<time_point> ended_at;
-    /// When to ask again whether its work may start, and until when.
+    /// After an outage: when to ask again whether the work may start, and when
+    /// to stop asking.
     time_point ask_at = time_point::max();
     time_point ask_until;
-    /// See limit_count.
-    time_point count_by = time_point::max();
-    /// As they were at its start.
+    /// When to stop waiting for the read that a failure count needs; see
+    /// limit_count_wait.
+    time_point count_deadline = time_point::max();
+    /// The failure policy, the history note and the time at the start of the
+    /// run.
     failure_policy policy;
     run_note start;
     time_point began;
-    /// Its time limit, and the end of its time to finish after a stop.
+    /// When the run reaches its time limit, and when its time to finish after a
+    /// stop is over.
     time_point overdue_at = time_point::max();
     time_point stop_at = time_point::max();
-    /// deadline_exceeded if it was stopped for its time limit, and work_failed
-    /// if for lack of progress.
+    /// `deadline_exceeded` if the run was stopped for its time limit, and
+    /// `work_failed` if it was stopped for lack of progress.
     ec overdue = ec::none;
-    /// Its last progress that is known, and when to look for the next.
+    /// The time and the state digest of the last known checkpoint, and when to
+    /// check for the next one.
     time_point progress_at;
     std::uint32_t progress_digest = 0;
-    time_point look_at = time_point::max();
+    time_point progress_check_at = time_point::max();
   };
 
   // -- events: slot.cpp -------------------------------------------------------
 
-  /// Moves the unit and carries out the effect. The other arguments are what
-  /// effects pass on to the observer, the POOL or the RUNNER.
+  /// Applies an event to the unit's state and carries out the effect. Effects
+  /// pass `cause` and `due_in` on to the observer, the POOL or the RUNNER.
   void step(const unit_events::any& event, const run_report& cause = {},
             std::optional<duration> due_in = {});
 
   void perform(unit_effect effect, const run_report& cause,
                std::optional<duration> due_in);
 
-  /// Whether a message is about the current grant.
+  /// Whether `number` is the fencing token of the current grant.
   bool is_current(std::int64_t number) const;
 
   void on_refusal(const caf::error& why);
@@ -204,10 +215,11 @@ private:
   void on_stop(stop_mode how);
   void on_wake();
 
-  /// The work has retired with `tok`, and does not start.
+  /// Handles a unit that an earlier run, with the token `tok`, has retired. The
+  /// work does not start.
   void on_retired(const token& tok);
 
-  /// Lets the lease of work that does not end lapse.
+  /// Gives up on a worker that does not end, and lets its lease lapse.
   void abandon_worker();
   void on_start();
   void on_give_back(const slot_give_back& why);
@@ -216,17 +228,19 @@ private:
 
   void on_worker_down(const caf::error& reason);
 
-  /// The worker and all its children have ended.
+  /// Called when the worker and all its children have ended.
   void on_work_over();
 
   bool has_result() const;
 
-  /// Returns whether the work is ending already, and then limits the wait.
+  /// Returns whether the work is ending already. If so, it makes sure that the
+  /// wait for that end has a deadline.
   bool hurry_if_ending();
 
   void on_grace_over();
 
-  /// The release is over, or there is none.
+  /// Reports the result and ends the run. Called when the release is over, or
+  /// if there is no release.
   void settle();
 
   // -- effects: slot.cpp ------------------------------------------------------
@@ -237,14 +251,14 @@ private:
 
   void start_worker();
 
-  /// The worker is asked to stop; gives it `grace`.
+  /// Asks the worker to stop, and gives it the time `grace` for that.
   void ask_worker(const caf::error& reason, duration grace);
 
-  /// Never postpones an escalation: a stop must not extend the deadline of a
-  /// loss.
+  /// Schedules the next step against the worker, unless one is due earlier: a
+  /// stop must not extend the deadline that a loss has set.
   void escalate_in(duration pause);
 
-  /// Sets a timer for the next of its limits.
+  /// Sets a timer for the earliest deadline of the run or the acquire.
   void watch_limits();
 
   /// Sets a timer, unless an earlier one is set.
@@ -260,14 +274,14 @@ private:
 
   // -- the time limit and the watch on progress: limits.cpp -------------------
 
-  /// For work that has just started.
+  /// Starts the time limit and the check for progress when the work starts.
   void set_limits();
 
-  /// Stops work that has gone too long without a checkpoint. `has_read` its
-  /// state just now.
-  void look_for_progress(bool has_read = false);
+  /// Stops work that has gone too long without a checkpoint. `has_read` is true
+  /// if the stored state has just been read and compared.
+  void check_progress(bool has_read = false);
 
-  /// Stops the work; `why` as in run::overdue.
+  /// Stops overdue work. `why` is a value of run::overdue.
   void on_overdue(ec why);
 
   /// Says in `result` which limit the run has passed.
@@ -278,24 +292,30 @@ private:
   /// Clears a state that does not belong to this run, and notes the start.
   void begin_attempt(slot_start start);
 
-  /// Tells the store, if a crash or a spent state must be told from this run.
+  /// Writes the note about the start of a run, and starts the work. The note is
+  /// written only if a later holder needs it: to count a crash as a failure, or
+  /// to tell this run's state from that of an earlier run.
   void note_start(run_note start, bool follows_spent_state);
 
-  /// Gives the grant back if the request fails.
+  /// Sends a request to the LEASE, and calls `then` after its answer. If the
+  /// request fails, the grant is given back instead.
   template <class Answer, class Request, class F>
   void ask_before_start(Request request, F then);
 
-  /// Finds out whether failed work has made progress, and concludes.
+  /// Collects the facts of the ended work, counts a failure, and calls
+  /// `conclude`. A failure counts differently if the run has made progress.
   void end_attempt();
 
-  /// Whether the work is a singleton, of which nothing runs any more.
+  /// Whether the work is a singleton whose worker and children have all ended.
   bool has_singleton_ended() const;
 
-  /// `state` is the digest of what the store has, or 0 if that is not known.
+  /// Counts the failure of this run. `state` is the digest of the stored state,
+  /// or 0 if that is not known.
   failure_count count_failure(std::uint32_t state) const;
 
-  /// A stop does not wait out an outage only to count a failure.
-  void limit_count();
+  /// After a stop, limits the wait for the read in `end_attempt`, so that the
+  /// stop does not wait out an outage only to count a failure.
+  void limit_count_wait();
 
   // -- the final checkpoint and the release: release.cpp ----------------------
 
@@ -305,8 +325,9 @@ private:
   /// The history note for the run that has ended.
   run_note note() const;
 
-  /// Adds what the history keeps of the call of a single run.
-  run_note with_call(run_note result) const;
+  /// Adds the details of a RUNNER's call, such as its due time, to a history
+  /// note.
+  run_note with_call_details(run_note result) const;
 
   void release();
 
@@ -321,27 +342,28 @@ private:
   std::uint32_t index_;
   unit_state state_;
   bool has_logged_stray_ = false;
-  /// Goes to the POOL with the next report.
+  /// How the last run counts. It goes to the POOL with the next report.
   run_tally tally_ = run_tally::none;
   /// Null under a RUNNER.
   slot_keeper pool_;
-  /// Null if wishes do not apply.
+  /// Null if pauses and handovers do not apply.
   slot_admission admission_;
-  /// The due rule of its last permit.
+  /// The due rule that came with the last permit.
   backend::due_rule due_;
   std::shared_ptr<const slot_options> options_;
   watches watches_;
   std::unique_ptr<run> run_;
   /// Null in a pool.
   std::unique_ptr<single_run> single_;
-  /// Names the acquire in flight, to cancel it.
+  /// The ticket of the acquire in flight, with which it can be cancelled.
   std::uint64_t ticket_ = 0;
   time_point cancel_at_ = time_point::max();
-  /// From the permit to the end of the work, in a pool with a semaphore.
+  /// The unit's place in the pool's semaphore, from the permit to the end of
+  /// the work. Null without a semaphore.
   std::shared_ptr<semaphore_place> place_;
-  /// After its last run, if that has failed.
+  /// The unit's failure count and backoff, if its last run here has failed.
   std::unique_ptr<unit_standing> failed_;
-  /// See wake_at.
+  /// When the timer that `wake_at` has set fires.
   time_point timer_at_ = time_point::max();
 };
 

@@ -13,7 +13,8 @@ namespace leasehold::internal {
 
 namespace {
 
-/// One operator for each event. `x` is the state, which they change.
+/// The transitions, with one operator for each event. They change the state
+/// `x`.
 struct unit_rules {
   using enum unit_phase;
   using effect = unit_effect;
@@ -45,7 +46,8 @@ struct unit_rules {
   }
 
   effect operator()(unit_events::follow what) {
-    // A SLOT can be stopped at any time. All else takes a permit.
+    // A SLOT can report `stopped` at any time. Any other report requires that
+    // the unit has a permit.
     if (!x.is_active() && (what.phase != stopped || x.has_ended()))
       return effect::illegal;
     if (what.phase <= checking)
@@ -56,7 +58,8 @@ struct unit_rules {
   }
 
   effect operator()(unit_events::permit what) {
-    // Only the POOL knows in which way a unit waits: to its SLOT, it rests.
+    // Only the POOL tells the waiting phases apart. For the SLOT, a waiting
+    // unit is always `resting`.
     if ((x.phase != ready && x.phase != resting) || x.stop)
       return effect::illegal;
     x.waits = what.waits;
@@ -209,7 +212,7 @@ private:
     return then;
   }
 
-  /// As `to`, at the end of an attempt.
+  /// Like `to`, but also clears the fields that belong to the ended attempt.
   effect leave(unit_phase phase, effect then = effect::none) {
     x.yielded = false;
     x.veto = ec::none;

@@ -21,22 +21,22 @@ enum class stop_mode : std::uint8_t;
 namespace leasehold::internal {
 
 enum class unit_phase : std::uint8_t {
-  // The unit waits, and its POOL moves it.
+  // Waiting phases, in which the POOL moves the unit.
 
-  /// It pauses after a run, a refusal or a failure.
+  /// The unit pauses after a run, a refusal or a failure.
   resting,
-  /// A wish, the schedule or its failures hold it back.
+  /// A pause, a handover, the schedule or its failures hold the unit back.
   barred,
-  /// Another holder has it, and nobody polls it.
+  /// Another holder has the unit, and this pool does not poll it.
   parked,
-  /// It is in the queue for a permit.
+  /// The unit is in the queue for a permit.
   ready,
 
-  // The unit is active: it has a permit, and its SLOT moves it.
+  // Active phases, in which the unit has a permit and its SLOT moves it.
 
   /// The LEASE is trying to get the lease.
   acquiring,
-  /// The lease is granted, and the wishes are being read.
+  /// The lease is granted, and the SLOT checks for pauses and handovers.
   checking,
   /// The worker lives.
   running,
@@ -45,13 +45,13 @@ enum class unit_phase : std::uint8_t {
   /// A grant whose work never began is being released.
   returning,
 
-  // The unit has ended, and so has its SLOT.
+  // Final phases: the unit has ended, and so has its SLOT.
 
-  /// Its work is complete for good.
+  /// The work is complete for good.
   retired,
-  /// Its work failed for good.
+  /// The work has failed for good.
   dead,
-  /// It was stopped or removed, or has not been started.
+  /// The unit was stopped or removed, or has not been started.
   stopped,
 };
 
@@ -61,22 +61,23 @@ enum class escalation : std::uint8_t { none, asked_again, killed, abandoned };
 struct unit_state {
   unit_phase phase = unit_phase::resting;
 
-  /// It belongs to a RUNNER, and stops where a pool's unit would rest.
+  /// The unit belongs to a RUNNER, and stops where a pool's unit would rest.
   bool once = false;
 
-  /// It may be taken beyond the pool's share.
+  /// The pool may take the unit even beyond its share.
   bool urgent = false;
 
-  /// Its acquire waits in the LEASE instead of failing with lease_held.
+  /// The acquire waits in the LEASE instead of failing with lease_held.
   bool waits = false;
 
-  /// It keeps its lease without a permit: see yield_place.
+  /// The unit has returned its permit, but keeps its lease: see yield_place.
   bool yielded = false;
 
   /// The most urgent request to stop. The unit begins no further run.
   std::optional<stop_mode> stop = {};
 
-  /// Why the fleet ends this acquire or run, or `none`.
+  /// Why this acquire or run must end early, such as a pause or a handover;
+  /// otherwise `none`.
   ec veto = ec::none;
 
   escalation force = escalation::none;
@@ -85,7 +86,7 @@ struct unit_state {
     return phase <= unit_phase::ready;
   }
 
-  /// It would be tried if it were free and had a permit.
+  /// Whether the pool would acquire the unit if it were free and had a permit.
   bool is_wanted() const {
     return phase == unit_phase::parked || phase == unit_phase::ready;
   }
@@ -94,7 +95,7 @@ struct unit_state {
     return !is_waiting() && !has_ended();
   }
 
-  /// Its acquire is being cancelled for the veto.
+  /// Whether the acquire is being cancelled because of `veto`.
   bool is_recalled() const {
     return phase == unit_phase::acquiring && veto != ec::none && !stop;
   }
@@ -103,7 +104,7 @@ struct unit_state {
     return is_active() && phase != unit_phase::acquiring;
   }
 
-  /// Its worker has not ended, and its lease is left to lapse.
+  /// Whether the worker has not ended, so that its lease is left to lapse.
   bool is_stuck() const {
     return force == escalation::abandoned;
   }
@@ -123,7 +124,7 @@ namespace unit_events {
 
 // -- in the POOL --------------------------------------------------------------
 
-/// Its pause is over, or it may be free.
+/// The unit's pause is over, or its lease may be free.
 struct queue {
   bool urgent = false;
 };
@@ -132,12 +133,12 @@ struct bar {};
 
 struct park {};
 
-/// It is being removed from the pool.
+/// The unit is being removed from the pool.
 struct withdraw {
   stop_mode how;
 };
 
-/// Its SLOT reports a step.
+/// The SLOT has reported a new phase.
 struct follow {
   unit_phase phase;
   bool yielded = false;
@@ -150,14 +151,14 @@ struct permit {
   bool waits = false;
 };
 
-/// A wish or a share ends the run.
+/// A pause, a handover or the pool's share ends the run.
 struct interrupt {
   ec why;
 };
 
 // -- in the SLOT --------------------------------------------------------------
 
-/// A wish or a share ends the acquire.
+/// A pause, a handover or the pool's share ends the acquire.
 struct recall {
   ec why;
 };
@@ -170,10 +171,10 @@ struct refused {
   ec why;
 };
 
-/// Nothing speaks against the work of this grant.
+/// The checks after the grant have passed, so the work may start.
 struct start {};
 
-/// A wish, an outage or a loss keeps the work from starting.
+/// A pause, a handover, an outage or a loss keeps the work from starting.
 struct give_back {
   ec why;
 };
@@ -198,10 +199,10 @@ struct worker_down {};
 struct released {
   /// `none` for a success.
   ec result;
-  /// The exit that was stored, `none` if none was.
+  /// The exit mode that the store has recorded, or `none` if there is none.
   exit_mode recorded;
-  /// The run ended for the veto: it was released in time, and its work neither
-  /// retired nor failed for good.
+  /// The run has ended because of unit_state::veto: it was released in time,
+  /// and its work neither retired nor failed for good.
   bool obeyed = false;
 };
 
@@ -220,9 +221,10 @@ enum class unit_effect : std::uint8_t {
   illegal,
 
   acquire,
-  /// After the attempt in flight, whose grant is then returned.
+  /// Cancel the acquire after the attempt in flight. If that attempt is
+  /// granted, the grant is returned.
   cancel_acquire,
-  /// As above, but wait for that attempt only for a limited time.
+  /// Like cancel_acquire, but wait for the attempt only for a limited time.
   cancel_acquire_soon,
   check_wishes,
   return_grant,
@@ -233,7 +235,7 @@ enum class unit_effect : std::uint8_t {
   stop_worker,
   stop_worker_now,
   stop_overdue_worker,
-  /// End the grace period with the window.
+  /// After a loss: end the grace period no later than the window.
   shorten_grace,
   ask_worker_again,
   kill_worker,
@@ -244,9 +246,10 @@ enum class unit_effect : std::uint8_t {
   /// Do not repeat the release.
   hurry_release,
 
-  /// These hand the unit back to the POOL with a pause. No pause:
+  /// The next five effects hand the unit back to the POOL with a pause. For
+  /// `retry`, that pause is zero.
   retry,
-  /// No pause either, but another holder probably has the unit.
+  /// Like `retry`, but another holder probably has the unit.
   retry_if_free,
   wait_while_held,
   wait_until_due,
@@ -261,8 +264,8 @@ struct unit_step {
   unit_effect effect = unit_effect::none;
 };
 
-/// The one place that decides how a unit moves. An event that can come too
-/// late, such as an interrupt after the worker's end, then changes nothing.
+/// The transition function of a unit's state machine. An event that can come
+/// too late, such as an interrupt after the worker's end, changes nothing then.
 unit_step next(const unit_state& state, const unit_events::any& event);
 
 /// As `next`, but changes `state` and reports an illegal step with `broken`.

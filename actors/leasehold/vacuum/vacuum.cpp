@@ -33,7 +33,8 @@ namespace {
 
 using std::chrono::duration_cast;
 
-// Beyond the time the BACKEND may take to start.
+// How long to wait for an answer, in addition to the time within which the
+// BACKEND must start the request.
 constexpr auto answer_slack = std::chrono::seconds{1};
 
 } // namespace
@@ -160,7 +161,7 @@ private:
             });
   }
 
-  /// How many sweeps are going through the records.
+  /// How many sweeps are listing and deleting records at the moment.
   int walks_ = 0;
   vacuum_options options_;
 };

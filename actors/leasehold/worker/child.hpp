@@ -12,8 +12,8 @@ namespace leasehold {
 
 namespace detail {
 
-/// Adds the actor of `spawn` to the run of `job`. `spawn` gets a gate if
-/// `is_gated`.
+/// Calls `spawn`, and adds the new actor to the run of `job` as a child.
+/// `spawn` gets a gate if `is_gated` is true.
 /// @throws std::invalid_argument if `job` is empty.
 caf::actor
 add_worker_child(const assignment& job, bool is_gated,
@@ -21,15 +21,17 @@ add_worker_child(const assignment& job, bool is_gated,
 
 } // namespace detail
 
-/// As `self->spawn<Impl, Options>(xs...)`, for a worker or one of its children.
+/// Spawns a child of a worker, as `self->spawn<Impl, Options>(xs...)` does.
+/// `self` is the worker or one of its children.
 ///
-/// The child begins nothing after the window or the grace period, and ends
-/// with the worker: after a success, once it has handled the messages that were
-/// sent to it. The release waits for it. If you pass `job` on to it, it may
-/// store checkpoints, spawn children and `finish` the run.
+/// The child begins no handler after the window or the grace period has ended,
+/// and it ends with the worker. After a success, it first handles the messages
+/// that were sent to it. The release of the lease waits for the child. If you
+/// pass `job` on to the child, it may store checkpoints, spawn children and
+/// `finish` the run.
 ///
 /// A `final` class or a blocking actor only gets an exit message: see
-/// spawn_worker. The release waits for it all the same.
+/// spawn_worker. The release waits for such a child too.
 template <class Impl, caf::spawn_options Options = caf::no_spawn_options,
           class Self, class... Ts>
 caf::infer_handle_from_class_t<Impl>
@@ -50,7 +52,7 @@ spawn_worker_child(Self self, const assignment& job, Ts&&... xs) {
     detail::add_worker_child(job, is_gated, spawn));
 }
 
-/// The same for a function, or on CAF 1.x for a caf::actor_from_state.
+/// Spawns a child from a function, or on CAF 1.x from a caf::actor_from_state.
 template <caf::spawn_options Options = caf::no_spawn_options, class Self,
           class F, class... Ts>
 auto spawn_worker_child(Self self, const assignment& job, [[maybe_unused]] F fn,

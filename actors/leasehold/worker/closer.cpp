@@ -9,7 +9,8 @@ namespace leasehold::internal {
 
 namespace {
 
-/// Receives the answers of the LEASE, one at a time.
+/// Sends the final checkpoint and then the release to the LEASE. It moves
+/// itself into each request as the callback for the answer.
 struct closer {
   template <class Request>
   void ask(Request request) {

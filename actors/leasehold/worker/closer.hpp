@@ -12,25 +12,26 @@
 
 namespace leasehold::internal {
 
-/// What is sent at the end of a run.
+/// The contents of the final checkpoint and the release of a run.
 struct last_calls {
   token tok;
   std::optional<std::string> state;
   run_note note;
-  /// Must be set. It serves both calls.
+  /// Controls the retries of both the checkpoint and the release. Must be set.
   repeats_ptr repeats;
   /// Replaces `note` if the state is not stored.
   std::optional<run_note> note_without_state = {};
 };
 
-/// Gets the result, the recorded exit and the text of the last error; the facts
-/// with the answers of the store; and why the state was not stored. It runs on
-/// any thread.
+/// The callback of close_run, which may run on any thread. The report has the
+/// result, the recorded exit and the text of the last error. The facts include
+/// the answers of the store. `of_state` says why the state was not stored.
 using on_closed = std::function<void(run_report, const run_facts&,
                                      const caf::error& of_state)>;
 
-/// Carries out the verdict on `facts`, which must have a release, whether or
-/// not the caller lives that long.
+/// Stores the final state and releases the lease as `verdict_on(facts)` says.
+/// That verdict must include a release. This goes on even if the calling actor
+/// ends meanwhile.
 void close_run(const lease_actor& lease, const run_facts& facts,
                last_calls calls, on_closed then);
 

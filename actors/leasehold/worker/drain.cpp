@@ -15,15 +15,16 @@ namespace leasehold::detail {
 
 namespace {
 
-constexpr std::size_t most_hops = 16;
+constexpr std::size_t max_drain_rounds = 16;
 
-// In so many rounds, a child also handles what it sends to itself.
-constexpr std::size_t own_hops = 2;
+// In this many rounds of a drain, a child also handles the messages that it
+// sends to itself. Later rounds drop them.
+constexpr std::size_t self_message_rounds = 2;
 
-// If no handler begins for this long, or for up to twice as long, the stop
-// token fires: a handler that is running may be waiting for it. A short grace
-// period shortens it.
-constexpr duration longest_patience = std::chrono::milliseconds{2500};
+// If no handler begins during a drain for this long (or up to twice as long),
+// the stop token fires, because a running handler may be waiting for it. A
+// short grace period shortens this time.
+constexpr duration longest_handler_wait = std::chrono::milliseconds{2500};
 
 } // namespace
 
@@ -43,7 +44,7 @@ void worker_family::send_markers(std::size_t round) {
   std::unique_lock guard{mtx_};
   if (reason_)
     return;
-  if (round >= most_hops || children_.empty()) {
+  if (round >= max_drain_rounds || children_.empty()) {
     guard.unlock();
     return end_drain();
   }
@@ -52,7 +53,8 @@ void worker_family::send_markers(std::size_t round) {
       add_filter(x);
   auto all = children_;
   guard.unlock();
-  // The last marker to pass begins the next round.
+  // Each marker shares this pointer. Its deleter begins the next round once
+  // every child has reached its marker.
   std::shared_ptr<void> this_round{nullptr,
                                    [self = shared_from_this(), round](void*) {
                                      self->send_markers(round + 1);
@@ -61,7 +63,7 @@ void worker_family::send_markers(std::size_t round) {
     if (auto whom = caf::actor_cast<caf::strong_actor_ptr>(x.address);
         whom && !is_blocking(whom))
       send_marker(whom, [this_round, round, is_past = x.is_past_marker] {
-        *is_past = round + 1 >= own_hops;
+        *is_past = round + 1 >= self_message_rounds;
       });
 }
 
@@ -71,7 +73,8 @@ void worker_family::add_filter(child& x) {
     return;
   x.own->set_filter([weak = weak_from_this(), is_past = x.is_past_marker,
                      id = x.address.id()](const auto& what) {
-    // A child that keeps itself busy would hold up every round.
+    // Drop what a child sends to itself, or a child that keeps itself busy
+    // would hold up every round.
     if (*is_past && is_plain_message_from(id, what))
       return false;
     if (auto self = weak.lock())
@@ -82,7 +85,7 @@ void worker_family::add_filter(child& x) {
 
 void worker_family::watch_handlers() {
   auto now = sys_->clock().now();
-  auto patience = std::min(longest_patience, grace_ / 4);
+  auto patience = std::min(longest_handler_wait, grace_ / 4);
   {
     std::lock_guard guard{mtx_};
     if (watched_at_ && now < *watched_at_ + patience)
@@ -119,7 +122,8 @@ void worker_family::end_drain() {
   guard.unlock();
   auto has_backlog = false;
   for (auto& x : all) {
-    // A blocking actor gets this after its messages.
+    // A blocking actor gets no marker, but receives this kill only after the
+    // messages that are already in its mailbox.
     auto whom = caf::actor_cast<caf::strong_actor_ptr>(x.address);
     has_backlog = has_backlog || (whom && is_blocking(whom));
     caf::anon_send_exit(x.address, caf::exit_reason::kill);

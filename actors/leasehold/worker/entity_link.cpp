@@ -80,7 +80,8 @@ std::optional<std::int64_t> entity_link::take_alarm() {
 bool entity_link::resume(std::int64_t first_us, std::int64_t last_us) {
   auto& x = alarm_part();
   std::unique_lock guard{x.mtx};
-  // New checkpoints queue up behind these, which keeps their order.
+  // `is_holding` stays set meanwhile, so new checkpoints queue up behind the
+  // waiting ones and their order is kept.
   while (!x.asked && !x.waiting.empty()) {
     auto calls = std::exchange(x.waiting, {});
     guard.unlock();

@@ -16,10 +16,11 @@ namespace leasehold::detail {
 /// What one run of an entity or a singleton shares with its HOST. Thread-safe.
 ///
 /// From the moment that the worker asks for an alarm until the HOST has stored
-/// it, the worker's checkpoints wait here. So no stored state lacks its alarm.
+/// it, the worker's checkpoints wait here. So the store never has a state
+/// without the alarm that was set before it.
 class entity_link {
 public:
-  /// In place of a time, it cancels the alarm.
+  /// Pass this value instead of a time to cancel the alarm.
   static constexpr std::int64_t no_alarm = 0;
 
   enum class write : std::uint8_t { none, cleared, stored };
@@ -32,11 +33,12 @@ public:
     delete alarm_.load();
   }
 
-  /// Names the entity to its HOST.
+  /// The number by which the HOST identifies this entity.
   const std::uint64_t serial;
 
   std::atomic<write> last_write{write::none};
-  /// Since the HOST has passed on the current request.
+  /// The worker has sent a checkpoint since the HOST passed it the current
+  /// request.
   std::atomic<bool> has_written{false};
   std::atomic<bool> has_asked_alarm{false};
   std::atomic<bool> is_deleted{false};
@@ -49,7 +51,8 @@ public:
 
   // -- for the worker ---------------------------------------------------------
 
-  /// Returns whether the HOST must be told.
+  /// Records the time that the worker wants for its alarm. Returns whether the
+  /// caller must tell the HOST to store it.
   bool ask_alarm(std::int64_t at_us);
 
   /// The next time of the alarm, or `no_alarm`.
@@ -59,16 +62,18 @@ public:
 
   // -- for the HOST -----------------------------------------------------------
 
-  /// Takes the newest time that was asked for. Until the next `resume`, no time
-  /// counts as stored.
+  /// Takes the newest alarm time that the worker has asked for. Until the next
+  /// `resume`, every new alarm time makes checkpoints wait.
   std::optional<std::int64_t> take_alarm();
 
-  /// Sets `next_alarm`, unless there is a new time to take.
+  /// Sets the value of `next_alarm`, unless the worker has asked for a time
+  /// that the HOST has not taken yet.
   void show_alarm(std::int64_t at_us);
 
-  /// Lets the checkpoints go on. The store already serves the times from
-  /// `first_us` to `last_us`, so an alarm among them holds nothing up. Returns
-  /// false, and does nothing, if there is a new time to take.
+  /// Sends the waiting checkpoints on. What is stored already covers alarms
+  /// from `first_us` to `last_us`, so a later alarm in that range delays no
+  /// checkpoint. Returns false, and keeps checkpoints waiting, if the worker
+  /// has asked for a time that the HOST has not taken yet.
   bool resume(std::int64_t first_us, std::int64_t last_us);
 
   /// Fails the checkpoints that wait for an alarm, now or later.
@@ -90,7 +95,7 @@ private:
 
   alarm_state& alarm_part();
 
-  /// Null in the many entities that have no alarm.
+  /// Allocated on first use, because most entities have no alarm.
   std::atomic<alarm_state*> alarm_{nullptr};
 };
 

@@ -13,7 +13,8 @@ namespace leasehold::detail {
 
 namespace {
 
-/// Behind a gate, the kill must not overtake the down message of the HOLD.
+/// A child with a gate gets the kill in mailbox order, because the kill must
+/// not overtake the down message of the HOLD.
 void kill_child(const caf::actor_addr& whom, const gate* own) {
   if (own != nullptr)
     caf::anon_send_exit(whom, caf::exit_reason::kill);
@@ -21,7 +22,8 @@ void kill_child(const caf::actor_addr& whom, const gate* own) {
     kill_urgently(whom);
 }
 
-/// False for the reasons with which a child follows its worker or a link.
+/// Whether a child has failed by itself. False for the exit reasons that it
+/// gets because its worker or a linked actor has ended.
 bool is_own_failure(const caf::error& reason) {
   using enum caf::exit_reason;
   return reason && reason != user_shutdown && reason != kill
@@ -38,7 +40,8 @@ worker_family::worker_family(std::stop_source stop) : stop_(std::move(stop)) {
 void worker_family::set_terms(caf::actor_system& sys, const token& tok,
                               duration grace) {
   std::lock_guard guard{mtx_};
-  // The SLOT of a singleton comes first, and then its HOST.
+  // For a singleton, first the SLOT and then the HOST call this. The first call
+  // counts.
   if (std::exchange(sys_, &sys) != nullptr)
     return;
   tok_ = tok;
@@ -69,8 +72,9 @@ caf::actor worker_family::add_child(const std::shared_ptr<gate>& own,
   if (reason_ && own)
     own->close(reason_);
   guard.unlock();
-  // CAF 1.x calls attached functions before it closes the mailbox and calls
-  // `on_exit`, but destroys them after.
+  // The child is removed when its attached function is destroyed, and not when
+  // that is called: CAF 1.x calls attached functions before it closes the
+  // mailbox and calls `on_exit`, but destroys them afterwards.
   std::shared_ptr<void> entry{
     nullptr, [self = shared_from_this(), pos](void*) { self->remove(pos); }};
   auto result = spawn();
@@ -97,14 +101,16 @@ void worker_family::on_child_end(const child& x) {
     return;
   auto has_dropped_mail = x.own && x.own->has_dropped_mail();
   auto is_reported = workers_claim() != nullptr || result_ != nullptr;
-  // The result that was reported first counts, unless messages are lost.
+  // A child's failure overrides a success that was reported before it only if
+  // messages may have been lost.
   auto has_failed = x.failure
                       ? has_dropped_mail || !x.own || !is_reported
                       : is_own_failure(reason) || (reason && has_dropped_mail);
   auto detail
     = x.failure ? *x.failure : internal::result_of_exit(reason, true).detail;
   if (has_failed)
-    shortfall_ = "a child failed while it handled its last messages: " + detail;
+    drain_failure_
+      = "a child failed while it handled its last messages: " + detail;
   auto is_ignored = x.failure && !has_failed;
   guard.unlock();
   if (has_failed)
@@ -118,7 +124,8 @@ void worker_family::on_child_end(const child& x) {
 
 void worker_family::remove(std::list<child>::iterator pos) {
   on_child_end(*pos);
-  // A gate may have the last handle of the HOLD, whose end calls this object.
+  // Destroy the child's entry after the mutex is unlocked. Its gate may have
+  // the last handle to the HOLD, and the end of the HOLD calls this object.
   std::list<child> ended;
   std::unique_lock guard{mtx_};
   ended.splice(ended.end(), children_, pos);
@@ -198,7 +205,8 @@ bool worker_family::takes_result(const caf::actor_addr& caller,
   auto pos = caller == worker_ ? children_.end()
                                : std::ranges::find_if(children_, is_caller);
   if (pos == children_.end()) {
-    // The result of a child that is not followed yet may still be void.
+    // A child's result is final only once `follow_child` has acted on it. Until
+    // then, an earlier result of the worker may still replace it.
     if (result_ && has_followed_child_)
       return true;
     if (!result_ && (caller == worker_ || !worker_))
@@ -224,7 +232,8 @@ void worker_family::follow_child(std::unique_lock<std::mutex> guard,
   auto drains = is_new ? internal::did_not_fail(result_->code) && !reason_
                            && sys_ != nullptr
                        : is_draining_ && !reason_;
-  // The worker ends after the drain, since its links would end the children.
+  // For a drain, only close the worker's gate now. The worker itself ends after
+  // the drain, because its links would end the children.
   std::vector<std::shared_ptr<gate>> closed;
   for (auto& each : worker_gates_) {
     if (auto own = drains ? each.lock() : nullptr) {
@@ -254,9 +263,9 @@ bool worker_family::is_draining() {
   return is_draining_ && !children_.empty();
 }
 
-worker_family::account worker_family::take_account() {
+worker_family::run_summary worker_family::take_summary() {
   std::lock_guard guard{mtx_};
-  account result{{}, shortfall_, child_may_have_thrown_};
+  run_summary result{{}, drain_failure_, child_may_have_thrown_};
   if (auto own = std::exchange(result_, nullptr))
     result.result_of_child = std::move(*own);
   return result;
@@ -274,9 +283,10 @@ void worker_family::end_workers(const caf::error& reason) {
 void worker_family::end_others(const caf::error& reason, const gate* spared) {
   std::unique_lock guard{mtx_};
   auto was_draining = std::exchange(is_draining_, false);
-  if (was_draining && !children_.empty() && shortfall_.empty())
-    shortfall_ = "its children did not handle their messages within the grace "
-                 "period; wait for them before you finish, or raise `grace`";
+  if (was_draining && !children_.empty() && drain_failure_.empty())
+    drain_failure_
+      = "its children did not handle their messages within the grace "
+        "period; wait for them before you finish, or raise `grace`";
   if (reason_ && !was_draining)
     return;
   auto ends_worker = was_draining && has_followed_child_;

@@ -14,33 +14,38 @@ namespace leasehold::detail {
 
 class gate;
 
-/// The actors of one run: its worker, and the children of that at any depth.
-/// It keeps none of them alive. Any thread may call it, so that children stop
-/// even while they fill the scheduler.
+/// Tracks the actors of one run: the worker and its children at any depth. It
+/// keeps none of them alive. Any thread may call it, so that children can be
+/// stopped even while they occupy all threads of the scheduler.
+///
+/// After a success, the family drains the children: it lets them handle the
+/// messages in their mailboxes before it ends them.
 class worker_family : public std::enable_shared_from_this<worker_family> {
 public:
-  /// What it knows of the end of the run.
-  struct account {
+  /// What the family knows about the end of the run.
+  struct run_summary {
     /// Set if a child has given the first result.
     std::optional<work_result> result_of_child;
-    /// Why a child has not handled all that was sent to it before a success.
-    std::string shortfall;
+    /// Why a child has not handled all messages that were sent to it before the
+    /// success. Empty if the drain was complete.
+    std::string drain_failure;
     bool child_may_have_thrown = false;
   };
 
   /// `stop` is the stop token of the run.
   explicit worker_family(std::stop_source stop);
 
-  /// Before the start. After a success, the children have `grace` to end.
+  /// Call it before the work starts. After a success, the children have `grace`
+  /// to end.
   void set_terms(caf::actor_system& sys, const token& tok, duration grace);
 
-  /// Names the actor whose end is the end of the run.
+  /// Tells the family which actor is the worker. The run ends with that actor.
   void set_worker(const caf::actor& worker);
 
   void add_worker_gate(std::weak_ptr<gate> own);
 
-  /// Calls `spawn`, and counts its actor from before that call until it has
-  /// ended. `own` is null for a child without a gate.
+  /// Calls `spawn`, and counts its actor as a child from before that call until
+  /// the actor has ended. `own` is the child's gate, or null if it has none.
   caf::actor add_child(const std::shared_ptr<gate>& own,
                        const std::function<caf::actor()>& spawn);
 
@@ -54,19 +59,21 @@ public:
   /// Calls `then`, on any thread, as soon as no child is left.
   void after_children(std::function<void()> then);
 
-  /// Ends all children at once, also those that are spawned later. After a
-  /// stop, one that is still running may yet finish the run.
+  /// Ends all children at once, also those that are spawned later. If the
+  /// reason is a stop (`user_shutdown`), a child that is still in a handler may
+  /// yet call `finish` for the run.
   void end_children(const caf::error& reason);
 
-  /// Also ends the worker, if it has a gate.
+  /// Ends all children, and also the worker if it has a gate.
   void end_all(const caf::error& reason);
 
   /// Drains the children after a success, and otherwise ends them. May be
   /// repeated.
   void on_worker_end(const caf::error& reason);
 
-  /// Keeps the first result of a run if it is a child's, and ends the other
-  /// actors. Returns false if the caller must send `result` to the SLOT.
+  /// Handles a call of `finish`. If a child gives the first result of the run,
+  /// the family keeps that result and ends the other actors. Returns false if
+  /// the caller must send `result` to the SLOT itself.
   bool takes_result(const caf::actor_addr& caller, work_result& result);
 
   /// Whether the worker or a child has called `finish`.
@@ -75,22 +82,24 @@ public:
   /// Whether the children are handling their last messages after a success.
   bool is_draining();
 
-  /// For a run whose actors have all ended. Hands the result out only once.
-  account take_account();
+  /// Call it when all actors of the run have ended. Only the first call returns
+  /// the result of a child.
+  run_summary take_summary();
 
 private:
   struct child {
     std::shared_ptr<gate> own;
-    /// Null while it is being spawned.
+    /// Null while the child is being spawned.
     caf::actor_addr address;
-    /// Null before a drain. True once its messages to itself are dropped.
+    /// Null before a drain. Becomes true once the drain drops the messages that
+    /// the child sends to itself.
     std::shared_ptr<std::atomic<bool>> is_past_marker = {};
-    /// The failure that it has reported during the drain.
+    /// The failure that the child has reported during the drain.
     std::optional<std::string> failure = {};
     caf::error exit_reason = {};
   };
 
-  /// A call of `finish` by an actor that is no child.
+  /// A call of `finish` by an actor that is not a child, normally the worker.
   struct claim {
     caf::actor_addr by;
     bool is_success = false;
@@ -102,10 +111,12 @@ private:
 
   void on_child_end(const child& x);
 
-  /// Needs the mutex. Null unless the worker has called `finish` first.
+  /// The worker's call of `finish`, or null unless that came before any
+  /// child's. The caller must hold the mutex.
   const claim* workers_claim() const;
 
-  /// Acts on the result of a child, once it is known to be the first.
+  /// Ends or drains the other actors after a child's result, once that is known
+  /// to be the first result. The gate `spared` stays open.
   void follow_child(std::unique_lock<std::mutex> guard, const gate* spared);
 
   void end_workers(const caf::error& reason);
@@ -116,17 +127,20 @@ private:
 
   void begin_drain(std::unique_lock<std::mutex> guard);
 
-  /// Puts a marker behind the messages of each child.
+  /// Begins a round of the drain: puts a marker message at the end of each
+  /// child's mailbox, to learn when the child has handled all before it.
   void send_markers(std::size_t round);
 
   void add_filter(child& x);
 
   void end_drain();
 
-  /// A handler begins during the drain.
+  /// Restarts the timer that calls `stop_busy_children`. It is called whenever
+  /// a handler begins during the drain.
   void watch_handlers();
 
-  /// No handler has begun for long.
+  /// Fires the stop token if a child is still in a handler, although no handler
+  /// has begun for a long time.
   void stop_busy_children(std::unique_lock<std::mutex> guard);
 
   std::mutex mtx_;
@@ -139,12 +153,13 @@ private:
   std::forward_list<std::weak_ptr<gate>> worker_gates_;
   std::list<child> children_;
   std::forward_list<std::function<void()>> waiting_;
-  /// Set once the children must end.
+  /// The reason with which the children must end; no error until then.
   caf::error reason_;
-  /// Those from before `result_`. Before `set_worker`, any may be the worker's.
+  /// The calls of `finish` that came before `result_`. Until `set_worker`, any
+  /// of them may turn out to be the worker's.
   std::vector<claim> claims_;
   std::unique_ptr<work_result> result_;
-  std::string shortfall_;
+  std::string drain_failure_;
   /// When `watch_handlers` has last set its timer.
   std::optional<caf::actor_clock::time_point> watched_at_;
   /// No child can finish the run any more.

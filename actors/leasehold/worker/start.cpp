@@ -39,7 +39,8 @@ caf::actor start_work(const worker_factory& make, caf::actor_system& sys,
   auto control = job.control;
   auto tok = job.tok;
   control->family().set_terms(sys, job.tok, grace);
-  // On the thread that ends the HOLD: the caller's turn may come much later.
+  // This runs on the thread that ends the HOLD. A monitor would not do, because
+  // a busy scheduler may run the SLOT or HOST much later.
   job.hold->attach_functor([control](const caf::error& why) {
     if (!why)
       return;
@@ -50,7 +51,8 @@ caf::actor start_work(const worker_factory& make, caf::actor_system& sys,
     if (auto worker = make(sys, std::move(job))) {
       if (worker.node() != sys.node())
         name_remote_worker(tok.work_id());
-      // A singleton comes here twice: as its SHARD, and as the real worker.
+      // For a singleton, this function runs twice: for its SHARD, which has no
+      // mailbox, and for the real worker.
       if (detail::has_mailbox(worker))
         control->family().set_worker(worker);
       worker->attach_functor([control](const caf::error& why) {
@@ -71,7 +73,7 @@ caf::actor start_work(const worker_factory& make, caf::actor_system& sys,
 run_facts end_work(work_control& control, const caf::actor& worker,
                    const caf::error& exit_reason,
                    std::optional<work_result>& result) {
-  auto family = control.family().take_account();
+  auto family = control.family().take_summary();
   if (family.result_of_child)
     result = std::move(family.result_of_child);
   auto source = result ? result_source::work : result_source::exit;
@@ -85,10 +87,10 @@ run_facts end_work(work_control& control, const caf::actor& worker,
   }
   auto facts = facts_in(*result);
   facts.source = source;
-  facts.is_cut_short = !family.shortfall.empty();
+  facts.is_cut_short = !family.drain_failure.empty();
   facts.stop = control.stop_reason();
   if (facts.is_cut_short && did_not_fail(facts.work))
-    result->detail = std::move(family.shortfall);
+    result->detail = std::move(family.drain_failure);
   return facts;
 }
 

@@ -28,8 +28,9 @@ public:
 protected:
   caf::behavior make_behavior() override {
     post(this, internal::wake{}).send(caf::actor{this});
-    // A SLOT sets the reason before it sends an exit message, so from here on
-    // none can overtake the call.
+    // Check for a stop after sending `wake`. A SLOT sets the stop reason before
+    // it sends an exit message, so either the reason is visible here, or the
+    // exit message comes after `wake`.
     if (job_.control && job_.control->stop_reason() != release_reason::none)
       finish(this, job_, unused());
     return {[this](internal::wake) { finish(this, job_, run()); }};
@@ -73,11 +74,12 @@ work_control::work_control(lease_window_ptr window)
 }
 
 bool work_control::wait_for(duration pause) {
-  // Here, because most workers never wait.
+  // The condition variable is local and not a member, because most workers
+  // never wait.
   std::condition_variable changed;
   std::stop_callback on_stop{stop_.get_token(), [&] {
-                               // The waiter is either before its check, or
-                               // asleep.
+                               // The lock prevents a lost wakeup: the waiter is
+                               // either before its check, or asleep.
                                std::lock_guard own{mtx_};
                                changed.notify_all();
                              }};
@@ -176,8 +178,8 @@ work_result failed_for_good(std::string detail,
 work_result used_as_lock(work_result result, exit_mode found) {
   auto is_new = found == exit_mode::none;
   result.exit = is_new ? exit_mode::finished : internal::unused_exit(found);
-  // `unused` hides the grant from the successor, so it applies only if the exit
-  // stays the same.
+  // With the reason `unused`, the successor does not see this grant. So that
+  // reason is right only if the record keeps its exit mode.
   result.reason = result.exit == found ? release_reason::unused
                   : is_new             ? release_reason::stop
                                        : release_reason::none;

@@ -37,7 +37,8 @@ caf::actor add_worker_child(
   if (!job.control || !job.hold || !job.window)
     throw std::invalid_argument{"spawn_worker_child got an empty assignment; "
                                 "pass the worker's own, before you move it"};
-  // The family watches the HOLD for all, which would keep an entry for each.
+  // No `watch_hold` here: the HOLD would keep an entry for each child. The
+  // family watches the HOLD once for all of them.
   auto own = is_gated ? new_gate(job) : nullptr;
   return job.control->family().add_child(own, [&] { return spawn(own); });
 }

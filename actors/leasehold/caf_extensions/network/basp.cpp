@@ -31,14 +31,16 @@ using wire_buffer = std::vector<char>;
 using wire_buffer = caf::byte_buffer;
 #endif
 
-// For every frame that is not a message to the connection's actor.
+// The size limit for each frame that is not a message to the connection's
+// actor.
 constexpr std::size_t max_control_bytes = 4096;
 
-// A node ID ends with a process ID and a hash. What precedes them says so.
+// A serialized node ID ends with this many bytes of process ID and hash. The
+// bytes before them name the format, which depends on the version of CAF.
 constexpr std::size_t node_id_value_bytes = 24;
 
-// A node offers this among the signatures of its actor, where older clients
-// ignore it.
+// A node that knows notes and histories lists this text among the signatures of
+// its actor, where older clients ignore it.
 constexpr const char* history_signature = "leasehold history";
 
 std::string text_of(const wire_buffer& x) {
@@ -96,12 +98,14 @@ struct wire_system {
   std::string prefix_of() {
     auto result = bytes_of(caf::make_message(T{}));
     result.resize(result.size() - bytes_of(T{}).size());
-    // CAF 0.17 first lists the actors to forward the reply to: none.
+    // On CAF 0.17, a payload begins with the list of actors to forward the
+    // reply to, which must be empty.
     return std::string(LEASEHOLD_CAF_017, '\0') + result;
   }
 
-  /// Lives until the process ends. Built on a thread of its own, so that CAF's
-  /// threads block all signals and the caller keeps its own actor system.
+  /// The shared instance, which lives until the process ends. It is built on a
+  /// thread of its own, so that CAF's threads block all signals and the calling
+  /// thread stays tied to its own actor system.
   static wire_system& get() {
     static auto* const shared = [] {
       std::packaged_task<wire_system*()> make{[] { return new wire_system; }};
@@ -163,7 +167,8 @@ public:
         || !theirs.starts_with(
           ours.substr(0, ours.size() - node_id_value_bytes)))
       violation("it uses another version of CAF");
-    // CAF refuses to talk to itself, and containers can have equal IDs.
+    // CAF refuses a peer with its own node ID, but containers can have equal
+    // IDs. So change one byte of the peer's ID.
     if (theirs == ours)
       payload[ours.size() - 2] = static_cast<char>(~ours[ours.size() - 2]);
     run(hdr, payload);
@@ -178,7 +183,7 @@ public:
                   caf::make_message_id(hdr.operation_data),
                   payload.size()};
     if (side_ == side::server && payload.starts_with(shared_.subscription)) {
-      // Its handle must name an actor of the client itself.
+      // The handle in a subscription must name an actor of the client itself.
       payload.remove_prefix(shared_.subscription.size());
       if (!payload.ends_with(peer_id_)
           || !from_binary(payload.substr(0, payload.size() - peer_id_.size()),
@@ -191,7 +196,8 @@ public:
     if (std::none_of(known.begin(), known.end(),
                      [&](auto& x) { return payload.starts_with(x); }))
       violation("it sent a message of an unknown type");
-    // CAF would keep a proxy for each sender, and 1.1 crashes without a sender.
+    // Give all messages the same sender. CAF would keep a proxy for each
+    // sender, and CAF 1.1 crashes if there is none.
     hdr.source_actor = 1;
     run(hdr, payload);
     result.content = std::exchange(delivered_, {});
@@ -301,7 +307,7 @@ private:
   wire_buffer output_;
   caf::message delivered_;
   caf::node_id peer_;
-  /// As the peer serializes it.
+  /// The peer's node ID, in the bytes that the peer has sent.
   std::string peer_id_;
   caf::actor_id published_ = 0;
   bool knows_history_ = false;

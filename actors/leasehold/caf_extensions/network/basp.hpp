@@ -24,7 +24,8 @@ enum class side : std::uint8_t { client, server };
 template <class T, class... Ts>
 concept one_of = (std::is_same_v<T, Ts> || ...);
 
-/// A message for the other side, of a type that its filter lets pass.
+/// A message for the other side. The constructor accepts only the types that
+/// the filter of a basp_session lets pass.
 struct outgoing : caf::message {
   template <
     one_of<store_request, list_request, sweep_request, store_reply,
@@ -37,7 +38,7 @@ struct outgoing : caf::message {
 
 /// A message from the other side.
 struct packet {
-  /// Empty if it was too large to be read.
+  /// Empty if the message was too large to be read.
   caf::message content;
   /// The actor to reply to; for `watch_freed`, the actor to notify.
   caf::actor_id sender = 0;
@@ -50,7 +51,8 @@ struct packet {
 /// actor of this connection. Not thread-safe.
 class basp_session {
 public:
-  /// Starts what all sessions share. The first session does so otherwise.
+  /// Starts the actor system that all sessions share. Without this call, the
+  /// first session starts it.
   static void prepare();
 
   basp_session(side ours, std::size_t max_message_bytes);
@@ -76,7 +78,8 @@ public:
 
   void send_heartbeat();
 
-  /// The bytes to be sent since the last call.
+  /// Takes the bytes that have been produced for the socket since the last
+  /// call.
   std::string take_output();
 
 private:
@@ -86,7 +89,7 @@ private:
   std::size_t max_message_bytes_;
   /// The remaining bytes of a message that is being discarded.
   std::size_t skipping_ = 0;
-  /// A server has none until the client has introduced itself.
+  /// Null on the server side until the client's handshake has arrived.
   std::unique_ptr<engine> engine_;
 };
 

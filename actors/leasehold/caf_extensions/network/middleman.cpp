@@ -35,8 +35,9 @@ public:
     : scribe_impl(dynamic_cast<caf::io::network::default_multiplexer&>(
                     sys.middleman().backend()),
                   fd.release()) {
-    // CAF names a connection by its descriptor, and cleans up after it only
-    // when the scheduler has had time. By then, another may have that number.
+    // Give the connection a unique handle. CAF would use the descriptor, but it
+    // cleans up a closed connection only later, when a new connection may have
+    // the same descriptor.
     static std::atomic<std::int64_t> last_id{INT32_MAX};
     msg().handle = hdl_ = caf::io::connection_handle::from_int(++last_id);
   }
@@ -45,8 +46,9 @@ public:
                std::size_t count) override {
     if (detached() || handshake_reads_++ < 2 || is_route())
       return scribe_impl::consume(context, bytes, count);
-    // The peer uses this connection, while CAF still has another to it, and
-    // would never answer on this one. So the peer has to connect again.
+    // The peer uses this connection, but CAF still routes through an older one
+    // to the same peer, and would never answer on this one. Close it, so that
+    // the peer connects again.
     ::shutdown(stream_.fd(), SHUT_RDWR);
     return true;
   }
@@ -57,7 +59,8 @@ private:
     return broker.instance.tbl().lookup_direct(hdl_) != caf::none;
   }
 
-  /// A handshake is a header and a payload.
+  /// Counts reads. The first two are the header and the payload of the
+  /// handshake.
   std::uint64_t handshake_reads_ = 0;
 };
 

@@ -12,7 +12,7 @@
 
 namespace leasehold::network {
 
-/// The actor of a middleman that speaks CAF's protocol.
+/// The middleman's BASP broker: the actor that speaks CAF's network protocol.
 caf::actor basp_broker_of(caf::actor_system& sys);
 
 class middleman {
@@ -22,11 +22,13 @@ public:
   /// @pre `sys` has CAF's middleman.
   explicit middleman(caf::actor_system& sys);
 
-  /// Offers `published` to the client at the other end.
+  /// Hands an accepted connection to CAF, which offers the actor `published` to
+  /// the client at its other end.
   void serve(internal::descriptor fd, std::uint16_t port,
              const caf::actor& published);
 
-  /// Calls `then`, on any thread, with the actor that the other end offers.
+  /// Hands an outgoing connection to CAF. Calls `then`, on any thread, with the
+  /// actor that the other end offers.
   void join(internal::descriptor fd, std::uint16_t port, on_published then);
 
 private:
