@@ -3,7 +3,8 @@
 
 namespace leasehold {
 
-// In the header, it would instantiate a variant in each file that includes it.
+// Defined here, because a definition in the header would instantiate
+// `codec_result`, a variant, in each file that includes it.
 codec_result<std::string> codec::raw::encode(const std::string& value) const {
   return value;
 }

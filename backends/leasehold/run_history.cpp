@@ -46,7 +46,8 @@ run_record to_record(const run_line& x, bool is_held) {
   result.ending = ending_of(x, result.note, is_held);
   if (auto grant = internal::operator_in(x.holder_id)) {
     result.holder_id = grant->name;
-    // Its command is still at work, or was killed before it changed anything.
+    // The operator's command has not written its entry yet: it is still
+    // running, or was killed before it changed anything.
     if (!is_mark(result.ending)) {
       result.ending = run_ending::scheduled;
       result.note = {};
@@ -95,7 +96,7 @@ std::vector<run_record> lines_of(const backend::row& record,
   for (std::string_view rest = *record.history; !rest.empty();) {
     auto text = rest.substr(0, rest.find('\n', 1));
     rest.remove_prefix(text.size());
-    is_failure_next = is_failure_next || text == internal::failure_mark;
+    is_failure_next = is_failure_next || text == internal::failure_separator;
     auto line = internal::parse_line(text);
     if (!line
         || (is_failure_next

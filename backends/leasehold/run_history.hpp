@@ -24,21 +24,23 @@ struct run_record {
 
   std::int64_t began_us = 0;
 
-  /// When it was released or broken, or expired; 0 while it is held.
+  /// When the lease was released, broken or expired; 0 while it is held.
   std::int64_t ended_us = 0;
 
-  /// Its last renewal, checkpoint or release. A holder that crashed did so
-  /// between this and `ended_us`.
+  /// The time of the run's last renewal, checkpoint or release. A holder that
+  /// crashed did so between this time and `ended_us`.
   std::int64_t seen_us = 0;
 
-  /// The size of the state that it left.
+  /// The size of the state that the run left behind.
   std::uint64_t state_bytes = 0;
 
   run_note note = {};
 
-  /// Runs between this one and the next newer one may have been dropped.
+  /// Whether the history may have dropped runs between this run and the next
+  /// newer one.
   bool is_detached = false;
-  /// As `seen_us`, but before `began_us` if the clock went back meanwhile.
+  /// The stored time of the last update. It equals `seen_us`, except that it is
+  /// before `began_us` if the store's clock went back during the run.
   std::int64_t updated_us = 0;
 
   friend bool operator==(const run_record&, const run_record&) = default;
@@ -47,16 +49,18 @@ struct run_record {
 /// Whether a run with this ending did its work.
 bool is_success(run_ending x) noexcept;
 
-/// Whether it ended against the will of its holder, or with an error.
+/// Whether a run with this ending was ended against the will of its holder, or
+/// by an error.
 bool is_failure(run_ending x) noexcept;
 
-/// Newest first, for a row that was listed `with_history` at `now_us`: its last
-/// runs, and its last failure if that is older. Where no history is kept, this
-/// is the one run that the row itself shows.
+/// The last runs of a unit, newest first, followed by its last failure if that
+/// is older. `record` was listed `with_history` at `now_us`. If the store keeps
+/// no history, the result is the one run that the row itself shows.
 std::vector<run_record> runs_of(const backend::row& record,
                                 std::int64_t now_us);
 
-/// As `runs_of`, with the mark that put a new unit on its schedule.
+/// As `runs_of`, but also returns the entry that put a new unit on its
+/// schedule, for which no work ran.
 std::vector<run_record> lines_of(const backend::row& record,
                                  std::int64_t now_us);
 

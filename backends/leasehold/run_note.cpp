@@ -20,7 +20,8 @@ constexpr internal::enum_names<18> ending_names{
 
 constexpr std::string_view exact_ending_key = "mark";
 
-/// Text comes last, since it gets only the room that is left.
+/// Calls `f` with the key and the value of each field. Fields with free text
+/// come last, because they get only the room that is left.
 template <class Note, class F>
 void each_note_field(Note& x, F&& f) {
   f("end", x.ending);
@@ -53,10 +54,12 @@ void each_note_field(Note& x, F&& f) {
 
 constexpr std::int64_t second_us = 1'000'000;
 
-/// A standing is one value, so that two notes of a run cannot mix theirs: these
-/// numbers, each in its unit and followed by a comma, and then the stretches.
+/// Calls `f` with each positional field of a `unit_standing`, and the unit in
+/// which it is stored. Each number is followed by a comma, and the ranges of
+/// `settled` come after them. The whole struct is a single value in a note, so
+/// that the fields from two notes of one run cannot mix.
 template <class Standing, class F>
-void each_standing_field(Standing& x, F&& f) {
+void each_positional_field(Standing& x, F&& f) {
   for (auto* count : {&x.failures, &x.attempts, &x.state})
     f(*count, 1);
   for (auto* flag :
@@ -69,8 +72,8 @@ void each_standing_field(Standing& x, F&& f) {
     f(*time, second_us);
 }
 
-/// These follow, each as a comma, a letter and a number. Earlier versions read
-/// such an item as 0.
+/// The fields that follow the positional ones, each stored as a comma, a letter
+/// and a number. Earlier versions read such an item as 0.
 template <class Standing, class F>
 void each_lettered_field(Standing& x, F&& f) {
   f('s', x.spent_attempts, 1);
@@ -82,13 +85,13 @@ void each_lettered_field(Standing& x, F&& f) {
   f('n', x.is_named, 1);
 }
 
-std::string standing_text(const unit_standing& x) {
+std::string encode_unit_standing(const unit_standing& x) {
   std::string text;
   auto add = [&text](auto value, std::int64_t unit) {
     auto number = duration{value}.count() / unit;
     text.append(number == 0 ? "" : std::to_string(number)).append(",");
   };
-  each_standing_field(x, add);
+  each_positional_field(x, add);
   for (std::size_t i = 0; i < std::min(x.settled.size(), x.max_stretches);
        ++i) {
     add(x.settled[i].first, second_us);
@@ -120,8 +123,8 @@ struct note_writer {
   }
 
   void operator()(std::string_view key, run_ending x) {
-    // Earlier versions read only the first, which is a mark that they treat
-    // alike.
+    // Earlier versions do not know these two endings. They read only the first
+    // field, which names an ending that they treat in the same way.
     if (x == run_ending::cancelled || x == run_ending::corrected) {
       add(key, x == run_ending::cancelled ? "reset" : "scheduled");
       add(exact_ending_key, to_string(x));
@@ -150,7 +153,7 @@ struct note_writer {
 
   void operator()(std::string_view key, const std::optional<unit_standing>& x) {
     if (x)
-      add(key, standing_text(*x));
+      add(key, encode_unit_standing(*x));
   }
 
   void operator()(std::string_view key, const std::optional<std::int32_t>& x) {
@@ -201,7 +204,8 @@ void read_note_value(std::string_view text, std::int32_t& to) {
   to = internal::parse_number<std::int32_t>(text).value_or(to);
 }
 
-/// Only times that cannot overflow in arithmetic.
+/// Reads a time. One that is negative, or so large that arithmetic could
+/// overflow, becomes 0.
 void read_note_value(std::string_view text, std::int64_t& to) {
   to = internal::parse_number<std::int64_t>(text).value_or(0);
   if (to < 0 || to / 80 > max_duration.count())
@@ -229,12 +233,12 @@ void read_note_value(std::string_view text, std::optional<unit_standing>& to) {
   auto lettered
     = text.substr(std::min(text.find_first_not_of(",0123456789"), text.size()));
   text.remove_suffix(lettered.size());
-  each_standing_field(x, take);
+  each_positional_field(x, take);
   while (!text.empty() && x.settled.size() < x.max_stretches) {
-    auto& stretch = x.settled.emplace_back();
-    take(stretch.first, second_us);
-    take(stretch.second, second_us);
-    if (stretch.second == 0)
+    auto& range = x.settled.emplace_back();
+    take(range.first, second_us);
+    take(range.second, second_us);
+    if (range.second == 0)
       x.settled.pop_back();
   }
   for (text = lettered; !text.empty();) {
@@ -275,7 +279,8 @@ void read_note_value(std::string_view text, std::string& to) {
 
 constexpr std::string_view json_spaces = " \t\r\n";
 
-/// The count after a key's closing quote, without its fraction.
+/// Reads the number that follows the closing quote of a JSON key, and drops its
+/// fraction.
 std::optional<std::uint64_t> json_count(std::string_view text) {
   auto colon = text.find_first_not_of(json_spaces);
   if (colon == text.npos || text[colon] != ':')
@@ -305,7 +310,7 @@ bool from_integer(std::uint8_t raw, run_ending& x) {
 
 std::optional<run_progress> parse_progress(std::string_view text) {
   auto read = [](std::string_view part) {
-    // As `wc -l` pads its numbers on some systems.
+    // Spaces are allowed, because `wc -l` pads its numbers on some systems.
     part.remove_prefix(
       std::min(part.find_first_not_of(json_spaces), part.size()));
     return internal::parse_number<std::uint64_t>(
@@ -374,7 +379,7 @@ std::string encode_note(const run_note& x) {
 run_note decode_note(std::string_view text) {
   run_note result;
   auto exact = run_ending::running;
-  // From the end, so that earlier values replace later ones.
+  // Reads the items from last to first, so that the first value of a key wins.
   while (!text.empty()) {
     auto start = text.rfind('&') + 1;
     auto item = text.substr(start);

@@ -17,13 +17,13 @@ namespace leasehold {
 /// How a run ended. An `exit_mode` tells a successor what to do with the state;
 /// this tells people what happened.
 enum class run_ending : std::uint8_t {
-  /// It has not ended.
+  /// The run has not ended.
   running,
   succeeded,
-  /// It succeeded, and its unit is done for good.
+  /// The run succeeded, and its unit is done for good.
   retired,
   failed,
-  /// It failed once too often, so pools no longer run its unit.
+  /// The run failed once too often, so pools no longer run its unit.
   quarantined,
   handed_over,
   paused,
@@ -34,24 +34,26 @@ enum class run_ending : std::uint8_t {
   lost,
   /// An operator revoked the lease.
   broken,
-  // The rest are marks: lines of a history for which no work ran.
+  // The remaining values are *marks*. A mark is an entry in a history that
+  // records a decision of a pool or an operator; no work ran for it.
   /// A pool gave the unit up after a crash, or after a failure of a single run.
   gave_up,
-  /// Due times were left out.
+  /// A pool skipped due times of the schedule.
   skipped,
   /// An operator cleared the failures.
   reset,
   /// The next due time was set: for a new unit, for a changed schedule, or
   /// after the store's clock went back.
   scheduled,
-  /// The unit was taken off its list.
+  /// The unit was removed from the list of its pool.
   removed,
-  /// An operator gave a run up, with its retries.
+  /// An operator cancelled a run, including its retries.
   cancelled,
   /// An operator replaced the checkpoint.
   corrected,
 };
 
+/// Whether this is a mark: an entry in a history for which no work ran.
 inline bool is_mark(run_ending x) noexcept {
   return x >= run_ending::gave_up;
 }
@@ -62,11 +64,11 @@ bool from_string(std::string_view name, run_ending& x);
 
 bool from_integer(std::uint8_t raw, run_ending& x);
 
-/// How far work has come, in steps of its own choice.
+/// How far the work has come, counted in steps that the work defines.
 struct run_progress {
   std::uint64_t done = 0;
 
-  /// 0 if it is not known.
+  /// 0 if the total is not known.
   std::uint64_t total = 0;
 
   friend bool operator==(const run_progress&, const run_progress&) = default;
@@ -75,62 +77,79 @@ struct run_progress {
 /// Reads "40/5000", or "40" without a total.
 std::optional<run_progress> parse_progress(std::string_view text);
 
-/// The numbers "done" and "total" at the top level of a state that is a JSON
-/// object. Nothing without "done".
+/// Reads the numbers "done" and "total" at the top level of a state that is a
+/// JSON object. Returns nothing if the state has no "done".
 std::optional<run_progress> progress_in(std::string_view state);
 
-/// The failures and due times of a unit. Each run hands them on to the next in
-/// its note (ADR 60). Times are whole seconds, given in microseconds.
+/// What a pool remembers of a unit between its runs: the failure counts, and
+/// which due times of its schedule are done. No separate record keeps this.
+/// Each run stores it in its `run_note`, and the next run reads it there
+/// (ADR 60). Times are whole seconds, given in microseconds.
 struct unit_standing {
-  /// In a row, without a success or new progress.
+  /// How many runs have failed in a row, without a success or new progress.
   std::uint32_t failures = 0;
-  /// Those that have failed for the current due time.
+  /// How many attempts have failed for the current due time.
   std::uint32_t attempts = 0;
-  /// The counts do not yet include the end of this run.
+  /// Whether the counts are those from the start of this run, and do not yet
+  /// include how it ended.
   bool is_open = false;
-  /// A pool has given up since the last success.
+  /// Whether a pool has given up since the unit's last success or reset, for
+  /// example because all attempts had failed. This is the current state;
+  /// `had_given_up` is only a saved earlier value of it.
   bool has_given_up = false;
+  /// Whether the unit has failed so often that pools no longer run it.
   bool is_quarantined = false;
-  /// A run that an operator asked for is not complete.
+  /// Whether a run that an operator has triggered is not complete yet.
   bool is_triggered = false;
   /// The backoff that the holder of a failed run has set.
   duration pause{0};
   /// A digest of the state at the start of the run, to detect progress.
   std::uint32_t state = 0;
-  /// The ID of the schedule in force, and the jitter of this unit.
+  /// The ID of the schedule in force, and the jitter that is added to each due
+  /// time of this unit.
   std::int64_t schedule = 0;
   duration offset{0};
   /// The earliest due time that is neither done, given up nor skipped.
   std::int64_t owed_us = 0;
-  /// The due time that `attempts` and the state are about.
+  /// The due time to which `attempts` and the stored state belong.
   std::int64_t tried_us = 0;
-  /// The start of a success outside the schedule, which settles what was owed.
+  /// When a successful run outside the schedule began. That success also counts
+  /// for the due times that were open then.
   std::int64_t covered_us = 0;
-  /// The first and last due time of each stretch that was done or given up, in
-  /// order. They tell what is left to do when the clock goes back.
+  /// The ranges of due times that were done or given up, in order, each as its
+  /// first and last due time. They tell what is left to do when the clock goes
+  /// back.
   std::vector<std::pair<std::int64_t, std::int64_t>> settled = {};
 
-  // The causes of the failures. Messages to other processes leave them out.
+  // The remaining fields record what caused the failures. Messages to other
+  // processes leave them out.
 
-  /// The tokens of the last crashes in `failures`, and in `attempts`. Their
-  /// holders may yet report a loss.
+  /// The fencing tokens of the last crashes that `failures` and `attempts`
+  /// count. If such a holder turns out to be alive and reports a lost lease,
+  /// its crash is taken out of the count.
   std::vector<std::int64_t> crashes = {};
   std::vector<std::int64_t> crashed_attempts = {};
-  /// What `attempts` and `has_given_up` were before a pool last gave up.
+  /// The values that `attempts` and `has_given_up` had just before a pool last
+  /// gave up. They serve only to undo that decision, if a crash that led to it
+  /// turns out to be a lost lease. To learn whether a pool has given up, read
+  /// `has_given_up`.
   std::uint32_t spent_attempts = 0;
   bool had_given_up = false;
   /// The limit at which the failures in a row have caused a quarantine.
   std::uint32_t quarantine_limit = 0;
-  /// A digest of the holder of all failed attempts; 0 if there were several.
+  /// A digest of the holder on which all failed attempts ran; 0 if they ran on
+  /// several.
   std::uint32_t failed_on = 0;
   /// The longest time that a run took to fail.
   duration failed_after{0};
   /// The last due time that was given up, cancelled or skipped, until a run for
   /// it or for a later one succeeds.
   std::int64_t missed_us = 0;
-  /// `tried_us` is a time that somebody has named, and has had no success.
+  /// Whether `tried_us` is a due time that was requested explicitly, and for
+  /// which no run has succeeded yet.
   bool is_named = false;
 
+  /// How many ranges of `settled`, and how many crashes, a note keeps.
   static constexpr std::size_t max_stretches = 5;
   static constexpr std::size_t max_crashes = 4;
 
@@ -141,7 +160,7 @@ struct unit_standing {
 /// Every reader of the store or of its status page can see them, so they must
 /// contain no secrets.
 struct run_note {
-  /// Set only where the store's record would mislead.
+  /// How the run ended. Set only if the store's record would mislead.
   run_ending ending = run_ending::running;
 
   /// The result of the run's command.
@@ -150,20 +169,22 @@ struct run_note {
 
   std::optional<run_progress> progress = {};
 
-  /// Why it ended, for people. Long text is cut.
+  /// Why the run ended, as text for people. Long text is cut.
   std::string detail = {};
 
-  /// The operator who broke the lease or left the mark, and why.
+  /// The operator who broke the lease or added this entry to the history, and
+  /// the reason that they gave.
   std::string by = {};
   std::string reason = {};
 
-  /// The pool that ran it.
+  /// The name of the pool that started the run.
   std::string pool = {};
 
-  /// When the unit is expected again: `rerun` after a success; at `next_us` if
-  /// this run, which was due at `due_us`, succeeded; or from outside, with at
-  /// least `period` between successes. A run for a time that somebody has named
-  /// has no `next_us`.
+  /// When the unit's next run is expected. With an interval, that is `rerun`
+  /// after a success. With a schedule, this run was due at `due_us`, and if it
+  /// succeeds the next is due at `next_us`. If something else starts the runs,
+  /// at least `period` lies between successes. A run for a due time that was
+  /// requested explicitly has no `next_us`.
   duration rerun{0};
   std::int64_t due_us = 0;
   std::int64_t next_us = 0;
@@ -176,42 +197,49 @@ struct run_note {
   /// How many due times got no run of their own, and the first of them.
   std::uint32_t skipped = 0;
   std::int64_t skipped_us = 0;
-  /// The work could not start on this machine, which causes no quarantine.
+  /// Whether the work failed to start on this machine. Such a failure causes no
+  /// quarantine.
   bool is_unstarted = false;
-  /// It was stopped at its time limit.
+  /// Whether the run was stopped at its time limit.
   bool is_overdue = false;
   /// The end of what a failed command wrote to standard error. Long text loses
   /// its beginning.
   std::string output = {};
-  /// Set by the library.
+  /// The unit's failure counts and due times. Set by the library.
   std::optional<unit_standing> standing = {};
-  /// Its state belongs to it and its retries, and a success clears that.
+  /// Whether the state belongs only to this run and its retries, so that a
+  /// success clears it.
   bool is_afresh = false;
-  // Set by the library. Messages to other processes leave these out.
-  /// See fleet::member::list.
+  // The library sets the remaining fields. Messages to other processes leave
+  // them out.
+  /// Identifies the list of units that the pool started with; see
+  /// fleet::member::list.
   std::uint32_t list = 0;
-  /// It is the mark of a removal.
+  /// Whether this entry records that the unit was removed from its pool.
   bool is_removed = false;
-  /// The lease is a place of a semaphore, or a lock.
+  /// Whether the lease is a place of a semaphore, and whether it is a lock.
   bool is_place = false;
   bool is_lock = false;
-  /// It began by discarding an unfinished state: the due time of that state, or
-  /// else when its first run began.
+  /// Set if the run began by discarding an unfinished state. It is the due time
+  /// of that state or, without one, the start of the first run that had the
+  /// state.
   std::int64_t discarded_us = 0;
 
   friend bool operator==(const run_note&, const run_note&) = default;
 };
 
-/// `note` with the fields that a pool has set in `start`, at the start of the
-/// run.
+/// Returns `note` with the fields that a pool sets when a run begins, copied
+/// from `start`.
 run_note with_start(run_note note, const run_note& start);
 
 inline constexpr std::size_t max_note_bytes = 768;
 
-/// The form that stores keep: at most `max_note_bytes` of printable ASCII.
+/// Encodes a note as stores keep it: at most `max_note_bytes` of printable
+/// ASCII.
 std::string encode_note(const run_note& x);
 
-/// Skips what it cannot read. Of two values for one field, the first counts.
+/// Decodes a note, and skips what it cannot read. If a field occurs twice, the
+/// first value counts.
 run_note decode_note(std::string_view text);
 
 } // namespace leasehold

@@ -36,12 +36,13 @@ public:
   /// As `parse`, but throws std::runtime_error.
   explicit schedule(std::string_view cron, std::string_view zone = "UTC");
 
-  /// A schedule, or what is wrong and how to correct it.
+  /// Returns the schedule, or a message that says what is wrong and how to
+  /// correct it.
   static std::variant<schedule, std::string>
   parse(std::string_view cron, std::string_view zone = "UTC");
 
-  /// Reads what `text` returns, also from a source that is not trusted. Nothing
-  /// if it is invalid, or if this machine lacks the zone.
+  /// Parses the format of `text()`; the input need not be trusted. Returns
+  /// nothing if it is invalid, or if this machine lacks the time zone.
   static std::optional<schedule> from_text(std::string_view text);
 
   /// The fields as written and then the zone, with single spaces:
@@ -54,7 +55,8 @@ public:
   /// The last due time that is not after `time_us`.
   std::int64_t latest(std::int64_t time_us) const;
 
-  /// Positive, and the same for schedules that differ only in spelling.
+  /// A positive number that identifies the schedule. It is the same for
+  /// schedules that differ only in spelling.
   std::int64_t id() const noexcept;
 
 private:

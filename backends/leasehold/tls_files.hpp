@@ -11,7 +11,7 @@ struct tls_files {
   /// The authority that signed the certificate of the other side.
   std::string ca = {};
   std::string certificate = {};
-  /// Without a passphrase.
+  /// The private key, which must have no passphrase.
   std::string key = {};
 
   bool empty() const noexcept {

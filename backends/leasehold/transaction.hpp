@@ -28,8 +28,9 @@ inline constexpr std::string_view fenced_sqlstate = "LH079";
 
 inline constexpr std::string_view default_table = "leasehold_leases";
 
-/// The transaction must not be committed. The message contains no state. SOCI's
-/// own exception, which may, is nested (std::rethrow_if_nested).
+/// Thrown when a checkpoint or check fails; the transaction must then not be
+/// committed. The message contains no state. SOCI's own exception may contain
+/// it, and is nested (std::rethrow_if_nested).
 class transaction_error : public std::runtime_error {
 public:
   transaction_error(ec cause, const std::string& detail)
@@ -37,7 +38,8 @@ public:
     // nop
   }
 
-  /// `fenced`: stop the work. Otherwise `invalid_argument` or `store_failed`.
+  /// `fenced` means that the lease is gone and the work must stop. The other
+  /// codes are `invalid_argument` and `store_failed`.
   ec code() const noexcept {
     return code_;
   }
@@ -74,18 +76,20 @@ void checkpoint_in(soci::session& sql, const job_token& job,
                    std::string_view state,
                    std::string_view table = default_table);
 
-/// The same, but leaves the state alone.
+/// As `checkpoint_in`, but leaves the state alone.
 void verify_in(soci::session& sql, const job_token& job,
                std::string_view table = default_table);
 
 enum class sql_dialect : std::uint8_t { postgresql, mysql, sqlite };
 
-/// For PQexecParams, mysql_stmt_prepare or sqlite3_prepare_v2.
+/// A statement with its parameters, for PQexecParams, mysql_stmt_prepare or
+/// sqlite3_prepare_v2.
 struct sql_statement {
-  /// Depends on dialect and table alone, so it can be prepared once.
+  /// The text depends only on the dialect and the table, so it can be prepared
+  /// once.
   std::string text;
 
-  /// Bind them as text, in order. On SQLite pass their sizes, too.
+  /// Bind the parameters as text, in order. On SQLite pass their sizes, too.
   std::vector<std::string> parameters;
 };
 

@@ -14,50 +14,53 @@ namespace leasehold::fleet {
 
 namespace {
 
-constexpr std::string_view waiter_mark = "#wait-";
+constexpr std::string_view waiter_tag = "#wait-";
 
-// What follows the type in the name of an entity record.
-constexpr std::string_view entity_mark = ":";
-constexpr std::string_view alarm_mark = "#alarm:";
-constexpr std::string_view wake_mark = "#wake/";
-constexpr std::string_view retry_mark = "#retry/";
-constexpr std::string_view roster_mark = "#active/";
-constexpr std::string_view complaint_mark = "#trouble/";
+// In the work ID of an entity record, one of these tags follows the type and
+// tells the kind of record.
+constexpr std::string_view entity_tag = ":";
+constexpr std::string_view alarm_tag = "#alarm:";
+constexpr std::string_view wake_tag = "#wake/";
+constexpr std::string_view retry_tag = "#retry/";
+constexpr std::string_view roster_tag = "#active/";
+constexpr std::string_view trouble_report_tag = "#trouble/";
 
-using kind_mark = std::pair<std::string_view, record_kind>;
+using kind_tag = std::pair<std::string_view, record_kind>;
 
-constexpr std::array<kind_mark, 6> kind_marks{
-  {{entity_mark, record_kind::entity},
-   {alarm_mark, record_kind::alarm},
-   {wake_mark, record_kind::marker},
-   {retry_mark, record_kind::marker},
-   {roster_mark, record_kind::roster},
-   {complaint_mark, record_kind::complaint}}};
+constexpr std::array<kind_tag, 6> kind_tags{
+  {{entity_tag, record_kind::entity},
+   {alarm_tag, record_kind::alarm},
+   {wake_tag, record_kind::marker},
+   {retry_tag, record_kind::marker},
+   {roster_tag, record_kind::roster},
+   {trouble_report_tag, record_kind::trouble_report}}};
 
 constexpr std::string_view last_character = "\xF4\x8F\xBF\xBF";
 
 constexpr std::size_t marker_time_digits = 18;
 
-// So that the work ID of a marker has room for max_alarm_name_bytes.
+// Limits `unique` to 18 digits, so that the work ID of a marker has room for
+// max_alarm_name_bytes.
 constexpr std::uint64_t marker_unique_limit = 1'000'000'000'000'000'000;
 
-std::string type_record(std::string_view type, std::string_view mark) {
-  return std::string{entity_prefix}.append(type).append(mark);
+std::string type_record(std::string_view type, std::string_view tag) {
+  return std::string{entity_prefix}.append(type).append(tag);
 }
 
 std::size_t end_of_type(std::string_view work_id) noexcept {
   return std::min(work_id.find_first_of(":#"), work_id.size());
 }
 
-kind_mark mark_in(std::string_view work_id) noexcept {
+kind_tag kind_tag_in(std::string_view work_id) noexcept {
   work_id.remove_prefix(end_of_type(work_id));
-  for (const auto& x : kind_marks)
+  for (const auto& x : kind_tags)
     if (work_id.starts_with(x.first))
       return x;
   return {{}, record_kind::unknown};
 }
 
-/// Only as `std::to_string` writes it.
+/// Parses a number only in the form that `std::to_string` writes, so without
+/// leading zeros.
 std::optional<std::uint32_t> plain_number(std::string_view digits) noexcept {
   if (digits.size() > 1 && digits.front() == '0')
     return std::nullopt;
@@ -68,7 +71,7 @@ std::optional<std::uint32_t> plain_number(std::string_view digits) noexcept {
                                                  : std::nullopt;
 }
 
-bool has_past_of_place(const backend::row& record) {
+bool has_history_of_place(const backend::row& record) {
   if (!record.history)
     return false;
   auto has_runs = false;
@@ -84,7 +87,8 @@ bool has_past_of_place(const backend::row& record) {
       is_noted = is_noted || is_note_of_place(note);
     }
   }
-  // A pool gives its places back as unused, which leaves no line.
+  // A place may have no runs, because a pool releases its places as unused,
+  // which adds nothing to the history.
   return has_runs ? is_noted : !record.state_bytes;
 }
 
@@ -92,7 +96,7 @@ bool has_past_of_place(const backend::row& record) {
 
 record_kind kind_of(std::string_view work_id) noexcept {
   if (is_entity_record(work_id))
-    return mark_in(work_id).second;
+    return kind_tag_in(work_id).second;
   return is_member_record(work_id)  ? record_kind::member
          : is_wish_record(work_id)  ? record_kind::wish
          : is_fleet_record(work_id) ? record_kind::unknown
@@ -105,10 +109,10 @@ record_kind kind_of(const backend::row& record, const semaphore_sizes& in_use) {
     return kind;
   if (is_waiter(record))
     return record_kind::place_waiter;
-  if (record.state && record.state->starts_with(shard_mark))
+  if (record.state && record.state->starts_with(shard_header))
     return record_kind::shard;
   return place_in(id).number != 0
-             && (is_place_of(in_use, id) || has_past_of_place(record))
+             && (is_place_of(in_use, id) || has_history_of_place(record))
            ? record_kind::place
            : record_kind::work;
 }
@@ -130,7 +134,7 @@ std::string member_work_id(std::uint64_t random) {
 
 std::string wish_work_id(std::string_view kind, std::string_view subject,
                          bool is_exact) {
-  // The subject itself might not fit into a work ID.
+  // The subject is hashed, because it might be too long for a work ID.
   return std::string{wish_prefix}.append(kind) + '/'
          + internal::hex_digits(internal::digest_of(subject))
          + (is_exact ? "=" : "");
@@ -163,15 +167,15 @@ bool is_place_of(const semaphore_sizes& all, std::string_view work_id) {
 void note_place(run_note& note) {
   note.is_place = true;
   if (note.reason.empty())
-    note.reason = place_remark;
+    note.reason = place_reason;
 }
 
 bool is_note_of_place(const run_note& note) noexcept {
-  return note.is_place || note.reason == place_remark;
+  return note.is_place || note.reason == place_reason;
 }
 
 std::string waiter_work_id(std::string_view name, std::uint64_t random) {
-  return std::string{name}.append(waiter_mark) + internal::hex_digits(random);
+  return std::string{name}.append(waiter_tag) + internal::hex_digits(random);
 }
 
 bool is_waiter(const backend::row& record) {
@@ -180,8 +184,8 @@ bool is_waiter(const backend::row& record) {
     return false;
   id.remove_prefix(id.size() - waiter_suffix_bytes);
   // A waiter is acquired once, stores nothing, and is never released.
-  return id.starts_with(waiter_mark)
-         && id.find_first_not_of("0123456789abcdef", waiter_mark.size())
+  return id.starts_with(waiter_tag)
+         && id.find_first_not_of("0123456789abcdef", waiter_tag.size())
               == std::string_view::npos
          && record.exit == exit_mode::none
          && record.previous_exit == exit_mode::none && !record.state_bytes
@@ -191,7 +195,7 @@ bool is_waiter(const backend::row& record) {
 // -- entities -----------------------------------------------------------------
 
 std::string entity_work_id(std::string_view type, std::string_view id) {
-  return type_record(type, entity_mark).append(id);
+  return type_record(type, entity_tag).append(id);
 }
 
 std::string_view entity_id_in(std::string_view work_id) noexcept {
@@ -209,12 +213,12 @@ std::string_view type_in(std::string_view work_id) noexcept {
 }
 
 std::string cursor_after_kind(std::string_view work_id) {
-  auto mark = mark_in(work_id).first;
+  auto tag = kind_tag_in(work_id).first;
   std::string own{work_id};
-  return mark.empty()
+  return tag.empty()
            ? own
            : std::max(
-             own, type_record(type_in(work_id), mark).append(last_character));
+             own, type_record(type_in(work_id), tag).append(last_character));
 }
 
 std::string cursor_after_entities() {
@@ -237,11 +241,11 @@ std::optional<std::uint32_t> shard_index_in(std::string_view work_id,
 }
 
 std::string alarm_work_id(std::string_view type, std::string_view id) {
-  return type_record(type, alarm_mark).append(id);
+  return type_record(type, alarm_tag).append(id);
 }
 
 std::string marker_prefix(std::string_view type, marker_list list) {
-  return type_record(type, list == marker_list::wake ? wake_mark : retry_mark);
+  return type_record(type, list == marker_list::wake ? wake_tag : retry_tag);
 }
 
 std::string marker_work_id(std::string_view type, const marker_name& x) {
@@ -262,7 +266,7 @@ marker_name marker_in(std::string_view work_id) noexcept {
     return {};
   auto rest = work_id.substr(end_of_type(work_id));
   marker_name x{.id = work_id.substr(colon + 1)};
-  if (rest.starts_with(retry_mark))
+  if (rest.starts_with(retry_tag))
     x.list = marker_list::retry;
   auto unique = rest.substr(rest.find('.') + 1);
   std::from_chars(unique.data(), unique.data() + unique.size(), x.unique);
@@ -273,11 +277,11 @@ marker_name marker_in(std::string_view work_id) noexcept {
 }
 
 std::string roster_prefix(std::string_view type) {
-  return type_record(type, roster_mark);
+  return type_record(type, roster_tag);
 }
 
-std::string complaint_prefix(std::string_view type) {
-  return type_record(type, complaint_mark);
+std::string trouble_report_prefix(std::string_view type) {
+  return type_record(type, trouble_report_tag);
 }
 
 } // namespace leasehold::fleet

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The kinds of records that share a table: what a row is, and how its name is
-// made. docs/reference/records.md has their contents, writers and ends.
+// The kinds of records that share a table: how to tell the kind of a row, and
+// how its work ID is made. docs/reference/records.md says what each kind
+// contains, who writes it and who deletes it.
 #pragma once
 
 #include "leasehold/backend/store.hpp"
@@ -19,35 +20,40 @@ namespace leasehold::fleet {
 enum class record_kind : std::uint8_t {
   /// A unit, an election, a singleton, a lock or a plain lease.
   work,
-  // These three have names that work can have too.
+  // The work IDs of these three kinds are not reserved, so ordinary work can
+  // have the same ones.
   place,
   place_waiter,
   shard,
-  // Under `reserved_prefix`.
+  // The work IDs of these begin with `reserved_prefix`. A wish is an operator's
+  // request to pause, hand over or drain.
   member,
   wish,
-  // Under `entity_prefix`.
+  // The work IDs of these begin with `entity_prefix`. Markers sort alarms by
+  // time, and a roster lists the active entities of a server.
   entity,
   alarm,
   marker,
   roster,
-  complaint,
-  /// It is under one of those prefixes, and this version has no such name.
+  trouble_report,
+  /// The work ID has one of the reserved prefixes, but this version does not
+  /// know the rest of it.
   unknown,
 };
 
 /// How many places each semaphore has.
 using semaphore_sizes = std::map<std::string, std::uint32_t, std::less<>>;
 
-/// What the name alone says, so never a place, a waiter or a shard.
+/// The kind that the work ID alone shows. That is never a place, a waiter or a
+/// shard, which look like ordinary work.
 record_kind kind_of(std::string_view work_id) noexcept;
 
-/// A shard is known by its state. A place is known by its history, or as one of
-/// the semaphores `in_use`.
+/// The kind of a listed record. A shard is recognized by its state. A place is
+/// recognized by its history, or by belonging to a semaphore in `in_use`.
 record_kind kind_of(const backend::row& record,
                     const semaphore_sizes& in_use = {});
 
-/// Why a sweep cannot take all work under this prefix; empty if it can.
+/// Says why `prefix` cannot select the work for a sweep; empty if it can.
 std::string_view sweep_prefix_problem(std::string_view prefix) noexcept;
 
 // -- members and wishes -------------------------------------------------------
@@ -73,21 +79,24 @@ std::string wish_work_id(std::string_view kind, std::string_view subject,
 
 inline constexpr duration waiter_ttl = std::chrono::seconds{5};
 
-/// What a waiter adds to the name of its semaphore.
+/// The length of the suffix that a waiter's work ID adds to the name of its
+/// semaphore.
 inline constexpr std::size_t waiter_suffix_bytes = 22;
 
-/// Earlier versions know a place only by this `reason` in its note.
-inline constexpr std::string_view place_remark = "it is a place of a semaphore";
+/// Earlier versions recognize a place of a semaphore only by this text in the
+/// `reason` of its note.
+inline constexpr std::string_view place_reason = "it is a place of a semaphore";
 
-/// "database#", with which its places and waiters begin.
+/// The prefix of the work IDs of a semaphore's places and waiters, such as
+/// "database#".
 std::string semaphore_prefix(std::string_view name);
 
-/// "database#3". The numbers begin at 1.
+/// The work ID of a place, such as "database#3". The numbers begin at 1.
 std::string place_work_id(std::string_view name, std::uint32_t number);
 
 struct place_name {
   std::string_view semaphore{};
-  /// 0 if no place has such a work ID.
+  /// 0 if the work ID does not have the form of a place.
   std::uint32_t number = 0;
 };
 
@@ -95,7 +104,7 @@ place_name place_in(std::string_view work_id) noexcept;
 
 bool is_place_of(const semaphore_sizes& all, std::string_view work_id);
 
-/// Makes `note` say that its lease is a place.
+/// Records in `note` that the lease is a place of a semaphore.
 void note_place(run_note& note);
 
 bool is_note_of_place(const run_note& note) noexcept;
@@ -104,42 +113,46 @@ std::string waiter_work_id(std::string_view name, std::uint64_t random);
 
 bool is_waiter(const backend::row& record);
 
-/// Whether commands that go through the units pass over the record.
+/// Whether the record is bookkeeping, which commands that go through all units
+/// skip.
 inline bool is_hidden(const backend::row& record) {
   return is_fleet_record(record.work_id) || is_waiter(record);
 }
 
 // -- entities -----------------------------------------------------------------
 
-/// Whether it is an entity, or a record that its type keeps beside them.
+/// Whether the work ID is that of an entity, or of another record of an entity
+/// type, such as an alarm.
 inline bool is_entity_record(std::string_view work_id) noexcept {
   return work_id.starts_with(entity_prefix);
 }
 
-/// "leasehold.entity/customer:17".
+/// The work ID of an entity, such as "leasehold.entity/customer:17".
 std::string entity_work_id(std::string_view type, std::string_view id);
 
-/// The ID in such a work ID; empty for other work.
+/// The entity's ID within the work ID of an entity record; empty for other
+/// work.
 std::string_view entity_id_in(std::string_view work_id) noexcept;
 
-/// "customer" for a shard or any entity record of that type; otherwise the work
-/// ID itself, which may be that of a singleton.
+/// The entity type, such as "customer", in the work ID of a shard or an entity
+/// record. Any other work ID, such as a singleton's, is returned whole.
 std::string_view type_in(std::string_view work_id) noexcept;
 
-/// A cursor after all records that have the type and the kind of this one.
+/// A listing cursor that skips all records with the same entity type and record
+/// kind as `work_id`.
 /// @pre `is_entity_record(work_id)`
 std::string cursor_after_kind(std::string_view work_id);
 
-/// A cursor that follows all entity records, and precedes all later ones.
+/// A listing cursor that skips all entity records, and nothing after them.
 std::string cursor_after_entities();
 
 /// The first line in the state of a shard.
-inline constexpr std::string_view shard_mark = "leasehold shard\n";
+inline constexpr std::string_view shard_header = "leasehold shard\n";
 
-/// "customer#", with which its shards begin.
+/// The prefix of the work IDs of a type's shards, such as "customer#".
 std::string shard_prefix(std::string_view type);
 
-/// "customer#3". The indexes begin at 0.
+/// The work ID of a shard, such as "customer#3". The indexes begin at 0.
 std::string shard_work_id(std::string_view type, std::uint32_t index);
 
 /// The index in the work ID of a shard of `type`.
@@ -149,36 +162,42 @@ std::optional<std::uint32_t> shard_index_in(std::string_view work_id,
 /// The end of the year 9999.
 inline constexpr std::int64_t latest_alarm_us = 253'402'300'799'000'000;
 
-/// "leasehold.entity/order#alarm:17".
+/// The work ID of an entity's alarm, such as "leasehold.entity/order#alarm:17".
 std::string alarm_work_id(std::string_view type, std::string_view id);
 
-/// The markers of a type form two lists in the order of time. Alarms that keep
-/// failing move to the second, where they delay no others.
+/// A marker is a record whose work ID contains the time of an alarm, so a
+/// listing returns markers in the order of time. Each entity type has two such
+/// lists. Alarms that keep failing move to `retry`, where they delay no others.
 enum class marker_list : std::uint8_t { wake, retry };
 
+/// The prefix of the markers in one list, such as
 /// "leasehold.entity/order#wake/".
 std::string marker_prefix(std::string_view type, marker_list list);
 
-/// What the work ID of a marker says: look at this entity's alarm at this time.
+/// The parts of a marker's work ID. It means: check the alarm of entity `id` at
+/// `at_us`.
 struct marker_name {
   marker_list list = marker_list::wake;
   std::int64_t at_us = 0;
   std::string_view id{};
 
-  /// Mostly the fencing token of the alarm's record, and otherwise random.
+  /// Makes the work ID unique. It is usually the fencing token of the alarm's
+  /// record, and otherwise random.
   std::uint64_t unique = 0;
 };
 
-/// The prefix, and then "TIME.UNIQUE:ID".
+/// The work ID of a marker: `marker_prefix`, followed by "TIME.UNIQUE:ID".
 std::string marker_work_id(std::string_view type, const marker_name& x);
 
-/// Its time is 0 if `work_id` is no marker.
+/// Parses the work ID of a marker. For any other work ID, `at_us` is 0.
 marker_name marker_in(std::string_view work_id) noexcept;
 
+/// The prefix of the records that list a type's active entities, such as
 /// "leasehold.entity/order#active/".
 std::string roster_prefix(std::string_view type);
 
-/// "leasehold.entity/order#trouble/", which the index of a shard follows.
-std::string complaint_prefix(std::string_view type);
+/// The prefix of a type's trouble reports, such as
+/// "leasehold.entity/order#trouble/". The index of a shard follows it.
+std::string trouble_report_prefix(std::string_view type);
 
 } // namespace leasehold::fleet

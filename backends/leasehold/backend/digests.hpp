@@ -13,8 +13,9 @@
 
 namespace leasehold::internal {
 
-/// Sums up the tokens and states of some rows. It changes with a grant, a
-/// release, a lapse and a deletion, but not with a renewal or a checkpoint.
+/// A checksum of a range of rows: of their tokens, and of whether each is held,
+/// lapsed, released or retired. It changes with a grant, a release, a lapse and
+/// a deletion, but not with a renewal or a checkpoint.
 struct digest {
   /// A prime whose square fits into a bigint.
   static constexpr std::int64_t modulus = 1'000'000'007;
@@ -22,7 +23,8 @@ struct digest {
   std::int64_t rows = 0;
   std::int64_t sum = 0;
 
-  /// As the statement `digests` in backends/sql/postgres/read.sql.
+  /// Adds a row. This must match the statement `digests` in
+  /// backends/sql/postgres/read.sql.
   void add(const backend::row& x, std::int64_t now_us) noexcept {
     auto state = x.exit == exit_mode::retired ? 4
                  : x.exit != exit_mode::none  ? 3
@@ -36,11 +38,12 @@ struct digest {
   friend bool operator==(const digest&, const digest&) = default;
 };
 
-/// A store whose server can compute them.
+/// The interface of a store whose server can compute digests.
 class digest_source {
 public:
-  /// One for each of `bounds` but the first: of the rows whose work IDs are
-  /// above the bound before, up to and including this one. Nothing on an error.
+  /// Returns a digest for each pair of neighbours in `bounds`. It covers the
+  /// work IDs above the lower bound, up to and including the upper one. Returns
+  /// nothing after an error.
   virtual std::optional<std::vector<digest>>
   digests(std::span<const std::string> bounds) = 0;
 

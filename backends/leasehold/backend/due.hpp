@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides whether a free lease is due. Redis has the same in Lua.
+// Decides whether a free lease is due. The Redis store has the same rules in
+// Lua.
 #pragma once
 
 #include "leasehold/backend/store.hpp"
@@ -11,7 +12,8 @@
 
 namespace leasehold::internal {
 
-/// The times that a due rule reads. All 0 without a record.
+/// The times of a record that a due rule depends on. All are 0 if there is no
+/// record.
 struct past_runs {
   std::int64_t success_began_us = 0;
   std::int64_t success_ended_us = 0;
@@ -22,7 +24,8 @@ struct past_runs {
   /// The schedule of the last grant that had one.
   std::int64_t schedule = 0;
 
-  /// Lifts `since_end`, so that a pool hears of a retirement at once.
+  /// For retired work `since_end` is ignored, so that a pool learns of the
+  /// retirement at once.
   bool is_retired = false;
 };
 
@@ -35,8 +38,9 @@ inline bool is_success(exit_mode exit, release_reason reason) noexcept {
          && reason == release_reason::none;
 }
 
-/// The end of a pause that began at `from_us`. One that begins further ahead
-/// than its own length and ten minutes was dated by a wrong clock, and is over.
+/// The end of a pause that began at `from_us`. If that start is further in the
+/// future than the pause's length plus ten minutes, a wrong clock has dated it,
+/// and the pause counts as over.
 inline std::int64_t end_of_pause(std::int64_t from_us, duration pause,
                                  std::int64_t now_us) noexcept {
   auto reach = pause + std::chrono::minutes{10};

@@ -11,7 +11,8 @@ namespace leasehold::internal {
 
 namespace {
 
-// A write is dated before its commit. One that takes longer costs a whole list.
+// A write gets its time before it commits, so each query reaches this far back.
+// A commit that takes longer is missed, which costs a full list.
 constexpr std::int64_t commit_allowance_us = 250'000;
 
 constexpr int lists_after_refusal = 600;
@@ -47,7 +48,8 @@ changes changes_in(backend::listing whole, const change_query& query) {
 
 bool fleet_mirror::copy::apply(changes got) {
   auto has_states = got.digest != digest;
-  // An edit by hand changes the digest, and dates no row.
+  // A changed digest must be explained by a changed row. An edit by hand
+  // changes the digest without updating the time of any row.
   auto is_explained = !has_states || digest < 0;
   auto& rows = whole.rows;
   for (auto& x : got.recent.rows) {
@@ -81,7 +83,8 @@ backend::listing fleet_mirror::list(
     auto got = read_changes(
       {query.prefix, own.whole.now_us - commit_allowance_us, own.digest});
     if (is_outage(got.recent.code)) {
-      // In case it is this question that takes too long.
+      // The query for changes may itself be what timed out, so the next list is
+      // read in full.
       own = {};
       return std::move(got.recent);
     }

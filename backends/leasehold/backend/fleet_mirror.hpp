@@ -10,34 +10,39 @@
 namespace leasehold::internal {
 
 struct change_query {
-  /// `reserved_prefix` or `wish_prefix`.
+  /// The records to list: `reserved_prefix` or `wish_prefix`.
   std::string prefix;
   std::int64_t since_us = 0;
-  /// The last `changes::digest`; negative if there is none.
+  /// The `changes::digest` of the previous answer; negative if there is none.
   std::int64_t digest = -1;
 };
 
 /// What a server says about all rows with a prefix, at one instant.
 struct changes {
-  /// Those updated at or after `since_us`, in any order. They have their states
-  /// unless the digest is that of the query. Any error but an outage means that
-  /// the server cannot tell.
+  /// The rows that were updated at or after `since_us`, in any order. Their
+  /// states are left out if the digest equals that of the query. Any error but
+  /// an outage means that the server cannot list changes.
   backend::listing recent;
-  /// Of `updated_us` and `expires_us`, each modulo `digest::modulus`, and
-  /// `state_bytes`, plus 1 for each row. A client can compute it too.
+  /// A checksum with which a client can verify its copy. Each row adds
+  /// `updated_us` and `expires_us`, both modulo `digest::modulus`, and
+  /// `state_bytes` plus 1.
   std::int64_t sum = 0;
-  /// Any hash of the tokens and states that is not negative.
+  /// A hash of the tokens and states of all rows. The server chooses the
+  /// function; the value must not be negative.
   std::int64_t digest = 0;
 };
 
-/// For a server that has the whole list.
+/// Computes the answer to `query` from the complete list, for a server that has
+/// that list at hand.
 changes changes_in(backend::listing whole, const change_query& query);
 
-/// A session's copy of the fleet's records. Each list asks the server, and
-/// reads all rows again unless the copy then agrees with its sums.
+/// A session's copy of the records of members and wishes. Each list asks the
+/// server only for changes. It reads all rows again if the updated copy does
+/// not match the server's checksums.
 class fleet_mirror {
 public:
-  /// Passes all other queries to `read_whole`.
+  /// Lists the fleet's records with the help of the copy. Any other query goes
+  /// to `read_whole`.
   backend::listing
   list(const backend::list_query& query,
        const std::function<backend::listing()>& read_whole,
@@ -45,7 +50,8 @@ public:
 
 private:
   struct copy {
-    /// Returns whether `whole` is now what the server has.
+    /// Merges the changes into `whole`. Returns whether that then matches the
+    /// server's checksums.
     bool apply(changes got);
 
     backend::listing whole;
@@ -53,7 +59,8 @@ private:
   };
 
   std::map<std::string, copy> by_prefix_;
-  /// How many lists to read whole, because the server cannot tell changes.
+  /// How many more lists to read in full, because the server could not list
+  /// changes.
   int plain_lists_ = 0;
 };
 

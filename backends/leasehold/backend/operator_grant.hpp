@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An operator's command takes a free lease for a moment, to leave a mark in its
-// history. Its holder ID names the exit that it has found, so that nothing is
-// lost if the command is killed before it releases the lease (ADR 92).
+// An operator's command acquires a free lease for a moment, to add an entry to
+// its history. The command's holder ID includes the exit mode that the record
+// had, so that this is not lost if the command is killed before it releases the
+// lease (ADR 92).
 #pragma once
 
 #include "leasehold/backend/store.hpp"
@@ -16,7 +17,8 @@ namespace leasehold::internal {
 
 inline constexpr std::string_view operator_tag = " (operator: ";
 
-/// "ann@host (operator: retired)".
+/// The holder ID of an operator's command, such as "ann@host (operator:
+/// retired)".
 inline std::string operator_holder(std::string_view name, exit_mode found) {
   auto rest = std::string{operator_tag} + to_string(found) + ')';
   return std::string{utf8_prefix(name, max_identifier_bytes - rest.size())}
@@ -28,7 +30,8 @@ struct operator_grant {
   exit_mode found = exit_mode::none;
 };
 
-/// Nothing for any other holder.
+/// Parses a holder ID that `operator_holder` made. Returns nothing for any
+/// other.
 inline std::optional<operator_grant> operator_in(std::string_view holder_id) {
   auto pos = holder_id.ends_with(')') ? holder_id.rfind(operator_tag)
                                       : std::string_view::npos;
@@ -41,7 +44,8 @@ inline std::optional<operator_grant> operator_in(std::string_view holder_id) {
                                               : std::nullopt;
 }
 
-/// If this holder is an operator who has found a release, sets `exit` to that.
+/// If `lapsed_holder` is an operator's command that acquired a released lease,
+/// sets `exit` to the exit mode of that release and returns true.
 inline bool restore_exit(std::string_view lapsed_holder, exit_mode& exit) {
   auto grant = operator_in(lapsed_holder);
   if (!grant || !is_declarable(grant->found))

@@ -11,7 +11,7 @@ namespace leasehold::backend {
 
 namespace {
 
-constexpr std::string_view record_mark = "LH1";
+constexpr std::string_view record_magic = "LH1";
 
 template <class Record, class F>
 bool each_field(Record& x, F f) {
@@ -69,7 +69,7 @@ bool read_field(std::string_view& from, T& x) {
 } // namespace
 
 std::string to_bytes(const record& rec) {
-  std::string result{record_mark};
+  std::string result{record_magic};
   each_field(rec, [&](const auto& x) {
     write_field(result, x);
     return true;
@@ -78,9 +78,9 @@ std::string to_bytes(const record& rec) {
 }
 
 std::optional<record> record_from(std::string_view bytes) {
-  if (!bytes.starts_with(record_mark))
+  if (!bytes.starts_with(record_magic))
     return std::nullopt;
-  bytes.remove_prefix(record_mark.size());
+  bytes.remove_prefix(record_magic.size());
   record result;
   if (!each_field(result, [&](auto& x) { return read_field(bytes, x); }))
     return std::nullopt;

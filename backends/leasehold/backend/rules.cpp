@@ -101,7 +101,8 @@ outcome acquire(record& rec, std::int64_t& last_number, const operation& op,
     keep_run(rec, *run, history_runs);
   rec.note.clear();
   rec.is_recorded = false;
-  // An unused grant hands on the predecessor that it found.
+  // A lease that was released as unused does not count as a predecessor, so the
+  // record keeps the one before it.
   if (!fresh && details.reason != release_reason::unused) {
     rec.previous_exit = rec.released() ? rec.exit : exit_mode::expired;
     rec.previous_holder_id = rec.holder_id;
@@ -201,7 +202,7 @@ row to_row(const std::string& work_id, const record& rec,
   if (query.with_history) {
     auto run = newest_run(rec);
     result.history = ((run ? to_text(*run) : "") + rec.past_runs)
-                       .append(internal::failure_mark)
+                       .append(internal::failure_separator)
                        .append(rec.last_failed_run);
   }
   if (query.with_details) {

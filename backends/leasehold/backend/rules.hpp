@@ -14,8 +14,8 @@
 
 namespace leasehold::backend {
 
-/// All that is known of one work ID. Later versions may add fields, so store it
-/// with `to_bytes`.
+/// Everything that a store keeps for one work ID. Later versions may add
+/// fields, so store it with `to_bytes`.
 struct record {
   std::string holder_id;
   std::int64_t number = 0;
@@ -34,7 +34,7 @@ struct record {
   std::string note;
   std::string past_runs;
   std::string last_failed_run;
-  /// A fence has written the line of this run.
+  /// Whether a fence has already added the current run to `past_runs`.
   bool is_recorded = false;
   /// The size of a state that the store keeps elsewhere and has not loaded. A
   /// checkpoint that replaces the state resets it. Not a part of `to_bytes`.
@@ -61,17 +61,17 @@ struct record {
 /// so far: it starts at 0, and must outlive all records.
 ///
 /// Unless the outcome is ok, nothing has changed. Otherwise store `rec` (delete
-/// it unless it `exists`) and `last_number` before you answer, atomically with
-/// having read them.
+/// it unless it `exists`) and `last_number` before you answer. Reading and
+/// storing them must be one atomic step.
 outcome apply_operation(record& rec, std::int64_t& last_number,
                         const operation& op, std::int64_t now,
                         std::uint32_t history_runs = default_history_runs);
 
-/// Where a listing starts: scan from here on, in byte order.
+/// The work ID at which to begin the scan for a listing, in byte order.
 std::string first_work_id(const list_query& query);
 
-/// Adds the next record of that scan to `to`, whose `now_us` is set. Returns
-/// false, and adds nothing, once the listing is complete.
+/// Adds the next record of a scan to the listing `to`, whose `now_us` must be
+/// set. Returns false, and adds nothing, once the listing is complete.
 bool add_row(listing& to, const list_query& query, const std::string& work_id,
              const record& rec);
 
@@ -79,13 +79,15 @@ bool add_row(listing& to, const list_query& query, const std::string& work_id,
 bool is_swept(std::string_view work_id, const record& rec,
               const sweep_query& query, std::int64_t now);
 
-/// The same for a record that is neither a wish nor an entity.
+/// Whether a sweep deletes a record that is neither a wish nor an entity.
 bool is_swept(const record& rec, const sweep_query& query, std::int64_t now);
 
-/// A record as bytes, which all later versions will read, on any machine.
+/// Serializes a record in a form that all later versions will read, on any
+/// machine.
 std::string to_bytes(const record& rec);
 
-/// Nothing if the bytes are damaged. Fields of later versions are dropped.
+/// Parses the result of `to_bytes`. Returns nothing if the bytes are damaged.
+/// Fields of later versions are dropped.
 std::optional<record> record_from(std::string_view bytes);
 
 } // namespace leasehold::backend

@@ -11,7 +11,7 @@ namespace leasehold::internal {
 
 namespace {
 
-/// 0 for what is no number, such as a time of "Infinity".
+/// Returns 0 for text that is not a number, such as a time of "Infinity".
 template <class Number>
 Number number_in_line(std::string_view text) {
   Number result = 0;

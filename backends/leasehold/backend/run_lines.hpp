@@ -23,8 +23,9 @@ namespace leasehold::internal {
 inline constexpr std::string_view lost_exit = "lost";
 inline constexpr std::string_view broken_exit = "broken";
 
-/// In a listing, this line precedes the last failure.
-inline constexpr std::string_view failure_mark = "\n-";
+/// In a listed history, this line separates the recent runs from the last
+/// failure.
+inline constexpr std::string_view failure_separator = "\n-";
 
 struct run_line {
   std::int64_t number = 0;
@@ -38,18 +39,20 @@ struct run_line {
   std::string holder_id = {};
 };
 
-/// The run that a row with its details shows.
+/// The history line for the current run of a row that was listed with its
+/// details.
 run_line line_of(const backend::row& record);
 
 std::string to_text(const run_line& x);
 
-/// Nothing unless `text` is one whole line.
+/// Returns nothing unless `text` is one whole line.
 std::optional<run_line> parse_line(std::string_view text);
 
 /// The first `count` lines.
 std::string_view first_lines(std::string_view lines, std::size_t count);
 
-/// Turns the line of run `number`, if it has expired, into that of a lost run.
+/// Changes the exit of the run with token `number` from "expired" to "lost",
+/// and adds `note` to its line.
 std::string mark_lost(std::string_view lines, std::int64_t number,
                       std::string_view note);
 

@@ -7,48 +7,57 @@
 
 namespace leasehold::backend {
 
-/// All that differs between databases. In its SQL, `{ms}` and `{s}` stand for
-/// the store's timeout, and `{lock_ms}` and `{lock_s}` for a part of it.
+/// Everything that the SOCI store does differently for each database. In the
+/// SQL, `{ms}` and `{s}` stand for the store's timeout, and `{lock_ms}` and
+/// `{lock_s}` for the part of it that a wait for a lock may take.
 struct soci_dialect {
   /// SOCI's name for the backend.
   std::string backend;
   /// A query for the server's time, in microseconds since 1970 UTC.
   std::string now;
-  /// The type for 1024 hex digits, which it sorts as ASCII does.
+  /// The SQL type of the key column. It must hold 1024 hex digits, and sort
+  /// them in ASCII order.
   std::string key_type = "varchar(1024)";
-  /// The type for `piece` hex digits. What is longer takes several rows.
+  /// The SQL type of a column that holds `piece` hex digits. Longer values are
+  /// split over several rows.
   std::string text_type = "varchar(4000)";
   std::size_t piece = 4000;
-  /// The mark around the name of a table.
+  /// The character that quotes the name of a table.
   char quote = '"';
-  /// Begins a transaction that writes, if SOCI's own way does not do.
+  /// The statement that begins a write transaction; empty to use SOCI's
+  /// `begin`.
   std::string begin = {};
-  /// Ends a query that locks its rows.
+  /// The clause that makes a query lock its rows.
   std::string lock = "for update";
-  /// Ends a query that returns at most `{rows}` rows.
+  /// The clause that limits a query to `{rows}` rows.
   std::string limit = "fetch first {rows} rows only";
-  /// The keys of a connection string, if the backend would ignore a typo.
+  /// The valid keys of a connection string. Set them if the backend would
+  /// silently ignore a misspelt key.
   std::vector<std::string> keys = {};
   /// Defaults for a connection string, with blanks between them.
   std::string defaults = {};
-  /// Statements for each new session. One that begins with `?` may fail.
+  /// Statements to run in each new session. If a statement begins with `?`, its
+  /// failure is ignored.
   std::vector<std::string> setup = {};
-  /// A query that names the setting, if any, by which a crash loses commits.
+  /// A query that returns the name of a server setting with which a crash loses
+  /// commits, or no row if the server is safe.
   std::string risk = {};
-  /// Whether `now` may be local time, which is then refused.
+  /// Whether `now` may return local time instead of UTC. The store then refuses
+  /// a server whose time is far from ours.
   bool may_be_local = false;
 };
 
 /// Adds or replaces the dialect of a backend, for later sessions. Thread-safe.
 void add_soci_dialect(soci_dialect x);
 
-/// Those of postgresql, mysql, sqlite3 and firebird are built in.
+/// Looks up the dialect of a backend. The dialects of postgresql, mysql,
+/// sqlite3 and firebird are built in.
 std::optional<soci_dialect> find_soci_dialect(std::string_view name);
 
-/// `open` connects a session, or throws. It runs on threads of the store,
-/// several at once, and may outlive the source. `parameters` are as in
-/// "table=jobs history=off". Throws std::runtime_error if they or the options
-/// are wrong.
+/// Makes a source of stores on sessions that `open` connects; `open` throws if
+/// it cannot. It runs on threads of the store, on several at once, and may
+/// outlive the source. `parameters` look like "table=jobs history=off". Throws
+/// std::runtime_error if the parameters or the options are wrong.
 store_source soci_source(std::function<void(soci::session&)> open,
                          store_options options = {},
                          std::string_view parameters = {});

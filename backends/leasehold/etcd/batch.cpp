@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads records, lets the rules decide, and writes each one unless it has
-// changed meanwhile. Those that have take another round.
+// Reads records, applies the rules of backend/rules.hpp, and writes each record
+// unless it has changed meanwhile. Records that have changed are tried again in
+// another round.
 #include "leasehold/etcd/batch.hpp"
 
 #include "leasehold/session/store_call.hpp"
@@ -16,10 +17,12 @@ namespace {
 
 constexpr int most_rounds = 8;
 
-/// Beside the records, a transaction has room for so many timers.
+/// How many timers (leases of etcd) a transaction has room for, beside its
+/// records.
 constexpr std::size_t most_timers = 16;
 
-/// How long a writer stands back for one that has asked for its turn.
+/// How long a holder pauses its writes so that a competing writer can win; see
+/// `ask_for_turns`.
 constexpr std::chrono::milliseconds turn_length{200};
 
 bool extends(const operation& op) noexcept {
@@ -32,20 +35,21 @@ bool changes_runs(const operation& op) noexcept {
          || op.is_annotation();
 }
 
-/// One operation on its way.
+/// The progress of one operation through the rounds of a batch.
 struct task {
   const operation* op = nullptr;
   outcome* result = nullptr;
   bool is_done = false;
   int lost_races = 0;
 
-  /// The record as last seen. Only a write can rest on a remembered one, since
-  /// it checks the revision.
+  /// Where `seen` comes from. A cached record is enough only for a write,
+  /// because etcd then checks its revision.
   enum class basis : std::uint8_t { none, remembered, read };
   basis rests_on = basis::none;
-  sighting seen = {};
+  observed_entry seen = {};
 
-  /// The state for a read, and else the past runs.
+  /// Whether to fetch a second key into `extra`: the state for a read, and the
+  /// past runs for other operations.
   bool wants_extra = false;
   std::string extra = {};
 
@@ -65,7 +69,8 @@ public:
 
   task begin(const operation& op, outcome& result, bool is_alone) const {
     task x{&op, &result};
-    // Many acquires at once are mostly polls, which are refused.
+    // Several acquires at once are mostly polls that will be refused, so only a
+    // single acquire fetches the past runs in advance.
     x.wants_extra
       = op.kind == op_kind::acquire
           ? is_alone
@@ -89,7 +94,8 @@ public:
           return give_up(tasks, error);
         table_.timers.clear();
       } catch (const std::exception& error) {
-        // A reply that cannot be read says nothing about other batches.
+        // An unreadable reply fails only this batch; the later ones are still
+        // tried.
         for (auto& x : tasks)
           if (!std::exchange(x.is_done, true))
             *x.result = result_of(failure_of(error));
@@ -115,14 +121,15 @@ private:
   }
 
   /// A holder that writes without a pause would win every race against a fence.
-  /// A new revision makes it lose one, and stand back.
+  /// So an operation that has lost twice gives the record a new revision. The
+  /// holder then loses one race, and pauses for `turn_length`.
   void ask_for_turns(const std::vector<task>& tasks) {
     transaction steps;
     for (auto& x : tasks)
       if (x.lost_races > 1 && !extends(*x.op)) {
         auto key = table_.keys.lease(x.op->work_id);
         steps.nest(
-          transaction{}.if_value_is_above(key, settled_mark).touch(key));
+          transaction{}.if_value_is_above(key, final_token_tag).touch(key));
       }
     if (!steps.bytes().empty())
       session_.read(steps);
@@ -150,12 +157,12 @@ private:
     if (may_draw)
       take_offset(found.back());
     auto next = found.begin();
-    std::vector<sighting*> fresh;
-    auto stands_back = false;
+    std::vector<observed_entry*> fresh;
+    auto should_yield = false;
     for (auto* x : unread) {
       auto before
         = std::exchange(x->seen, session_.see(x->op->work_id, *next++));
-      stands_back
+      should_yield
         |= extends(*x->op) && is_touched(before.stored, x->seen.stored);
       if (x->wants_extra)
         x->extra = std::move(next++->value);
@@ -164,28 +171,29 @@ private:
     for (auto* x : unread)
       if (changes_runs(*x->op))
         jump_if_behind(std::max(x->seen.stored.rec.number, issued));
-    session_.settle(fresh);
+    session_.check_timers(fresh);
     for (auto* x : unread)
       x->rests_on = task::basis::read;
-    if (stands_back && limit_clock::now() + 2 * turn_length < session_.end())
+    if (should_yield && limit_clock::now() + 2 * turn_length < session_.end())
       std::this_thread::sleep_for(turn_length);
   }
 
   void take_offset(const key_value& found) {
     auto offset = read_token_offset(found);
-    first_place_ = static_cast<std::uint64_t>(offset.number);
+    token_offset_ = static_cast<std::uint64_t>(offset.number);
     is_sealed_ = !offset.seal.empty();
     offset_revision_ = found.revision;
   }
 
-  /// Keys that were copied from another cluster are ahead of the revision.
+  /// Raises the token offset if the next token would be below `known`. That
+  /// happens when keys were copied from a cluster with a higher revision.
   void jump_if_behind(std::int64_t known) {
     auto key = table_.keys.token_offset();
     auto revision = table_.seen_revision.get();
     auto wanted
       = offset_for(jump_past(known, table_.clock.read().now_us), revision);
     while (!is_sealed_ && wanted <= highest_token_offset
-           && token_at(revision + 1, first_place_, 0) < known) {
+           && token_at(revision + 1, token_offset_, 0) < known) {
       session_.write(transaction{}
                        .if_revision_is(key, offset_revision_)
                        .put(key, std::to_string(wanted)));
@@ -198,8 +206,8 @@ private:
            && before == after;
   }
 
-  /// Sets the result and the next record. Returns whether that is to be
-  /// written.
+  /// Applies the rules, and sets the task's result and its next record. Returns
+  /// whether that record must be written.
   bool decide(task& x, moment at) const {
     auto& op = *x.op;
     auto& rec = x.next.rec;
@@ -234,13 +242,15 @@ private:
     return !x.is_done;
   }
 
-  /// Sets how long the next record lasts. Returns whether it needs a new timer.
+  /// Sets `lasts_us` of the next record. Returns whether the record needs a new
+  /// timer.
   static bool set_end(task& x, moment at) {
     auto& rec = x.next.rec;
     auto wanted_us = rec.expires_us - at.now_us;
-    auto left_us = x.seen.over_us - at.running_us;
+    auto left_us = x.seen.ended_after_us - at.running_us;
     auto has_moved = rec.expires_us != x.seen.record_at(at).expires_us;
-    // Only a release or a fence takes back what a holder was promised.
+    // An acquire, checkpoint or renewal never shortens the time that the holder
+    // may rely on. Only a release or a fence does.
     x.next.lasts_us
       = std::max<std::int64_t>(-1, extends(*x.op) ? std::max(wanted_us, left_us)
                                    : has_moved    ? wanted_us
@@ -248,7 +258,7 @@ private:
     return x.next.lasts_us >= 0 && (has_moved || extends(*x.op));
   }
 
-  transaction steps_of(task& x, std::size_t place) const {
+  transaction steps_of(task& x, std::size_t position) const {
     auto& keys = table_.keys;
     auto& id = x.op->work_id;
     auto& rec = x.next.rec;
@@ -270,9 +280,10 @@ private:
     }
     if (auto runs = take_runs(rec); runs != x.extra)
       steps.put(keys.runs(id), runs);
-    auto open_place
-      = x.draws_token() ? std::optional{first_place_ + place} : std::nullopt;
-    steps.put(keys.lease(id), entry_bytes(x.next, open_place));
+    auto open_position = x.draws_token()
+                           ? std::optional{token_offset_ + position}
+                           : std::nullopt;
+    steps.put(keys.lease(id), entry_bytes(x.next, open_position));
     return steps;
   }
 
@@ -298,31 +309,35 @@ private:
     if (written.empty())
       return;
     session_.give_identity();
-    // If one of them has ended, nothing is written.
+    // Attaches a key to each timer. If a timer has already ended, etcd rejects
+    // the whole transaction.
     for (auto id : timers)
       steps.put(table_.keys.timer(id), "", id);
-    // etcd checks permissions only for steps that are not nested.
+    // Announces the freed leases. The key is also written if there is no timer,
+    // because etcd checks permissions only for steps that are not nested.
     if (!freed.empty() || timers.empty())
       steps.put(table_.keys.freed(), freed);
     auto got = session_.write(steps);
-    for (std::size_t place = 0; place < written.size(); ++place)
-      if (got.steps.at(place).succeeded)
-        confirm(*written[place], got, place, at);
+    for (std::size_t position = 0; position < written.size(); ++position)
+      if (got.steps.at(position).succeeded)
+        confirm(*written[position], got, position, at);
       else
-        lose_race(*written[place]);
+        lose_race(*written[position]);
   }
 
-  void confirm(task& x, transaction_result& got, std::size_t place, moment at) {
+  void confirm(task& x, transaction_result& got, std::size_t position,
+               moment at) {
     auto& rec = x.next.rec;
     if (x.draws_token())
-      rec.number = token_at(got.revision, first_place_ + place, rec.number);
+      rec.number = token_at(got.revision, token_offset_ + position, rec.number);
     if (x.op->kind == op_kind::acquire)
       x.result->number = rec.number;
-    for (auto& state : got.steps[place].found)
+    for (auto& state : got.steps[position].found)
       x.result->previous.state = std::move(state.value);
     x.next.revision = got.revision;
     x.is_done = true;
-    // The holder's window began before `at`.
+    // The holder's window began before `at`, so it closes no later than
+    // `lasts_us` after `at`.
     table_.seen.note({x.op->work_id, x.next, at.running_us + x.next.lasts_us},
                      at);
   }
@@ -338,8 +353,8 @@ private:
   table& table_;
   std::int64_t inline_limit_;
 
-  // Of the key `token-offset`.
-  std::uint64_t first_place_ = 0;
+  // The value and the revision of the key `token-offset`, as last read.
+  std::uint64_t token_offset_ = 0;
   bool is_sealed_ = false;
   std::int64_t offset_revision_ = 0;
 };

@@ -6,13 +6,13 @@
 
 namespace leasehold::internal::etcd {
 
-/// The bytes are a third of what etcd takes by default.
+/// The limit in bytes is a third of etcd's default limit for a request.
 inline constexpr chunk_limits batch_limits{
   records_per_transaction, std::size_t{512} * 1024, max_inline_state};
 
-/// Runs the `chosen` operations, which have different work IDs and fit into one
-/// transaction, and sets their results. Returns why no more should be tried in
-/// this call, if so.
+/// Runs the `chosen` operations, and sets their results. They must have
+/// different work IDs, and fit into one transaction. Returns a failure if the
+/// rest of this call should not be tried.
 failure run_batch(table_session& session, std::span<const operation> ops,
                   const indexes& chosen, std::vector<outcome>& results);
 

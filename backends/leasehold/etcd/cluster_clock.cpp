@@ -15,7 +15,8 @@ namespace {
 
 constexpr std::int64_t second_us = 1'000'000;
 
-/// Nothing at `end`. A port that serves only gRPC gives no or other bytes.
+/// Sends an HTTP request, whose reply carries the date. Returns nothing after a
+/// timeout. A port that serves only gRPC replies with no bytes or other ones.
 std::optional<std::string> ask_version(server_socket& member,
                                        socket_deadline end) try {
   constexpr std::size_t enough = 4096;
@@ -66,7 +67,8 @@ void cluster_clock::set(server_socket member, socket_deadline end) {
   if (!reply)
     throw std::runtime_error{std::string{too_late}};
   auto date_us = date_in(*reply);
-  // The date is rounded down, and we allow a second on either side.
+  // The Date header is rounded down to whole seconds, and we allow one more
+  // second on either side.
   auto agrees = [&](std::int64_t started_us) {
     return !date_us
            || (started_us + after.running_us >= *date_us - second_us

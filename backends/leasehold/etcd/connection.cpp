@@ -9,7 +9,7 @@ namespace leasehold::internal::etcd {
 
 namespace {
 
-/// How long a silent member is the only one that is tried.
+/// How long to wait for a silent member before the next one is tried as well.
 constexpr std::chrono::milliseconds next_member_after{400};
 
 } // namespace
@@ -53,8 +53,9 @@ limit_clock::time_point connection::end_of_request() const {
   auto now = limit_clock::now();
   if (now >= end_)
     throw call_failed{ec::unavailable, "no time left for this operation"};
-  // etcd does not answer a request that an election has swallowed, so half of
-  // the time is kept for another member. If that fails too, it is just slow.
+  // etcd never answers a request that was lost in a leader election, so half of
+  // the time is kept for another member. If that one is silent too, the cluster
+  // is just slow, and the next requests get all of the time.
   return cluster_->has_others && patient_calls_ == 0 ? now + (end_ - now) / 2
                                                      : end_;
 }
@@ -107,7 +108,8 @@ void connection::give_identity() {
     return;
   auto key = cluster_->keys.identity();
   auto name = hex_digits(system_random()->next());
-  // etcd checks permissions only for steps that are not nested.
+  // The write to `freed` is there because etcd checks permissions only for
+  // steps that are not nested.
   auto got = read(transaction{}
                     .nest(transaction{}.if_revision_is(key, 0).put(key, name))
                     .get({key})

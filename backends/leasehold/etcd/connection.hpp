@@ -8,8 +8,8 @@
 
 namespace leasehold::internal::etcd {
 
-/// A session with a cluster, through one member at a time. Heals by itself.
-/// Errors are `call_failed`. Not thread-safe.
+/// A session with a cluster, through one member at a time. It reconnects after
+/// a failure. Errors are thrown as `call_failed`. Not thread-safe.
 class connection {
 public:
   explicit connection(const std::shared_ptr<cluster>& to);
@@ -21,20 +21,23 @@ public:
     return end_;
   }
 
-  /// For steps that may be repeated. Reads are linearizable.
+  /// Runs steps that are safe to repeat after a failure. Reads are
+  /// linearizable.
   transaction_result read(const transaction& steps);
 
   transaction_result write(const transaction& steps);
 
   std::int64_t start_timer(std::chrono::seconds length);
 
-  /// Gives a store with several hosts an identity, unless it has one.
+  /// Writes a random name to the key `identity`, if the URL has several hosts
+  /// and the store has no such name yet (ADR 80).
   void give_identity();
 
   /// Begins a watch on a new connection, which then serves nothing else.
   grpc_channel& watch(const std::string& key);
 
-  /// Whether another session has left our member. There must be a connection.
+  /// Whether another session of this source has switched to another member.
+  /// There must be a connection.
   bool has_moved() const noexcept {
     return member_->turn != cluster_->turn;
   }

@@ -13,7 +13,7 @@ namespace leasehold::internal::etcd {
 
 namespace {
 
-constexpr const char* frozen_mark = "sealed";
+constexpr const char* frozen_tag = "sealed";
 
 std::string_view take_word(std::string_view& text) {
   auto word = text.substr(0, text.find(' '));
@@ -23,10 +23,10 @@ std::string_view take_word(std::string_view& text) {
 
 } // namespace
 
-std::int64_t token_at(std::int64_t revision, std::uint64_t place,
+std::int64_t token_at(std::int64_t revision, std::uint64_t position,
                       std::int64_t least) noexcept {
   auto first = static_cast<std::uint64_t>(revision) * records_per_transaction;
-  return std::max(least, static_cast<std::int64_t>(first + place));
+  return std::max(least, static_cast<std::int64_t>(first + position));
 }
 
 sealable_counter read_token_offset(const key_value& found) {
@@ -42,10 +42,10 @@ sealable_counter read_token_offset(const key_value& found) {
   return *result;
 }
 
-std::string entry_bytes(const entry& x, std::optional<std::uint64_t> place) {
-  return join({place         ? std::to_string(*place)
-               : x.is_frozen ? frozen_mark
-                             : settled_mark,
+std::string entry_bytes(const entry& x, std::optional<std::uint64_t> position) {
+  return join({position      ? std::to_string(*position)
+               : x.is_frozen ? frozen_tag
+                             : final_token_tag,
                std::to_string(x.lasts_us), std::to_string(x.timer),
                std::to_string(x.rec.external_state_bytes), to_bytes(x.rec)},
               " ");
@@ -53,13 +53,13 @@ std::string entry_bytes(const entry& x, std::optional<std::uint64_t> place) {
 
 entry read_entry(const key_value& found) {
   std::string_view text = found.value;
-  auto mark = take_word(text);
-  auto place = parse_number<std::uint64_t>(mark);
+  auto tag = take_word(text);
+  auto position = parse_number<std::uint64_t>(tag);
   auto lasts_us = parse_number<std::int64_t>(take_word(text));
   auto timer = parse_number<std::int64_t>(take_word(text));
   auto state_bytes = parse_number<std::uint32_t>(take_word(text));
   auto rec = backend::record_from(text);
-  if ((!place && mark != settled_mark && mark != frozen_mark) || !lasts_us
+  if ((!position && tag != final_token_tag && tag != frozen_tag) || !lasts_us
       || !timer || !state_bytes || !rec)
     throw call_failed{ec::store_failed,
                       "the key " + printable(found.key)
@@ -67,10 +67,10 @@ entry read_entry(const key_value& found) {
                           "with ?table=NAME",
                       remedy::smaller_request, ec::not_a_store};
   rec->external_state_bytes = *state_bytes;
-  if (place)
-    rec->number = token_at(found.revision, *place, rec->number);
+  if (position)
+    rec->number = token_at(found.revision, *position, rec->number);
   return {std::move(*rec), *lasts_us, *timer, found.revision,
-          mark == frozen_mark};
+          tag == frozen_tag};
 }
 
 transaction deletion_of(const key_names& keys, const std::string& work_id,
@@ -85,15 +85,16 @@ transaction deletion_of(const key_names& keys, const std::string& work_id,
 std::string take_runs(backend::record& from) {
   auto result = std::exchange(from.past_runs, {});
   if (!from.last_failed_run.empty())
-    result.append(failure_mark).append(std::exchange(from.last_failed_run, {}));
+    result.append(failure_separator)
+      .append(std::exchange(from.last_failed_run, {}));
   return result;
 }
 
 void read_runs(std::string_view bytes, backend::record& to) {
-  auto at = bytes.find(failure_mark);
+  auto at = bytes.find(failure_separator);
   to.past_runs = bytes.substr(0, at);
   if (at != bytes.npos)
-    to.last_failed_run = bytes.substr(at + failure_mark.size());
+    to.last_failed_run = bytes.substr(at + failure_separator.size());
 }
 
 } // namespace leasehold::internal::etcd

@@ -45,35 +45,38 @@ struct key_names {
   }
 };
 
-/// How many records one transaction changes, and so how many tokens a revision
-/// has. Of etcd's 128 operations the rest is for nested steps. A part of the
-/// format.
+/// How many records one transaction can change, which is also the number of
+/// tokens per revision. etcd allows 128 operations; the rest are for nested
+/// steps. Stored tokens depend on this value, so it must never change.
 inline constexpr std::size_t records_per_transaction = 100;
 
 /// What the key `lease` holds.
 struct entry {
-  /// Without its state and its past runs.
+  /// The record without its state and its past runs, which have keys of their
+  /// own.
   backend::record rec;
 
-  /// At most so long after this write may the holder rely on its lease.
-  /// Negative if it may not at all.
+  /// The holder may rely on its lease for at most this long after the write.
+  /// Negative if it may not rely on it at all.
   std::int64_t lasts_us = -1;
 
-  /// Does not end before that.
+  /// The ID of a lease of etcd that does not end before `lasts_us` has passed.
   std::int64_t timer = 0;
 
-  /// Of the write; 0 if there is no such key.
+  /// The revision of the last write to the key; 0 if the key does not exist.
   std::int64_t revision = 0;
 
-  /// It has been moved, and earlier versions cannot read it.
+  /// Whether the record is frozen because the store was moved. Earlier versions
+  /// cannot read a frozen entry.
   bool is_frozen = false;
 
   friend bool operator==(const entry&, const entry&) = default;
 };
 
-/// The token of the record at `place` in the transaction that made `revision`.
-/// Places count from the offset of tokens.
-std::int64_t token_at(std::int64_t revision, std::uint64_t place,
+/// The token of a record that was granted in the transaction that made
+/// `revision`, but at least `least`. `position` is the record's index in that
+/// transaction plus the store's token offset.
+std::int64_t token_at(std::int64_t revision, std::uint64_t position,
                       std::int64_t least) noexcept;
 
 /// The offset with which all tokens after `revision` are above `token`.
@@ -85,21 +88,26 @@ inline std::int64_t offset_for(std::int64_t token,
 /// JSON carries tokens exactly up to 2^53.
 inline constexpr std::int64_t highest_token_offset = 8'000'000'000'000'000;
 
-/// The key also holds the seal of the store, and may be missing.
+/// Parses the key `token-offset`, which also holds the seal of the store. A
+/// missing key means offset 0.
 /// @throws call_failed
 sealable_counter read_token_offset(const key_value& found);
 
-/// With a `place`, the token is still open: readers compute it.
+/// Serializes an entry. A grant passes its `position`, because its token
+/// depends on the revision of this write, and readers must compute it.
 std::string entry_bytes(const entry& x,
-                        std::optional<std::uint64_t> place = {});
+                        std::optional<std::uint64_t> position = {});
 
-/// Entries whose token is not open have values above this.
-inline constexpr const char* settled_mark = "S";
+/// The first word of an entry that contains its final token. It sorts after the
+/// digits with which the entry of a fresh grant begins.
+inline constexpr const char* final_token_tag = "S";
 
-/// @throws call_failed if the key is not ours.
+/// Parses a key `lease`.
+/// @throws call_failed if the value is not an entry of leasehold.
 entry read_entry(const key_value& found);
 
-/// Deletes all keys of a record, unless it has changed.
+/// A transaction that deletes all keys of a record, unless the record has
+/// changed since `revision`.
 transaction deletion_of(const key_names& keys, const std::string& work_id,
                         std::int64_t revision);
 

@@ -20,7 +20,8 @@ constexpr std::string_view how_to_fit
   = "store less, or start etcd with a higher --max-request-bytes";
 
 constexpr auto known_errors = std::to_array<known_error>({
-  // The write that exceeds the quota is applied, and refused all the same.
+  // etcd applies the write that exceeds the quota, although it reports an
+  // error.
   {"database space exceeded", ec::unknown_outcome, remedy::none,
    "its quota is full: run `etcdctl compact REVISION`, `etcdctl defrag "
    "--cluster` and `etcdctl alarm disarm`, and start etcd with "

@@ -8,7 +8,7 @@
 
 namespace leasehold::internal::etcd {
 
-/// What may let the same request succeed.
+/// What must change before a failed request can succeed.
 enum class remedy : std::uint8_t {
   none,
   other_member,
@@ -30,12 +30,14 @@ struct call_failed : session_error {
   remedy cure;
 };
 
-/// What a refusal by the server means. The one place that knows etcd's errors.
-/// `prefix` is that of the store's keys.
+/// Turns an error message of the server into an exception. This is the only
+/// function that knows etcd's errors. `prefix` is the prefix of the store's
+/// keys.
 call_failed classify(const std::string& message, const std::string& prefix,
                      const std::string& user, bool is_write);
 
-/// Also for other exceptions than `call_failed`.
+/// Converts any exception into a `failure`. For other types than `call_failed`,
+/// the outcome is unknown.
 failure failure_of(const std::exception& error);
 
 } // namespace leasehold::internal::etcd

@@ -7,32 +7,33 @@ namespace leasehold::internal::etcd {
 
 namespace {
 
-/// The time left that is reported for a lease in doubt. Waiters ask again then.
-constexpr std::int64_t next_look_us = 250'000;
+/// The time left that is reported for a lease that may have lapsed, but not
+/// provably. Waiters ask again after this time.
+constexpr std::int64_t recheck_us = 250'000;
 
 /// How long a lapsed lease that nobody asks for is remembered.
 constexpr std::int64_t memory_us = 60'000'000;
 
 } // namespace
 
-bool sighting::is_in_doubt(moment at) const noexcept {
+bool observed_entry::may_have_lapsed(moment at) const noexcept {
   auto& rec = stored.rec;
-  return over_us >= at.running_us
+  return ended_after_us >= at.running_us
          && (rec.expires_us <= at.now_us || rec.updated_us > at.now_us);
 }
 
-backend::record sighting::record_at(moment at) const {
+backend::record observed_entry::record_at(moment at) const {
   auto rec = stored.rec;
   if (!rec.exists())
     return rec;
-  if (rec.expires_us <= at.now_us && over_us >= at.running_us)
-    rec.expires_us = at.now_us + next_look_us;
-  auto left_us = std::max<std::int64_t>(over_us - at.running_us, -1);
+  if (rec.expires_us <= at.now_us && ended_after_us >= at.running_us)
+    rec.expires_us = at.now_us + recheck_us;
+  auto left_us = std::max<std::int64_t>(ended_after_us - at.running_us, -1);
   rec.expires_us = std::min(rec.expires_us, at.now_us + left_us);
   return rec;
 }
 
-sighting sightings::note(sighting x, moment at) {
+observed_entry entry_cache::note(observed_entry x, moment at) {
   std::lock_guard guard{mtx_};
   if (at.running_us > next_cleaning_us_) {
     std::erase_if(all_, [at](auto& each) {
@@ -46,12 +47,13 @@ sighting sightings::note(sighting x, moment at) {
   }
   auto& known = all_[x.work_id];
   if (known.seen.stored == x.stored)
-    x.over_us = std::min(x.over_us, known.seen.over_us);
-  known = {x, std::max(x.over_us, at.running_us) + memory_us};
+    x.ended_after_us = std::min(x.ended_after_us, known.seen.ended_after_us);
+  known = {x, std::max(x.ended_after_us, at.running_us) + memory_us};
   return x;
 }
 
-std::optional<sighting> sightings::find(const std::string& work_id) const {
+std::optional<observed_entry>
+entry_cache::find(const std::string& work_id) const {
   std::lock_guard guard{mtx_};
   auto pos = all_.find(work_id);
   if (pos == all_.end())
@@ -68,7 +70,8 @@ std::int64_t timer_pool::find(std::int64_t lasts_us, moment at) const {
 
 std::chrono::seconds timer_pool::length_for(std::int64_t lasts_us) noexcept {
   using namespace std::chrono_literals;
-  // So a process has at most about 32 timers for each ttl.
+  // With a slack of 1/32 of the ttl, a process has at most about 32 timers for
+  // each ttl.
   const duration lasts{lasts_us};
   return std::chrono::ceil<std::chrono::seconds>(
     lasts + std::max<duration>(lasts / 32, 500ms));

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// When a lease has lapsed, without trusting any wall clock. README.md has the
-// argument.
+// Decides when a lease has lapsed, without trusting any wall clock. README.md
+// explains why this is safe.
 #pragma once
 
 #include "leasehold/etcd/cluster_clock.hpp"
@@ -15,34 +15,39 @@
 
 namespace leasehold::internal::etcd {
 
-/// An entry, and what this process knows of its end.
-struct sighting {
+/// An entry as this process has read or written it, with the time by which its
+/// lease has certainly ended.
+struct observed_entry {
   std::string work_id;
   entry stored = {};
 
-  /// After this running time its holder no longer relies on the lease. -1 if
-  /// that is known to be so already.
-  std::int64_t over_us = -1;
+  /// The `moment::running_us` after which the holder no longer relies on the
+  /// lease; -1 if that time is known to have passed.
+  std::int64_t ended_after_us = -1;
 
-  /// Whether the times in the record suggest that its timer may have ended.
-  bool is_in_doubt(moment at) const noexcept;
+  /// Whether the entry's timer is worth checking: the stored times suggest that
+  /// the lease has lapsed, but `ended_after_us` does not prove it yet.
+  bool may_have_lapsed(moment at) const noexcept;
 
-  /// The record, with an expiry that has passed exactly if that is certain.
+  /// Returns the record with an adjusted expiry, which is in the past only if
+  /// the lease has certainly lapsed.
   backend::record record_at(moment at) const;
 };
 
-/// What the sessions of a source have last seen of each lease that is not
-/// released. Forgetting one only delays its takeover. Thread-safe.
-class sightings {
+/// The latest entry that the sessions of a source have seen for each lease that
+/// is not released. Dropping an entry only delays the takeover of its lease.
+/// Thread-safe.
+class entry_cache {
 public:
-  /// Returns `x`, with an earlier end if one is known for the same write.
-  sighting note(sighting x, moment at);
+  /// Stores and returns `x`. If the same write was seen before, the earlier
+  /// `ended_after_us` is kept.
+  observed_entry note(observed_entry x, moment at);
 
-  std::optional<sighting> find(const std::string& work_id) const;
+  std::optional<observed_entry> find(const std::string& work_id) const;
 
 private:
   struct slot {
-    sighting seen;
+    observed_entry seen;
     std::int64_t kept_until_us = 0;
   };
 
@@ -51,17 +56,20 @@ private:
   std::int64_t next_cleaning_us_ = 0;
 };
 
-/// The timers that a source has started. Writes that end at about the same time
-/// share one. Thread-safe.
+/// The timers (leases of etcd) that a source has started. Writes whose leases
+/// end at about the same time share a timer. Thread-safe.
 class timer_pool {
 public:
-  /// One that ends at least `lasts_us` from now, and not much later; or 0.
+  /// Returns a timer that ends at least `lasts_us` from now, and not much
+  /// later; 0 if there is none.
   std::int64_t find(std::int64_t lasts_us, moment at) const;
 
-  /// For a new timer, which the next writes can use too.
+  /// The length for a new timer. It has some slack, so that the next writes can
+  /// use the timer too.
   static std::chrono::seconds length_for(std::int64_t lasts_us) noexcept;
 
-  /// `at` is a time before it was asked for.
+  /// Adds a timer. `at` must be a time before the timer was requested from
+  /// etcd.
   void add(std::int64_t id, std::chrono::seconds length, moment at);
 
   void clear();

@@ -12,7 +12,7 @@ namespace leasehold::internal::etcd {
 
 namespace {
 
-/// A message follows a flag for compression and its size.
+/// gRPC prefixes each message with a compression flag and the message's size.
 constexpr std::size_t prefix_bytes = 1 + sizeof(std::uint32_t);
 
 constexpr std::int32_t window_bytes = 1 << 26;
@@ -21,7 +21,7 @@ std::string_view as_text(const std::uint8_t* bytes, std::size_t size) {
   return {reinterpret_cast<const char*>(bytes), size};
 }
 
-/// nghttp2 only reads them.
+/// The const_cast is safe, because nghttp2 only reads the bytes.
 std::uint8_t* as_bytes(const std::string& text) {
   return reinterpret_cast<std::uint8_t*>(const_cast<char*>(text.data()));
 }
@@ -37,7 +37,8 @@ Result checked(Result x) {
 } // namespace
 
 struct grpc_channel::callbacks {
-  /// Ignores the streams of earlier calls. No exception may pass nghttp2.
+  /// Applies `change` to the current call, and ignores the streams of earlier
+  /// calls. Exceptions must not propagate into nghttp2, which is C.
   template <class Change>
   static int update(void* current, std::int32_t stream, Change change) try {
     if (auto& x = *static_cast<call*>(current); x.stream == stream)
@@ -60,7 +61,8 @@ struct grpc_channel::callbacks {
         x.http_status = as_text(value, value_size);
       else if (as_text(name, name_size) == "grpc-message")
         x.message = percent_decode(as_text(value, value_size));
-      // A stream whose other side is open is not closed by this.
+      // The status ends a streaming call. nghttp2 does not close its stream,
+      // because our side is still open.
       x.has_ended |= x.is_stream && !x.status.empty();
     });
   }

@@ -24,7 +24,8 @@ struct grpc_refusal : std::runtime_error {
 using grpc_headers = std::vector<std::pair<std::string, std::string>>;
 
 /// One HTTP/2 connection that carries one gRPC call at a time. After any
-/// exception but `grpc_refusal` it is of no more use. Not thread-safe.
+/// exception but `grpc_refusal`, the channel must be discarded. Not
+/// thread-safe.
 class grpc_channel {
 public:
   explicit grpc_channel(server_socket socket);
@@ -32,21 +33,24 @@ public:
   grpc_channel(const grpc_channel&) = delete;
   grpc_channel& operator=(const grpc_channel&) = delete;
 
-  /// Whether the server still takes calls, as far as it has told.
+  /// Whether the server still accepts calls, judging by what it has sent so
+  /// far.
   bool is_open() noexcept;
 
-  /// Begins a call. Nothing is sent before `next` or `finish`. Our side of a
-  /// stream stays open, or a proxy would end the call.
+  /// Begins a call. Nothing is sent before `next` or `finish`. With `is_stream`
+  /// our side of the stream stays open, because a proxy would otherwise end the
+  /// call.
   void begin(const grpc_headers& headers, std::string_view request,
              bool is_stream = false);
 
-  /// The next message of a stream. Nothing at `end`, or if `stop` is readable.
+  /// Waits for the next message of a stream. Returns nothing at the deadline
+  /// `end`, or if `stop` is readable.
   std::optional<std::string> next(socket_deadline end, int stop = -1);
 
   /// Waits until the call has ended, and returns its only message.
   std::optional<std::string> finish(socket_deadline end, int stop);
 
-  /// Whether the server may have the whole request.
+  /// Whether the server may have received the whole request.
   bool is_sent() const noexcept {
     return call_.written == call_.request.size();
   }
@@ -71,7 +75,8 @@ private:
     bool has_ended = false;
   };
 
-  /// Sends what is due, then reads once. Returns false if nothing came.
+  /// Sends all pending frames, then reads once. Returns false if nothing
+  /// arrived.
   bool exchange(socket_deadline end, int stop);
 
   bool receive(socket_deadline end, int stop = -1);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The checks of a cluster that cost too much for each start.
+// The checks of `schema check` that are too costly to run at each start of a
+// process.
 #include "leasehold/etcd/store.hpp"
 
 namespace leasehold::internal::etcd {
@@ -16,21 +17,23 @@ bool was_ever_compacted(table_session& session) try {
   return true;
 }
 
-/// Writes a key that no other cluster has, and that vanishes by itself.
-std::string leave_mark(table_session& session) {
+/// Writes a key that no other cluster has, and returns its name. The key
+/// expires after an hour.
+std::string write_probe_key(table_session& session) {
   auto timer = session.start_timer(std::chrono::hours{1});
   auto key = session.shared.keys.timer(timer);
   session.write(transaction{}.put(key, "", timer));
   return key;
 }
 
-bool has_mark(const table& whole, const host& one, const std::string& mark) {
+bool has_probe_key(const table& whole, const host& one,
+                   const std::string& probe_key) {
   auto part = std::make_shared<table>();
   static_cast<cluster_settings&>(*part) = whole;
   part->hosts = {one};
   table_session session{part};
   session.begin_call();
-  return session.get({&mark, 1}).front().revision != 0;
+  return session.get({&probe_key, 1}).front().revision != 0;
 }
 
 } // namespace
@@ -39,7 +42,7 @@ failure inspect(const std::shared_ptr<table>& on) try {
   std::vector<std::string> warnings;
   table_session session{on};
   session.begin_call();
-  auto mark = leave_mark(session);
+  auto probe_key = write_probe_key(session);
   if (auto space = read_space(on, -1); !space.warning.empty())
     warnings.push_back(space.warning);
   else if (!was_ever_compacted(session))
@@ -47,10 +50,11 @@ failure inspect(const std::shared_ptr<table>& on) try {
       "etcd has not been compacted yet; unless it runs with "
       "--auto-compaction-retention=5m or similar, it will "
       "fill up");
-  // Servers that were each started with the defaults have the same cluster ID.
+  // Each host must have the probe key. Comparing cluster IDs is not enough:
+  // separate servers that were started with the defaults have the same ID.
   for (auto& each : on->hosts) {
     try {
-      if (!has_mark(*on, each, mark))
+      if (!has_probe_key(*on, each, probe_key))
         return {ec::store_failed, ec::config_invalid,
                 "etcd: " + each.authority()
                   + " is not in one cluster with the other hosts, so two could "

@@ -5,8 +5,9 @@ namespace leasehold::internal::etcd {
 
 namespace {
 
-/// Returns whether the next watch may start at once. Each starts at the newest
-/// revision, which also gets it past a compaction.
+/// Watches `key` and reports releases, until the watch ends. Returns whether
+/// the next watch may start at once. Each watch starts at the newest revision,
+/// so a compaction cannot block it.
 bool follow(connection& session, const std::string& key,
             const backend::on_freed& tell, listener_stop stop) try {
   using namespace std::chrono_literals;
@@ -20,7 +21,8 @@ bool follow(connection& session, const std::string& key,
     auto got = read_watch(*message);
     if (got.is_cancelled)
       return false;
-    // The watch has begun, and has missed earlier releases.
+    // A message without events confirms that the watch has begun. Earlier
+    // releases were missed, so any lease may be free.
     if (got.written.empty())
       tell({});
     for (auto& x : got.written)

@@ -42,8 +42,8 @@ std::string login_token::try_login(const credentials& as,
     return refusal_;
   used_ = as;
   refused_until_ = {};
-  // etcd goes on with a login that we have given up, so the next one gets more
-  // time.
+  // etcd keeps working on a login after we have timed out, so each further
+  // attempt gets more time.
   auto factor = 1 << failures_;
   try {
     auto token = ask(as, timeout * factor);

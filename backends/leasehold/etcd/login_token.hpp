@@ -11,24 +11,26 @@
 
 namespace leasehold::internal::etcd {
 
-/// What etcd gives for a password, shared by the sessions of a source. A login
-/// costs the server a tenth of a second of CPU time, so a fleet that repeats
-/// them in an outage would prolong it. Thread-safe.
+/// The token that etcd returns for a login, shared by the sessions of a source.
+/// A login costs the server a tenth of a second of CPU time, so a fleet that
+/// repeats logins in an outage would prolong it. Thread-safe.
 class login_token {
 public:
   /// Returns a token within the time given, or throws `call_failed`.
   using authenticate = std::function<std::string(const credentials&, duration)>;
 
-  /// Logs in if there is none, unless another thread is doing that. Empty if
-  /// etcd has no users. Throws as `login_source::log_in`, or `call_failed`.
+  /// Returns the token. If there is none, it logs in, or waits for the thread
+  /// that is doing so. The token is empty if etcd has authentication off.
+  /// Throws as `login_source::log_in` does, or `call_failed`.
   std::string get(login_source& source, const authenticate& ask,
                   duration timeout);
 
-  /// Does nothing if there is a newer one.
+  /// Discards `token`, unless a newer token has already replaced it.
   void forget(const std::string& token);
 
 private:
-  /// Returns why the credentials were refused, or nothing.
+  /// Logs in once. Returns why the credentials were refused, or an empty
+  /// string.
   std::string try_login(const credentials& as, const authenticate& ask,
                         duration timeout);
 
@@ -37,7 +39,8 @@ private:
   bool is_busy_ = false;
   std::string token_;
 
-  // Of the last login. Only the thread that is busy changes them.
+  // The credentials and the result of the last login. Only the thread that has
+  // set `is_busy_` changes them.
   credentials used_;
   std::string refusal_;
   limit_clock::time_point refused_until_;

@@ -18,10 +18,11 @@ call_failed mistake(const std::string& text) {
   return {ec::store_failed, text, remedy::none, ec::config_invalid};
 }
 
-/// Nothing if the host does not tell in time.
-std::optional<store_marks> marks_at(const std::shared_ptr<cluster>& all,
-                                    const host& to, const member& own,
-                                    int stop) {
+/// Asks the host `to` which store it serves. Returns nothing if it does not
+/// answer in time.
+std::optional<store_fingerprint>
+fingerprint_at(const std::shared_ptr<cluster>& all, const host& to,
+               const member& own, int stop) {
   using namespace std::chrono_literals;
   for (auto& address : server_addresses(to.name, to.port).addresses) {
     try {
@@ -29,50 +30,52 @@ std::optional<store_marks> marks_at(const std::shared_ptr<cluster>& all,
         = limit_clock::now() + std::min<duration>(all->timeout / 8, 300ms);
       if (member other{all, to, address, end, stop};
           other.visit_as(own, end, stop))
-        return other.marks;
+        return other.fingerprint;
       member anew{all, to, address, limit_clock::now() + all->timeout, stop};
       anew.visit_with_new_login();
-      return anew.marks;
+      return anew.fingerprint;
     } catch (const std::exception&) {
-      // It has no vote.
+      // An address that fails does not count for the majority.
     }
   }
   return std::nullopt;
 }
 
-/// A store that is new to this process needs a majority: at first of the hosts
-/// that answer, and in place of another store of all hosts.
+/// Throws unless a majority of the hosts serves the same store as `found`. For
+/// the first store of this process, a majority of the hosts that answer is
+/// enough. Changing to another store takes a majority of all hosts.
 void require_majority(const std::shared_ptr<cluster>& all, const host& own,
                       member& found, int stop) {
-  if (found.marks == store_marks{all->id, all->identity})
+  if (found.fingerprint == store_fingerprint{all->id, all->identity})
     return;
   std::size_t agreeing = 1;
-  std::vector<std::string> strangers;
+  std::vector<std::string> foreign_hosts;
   auto hosts = all->hosts.size();
   for (auto& to : all->hosts) {
-    auto marks = &to == &own || agreeing * 2 > hosts
-                   ? std::nullopt
-                   : marks_at(all, to, found, stop);
-    // The identity may have been written in between.
-    if (marks && marks != found.marks)
+    auto fingerprint = &to == &own || agreeing * 2 > hosts
+                         ? std::nullopt
+                         : fingerprint_at(all, to, found, stop);
+    // The key `identity` may have been written between the two reads, so read
+    // ours again.
+    if (fingerprint && fingerprint != found.fingerprint)
       found.probe(limit_clock::now() + all->timeout, stop);
-    if (marks == found.marks)
+    if (fingerprint == found.fingerprint)
       ++agreeing;
-    else if (marks)
-      strangers.push_back(to.authority());
+    else if (fingerprint)
+      foreign_hosts.push_back(to.authority());
   }
-  auto problem
-    = (strangers.empty() ? "has other data than before"
-                         : "is not in one cluster with " + join(strangers))
-      + "; name only the members that `etcdctl member list` shows";
-  if (all->id == 0 && agreeing == strangers.size())
+  auto problem = (foreign_hosts.empty()
+                    ? "has other data than before"
+                    : "is not in one cluster with " + join(foreign_hosts))
+                 + "; name only the members that `etcdctl member list` shows";
+  if (all->id == 0 && agreeing == foreign_hosts.size())
     throw mistake(own.authority() + ' ' + problem);
   if (auto known = all->identity.load();
-      known == 0 ? agreeing <= strangers.size()
-                 : known != found.marks.identity && agreeing * 2 <= hosts)
+      known == 0 ? agreeing <= foreign_hosts.size()
+                 : known != found.fingerprint.identity && agreeing * 2 <= hosts)
     throw call_failed{ec::unavailable, "it " + problem};
-  all->id = found.marks.cluster_id;
-  all->identity = found.marks.identity;
+  all->id = found.fingerprint.cluster_id;
+  all->identity = found.fingerprint.identity;
 }
 
 std::unique_ptr<member> open_member(const std::shared_ptr<cluster>& all,
@@ -82,18 +85,18 @@ std::unique_ptr<member> open_member(const std::shared_ptr<cluster>& all,
   auto result = std::make_unique<member>(all, to, address, end, stop);
   result->log_in(end, stop);
   require_majority(all, to, *result, stop);
-  // A login has a time limit of its own.
+  // The login had a time limit of its own, so the deadline starts again.
   end = limit_clock::now() + all->timeout;
   if (all->clock.is_unset() || !all->clock.has_date())
     all->clock.set(open_socket(*all, to, address, "", end, stop), end);
   return result;
 }
 
-/// Why the members that were tried cannot be used.
-class obstacles {
+/// Collects why each member that was tried cannot be used.
+class member_errors {
 public:
   void add(const host& at, const std::exception& error) {
-    may_pass_ |= dynamic_cast<const certificate_error*>(&error) == nullptr;
+    is_transient_ |= dynamic_cast<const certificate_error*>(&error) == nullptr;
     if (auto& names = hosts_[error.what()]; !is_one_of(at.authority(), names))
       names.push_back(at.authority());
   }
@@ -103,9 +106,10 @@ public:
     parts.reserve(hosts_.size());
     for (auto& [problem, names] : hosts_)
       parts.push_back(join(names) + ": " + problem);
-    // Certificates that have worked may be in the middle of their renewal.
+    // If the certificates have worked before, they may just be in the middle of
+    // a renewal, so their error is not permanent.
     auto has_worked = all.id != 0;
-    if (!may_pass_ && !has_worked)
+    if (!is_transient_ && !has_worked)
       return mistake(all.tls->explain(parts.front()));
     if (all.tls && !has_worked && parts.back().ends_with("connection"))
       parts.emplace_back(
@@ -114,9 +118,9 @@ public:
   }
 
 private:
-  /// By their problem.
+  /// The hosts that failed, by error message.
   std::map<std::string, std::vector<std::string>> hosts_;
-  bool may_pass_ = false;
+  bool is_transient_ = false;
 };
 
 } // namespace
@@ -150,12 +154,12 @@ bool member::probe_as_nobody(socket_deadline end, int stop) {
 }
 
 bool member::visit_as(const member& own, socket_deadline end, int stop) {
-  auto patience = end - limit_clock::now();
+  auto wait_limit = end - limit_clock::now();
   if (probe_as_nobody(end, stop))
     return true;
   token_ = own.token_;
   try {
-    probe(limit_clock::now() + patience, stop);
+    probe(limit_clock::now() + wait_limit, stop);
     return true;
   } catch (const call_failed&) {
     return false;
@@ -170,7 +174,8 @@ void member::visit_with_new_login() {
 }
 
 void member::log_in(socket_deadline end, int stop) {
-  // First as nobody, so that no login waits for a member that is out of order.
+  // Probes without a login first, so that the shared login never waits for a
+  // broken member.
   probe_as_nobody(end, stop);
   if (user_.empty() || probe_with_token(true))
     return;
@@ -196,7 +201,8 @@ bool member::probe_with_token(bool may_change_user) {
     probe(limit_clock::now() + cluster_->timeout);
     return true;
   } catch (const call_failed& error) {
-    // Also after silence: a restored cluster does not answer to older tokens.
+    // The token is also dropped after a timeout, because a restored cluster
+    // does not answer requests with older tokens.
     if (error.cure != remedy::none && error.cure != remedy::new_user)
       cluster_->token.forget(token_);
     std::optional<window_time> never;
@@ -224,9 +230,9 @@ void member::probe(socket_deadline end, int stop) {
                       "`leasehold after-restore` and restart all processes"};
   for (auto& found : got.steps.at(0).found)
     read_token_offset(found);
-  marks = {got.cluster_id};
+  fingerprint = {got.cluster_id};
   for (auto& found : got.steps.at(1).found)
-    marks.identity = digest_of(found.value);
+    fingerprint.identity = digest_of(found.value);
 }
 
 void member::begin(std::string_view method, const std::string& request,
@@ -237,7 +243,8 @@ void member::begin(std::string_view method, const std::string& request,
                        {":authority", authority_},
                        {"content-type", "application/grpc"},
                        {"te", "trailers"},
-                       // A member that is cut off then refuses at once.
+                       // With this header, a member without a leader refuses at
+                       // once.
                        {"hasleader", "true"}};
   if (!token_.empty())
     headers.emplace_back("token", token_);
@@ -275,7 +282,7 @@ found_member find_member(const std::shared_ptr<cluster>& all, std::size_t turn,
   auto end = limit_clock::now() + all->timeout;
   auto hosts = all->hosts.size();
   const stop_descriptor stopped{stop};
-  obstacles met;
+  member_errors met;
   for (auto first = turn, count = hosts; turn < first + count; ++turn) {
     auto& to = all->hosts[turn % hosts];
     try {

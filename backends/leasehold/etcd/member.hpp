@@ -41,29 +41,34 @@ struct cluster : cluster_settings {
   login_token token;
   cluster_clock clock;
 
-  /// Counts through the hosts, and then through the addresses of each. All
-  /// sessions follow it, so only one of them waits for a frozen member.
+  /// Selects the member to use. It counts through the hosts, and then through
+  /// the addresses of each. All sessions share it, so only one of them waits
+  /// for a frozen member.
   std::atomic<std::size_t> turn{0};
 
-  /// There is more than one address.
+  /// Whether the hosts have more than one address in all, so that there is
+  /// another member to try.
   std::atomic<bool> has_others{false};
 
-  /// Both are 0 until a member has been believed.
+  /// The cluster's ID and its highest revision so far. Both are 0 until the
+  /// first member has been accepted.
   std::atomic<std::int64_t> id{0};
   highest_number seen_revision;
 
-  /// See `store_marks`.
+  /// See `store_fingerprint::identity`.
   std::atomic<std::uint64_t> identity{0};
 };
 
 /// What tells one store from another.
-struct store_marks {
-  /// Servers that were each started with the defaults have the same.
+struct store_fingerprint {
+  /// etcd's own ID. It is not enough alone: separate servers that were started
+  /// with the defaults have the same one.
   std::int64_t cluster_id = 0;
   /// The digest of the key `identity`; 0 without one.
   std::uint64_t identity = 0;
 
-  friend bool operator==(const store_marks&, const store_marks&) = default;
+  friend bool operator==(const store_fingerprint&, const store_fingerprint&)
+    = default;
 };
 
 /// A connection to one member.
@@ -72,17 +77,19 @@ public:
   member(std::shared_ptr<cluster> all, const host& to,
          const socket_address& address, socket_deadline end, int stop);
 
-  /// Makes sure that the member has a leader and lets us read. `stop` ends the
-  /// wait for its first answer, but not the login, which other sessions share.
+  /// Logs in, and checks that the member has a leader and lets us read. `stop`
+  /// ends the wait for the first answer, but not the login, which other
+  /// sessions share.
   /// @throws call_failed
   void log_in(socket_deadline end, int stop);
 
-  /// Reads `marks`, with the token of `own` if it needs one. Returns false if
-  /// that does not work: another cluster refuses the token, or never answers.
+  /// Reads `fingerprint` from this member, with the login token of `own` if a
+  /// login is needed. Returns false if the token does not work: a member of
+  /// another cluster refuses it, or never answers.
   /// @throws call_failed if the member does not answer by `end`
   bool visit_as(const member& own, socket_deadline end, int stop);
 
-  /// Reads `marks` after a login that no other session shares.
+  /// Reads `fingerprint` after a login that no other session shares.
   /// @throws call_failed
   void visit_with_new_login();
 
@@ -97,18 +104,20 @@ public:
     return channel_;
   }
 
-  /// Reads `marks`, and refuses an older state than we have seen.
+  /// Reads `fingerprint`. Throws if the member has another cluster ID or an
+  /// older revision than we have seen before.
   void probe(socket_deadline end, int stop = -1);
 
-  store_marks marks;
+  store_fingerprint fingerprint;
 
 private:
-  /// Returns false if it needs a login.
+  /// Probes without a login. Returns false if the member requires one.
   bool probe_as_nobody(socket_deadline end, int stop);
 
   void take_token(login_token& from);
 
-  /// Returns false if the token has expired, or its user may be replaced.
+  /// Probes with the shared login token. Returns false if a new login may help:
+  /// the token has expired, or its user may have been replaced.
   bool probe_with_token(bool may_change_user);
 
   const std::shared_ptr<cluster> cluster_;
@@ -130,7 +139,8 @@ struct found_member {
   std::size_t turn = 0;
 };
 
-/// Tries each address once, from `turn` on. Blocks.
+/// Returns the first member that works. Tries each address once, from `turn`
+/// on. Blocks.
 /// @throws call_failed
 found_member find_member(const std::shared_ptr<cluster>& all, std::size_t turn,
                          const std::stop_token& stop);

@@ -35,7 +35,7 @@ constexpr std::int64_t result_greater = 1;
 constexpr std::int64_t target_mod_revision = 2;
 constexpr std::int64_t target_value = 3;
 
-// A message is its fields, one after the other.
+// Encodes one field. A protobuf message is just its fields, concatenated.
 
 std::string field(std::uint32_t tag, const std::string& bytes) {
   std::string result;
@@ -106,7 +106,7 @@ transaction& transaction::get(const key_range& range) {
   auto request = field(of_range::key, range.key)
                  + field(of_range::limit, range.limit)
                  + field(of_range::revision, range.revision);
-  // To etcd an empty end is not the same as none.
+  // etcd treats an empty range end differently from an absent one.
   if (!range.end.empty())
     request += field(of_range::end, range.end);
   return add_step(of_step::range, request);

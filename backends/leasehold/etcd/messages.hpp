@@ -17,7 +17,7 @@ struct key_range {
   /// The first key after the range; empty for `key` alone.
   std::string end = {};
   std::int64_t limit = 0;
-  /// 0 for the newest.
+  /// The revision to read at; 0 for the newest.
   std::int64_t revision = 0;
 };
 
@@ -32,17 +32,20 @@ public:
 
   transaction& get(const key_range& range);
 
-  /// The key is deleted when the `timer`, a lease of etcd, ends.
+  /// Writes a key. With a `timer`, which is a lease of etcd, the key is deleted
+  /// when that ends.
   transaction& put(const std::string& key, const std::string& value,
                    std::int64_t timer = 0);
 
   /// Gives a key a new revision, and keeps its value.
   transaction& touch(const std::string& key);
 
-  /// With an `end`, all keys before that.
+  /// Deletes `key` or, with an `end`, all keys from `key` up to but excluding
+  /// `end`.
   transaction& erase(const std::string& key, const std::string& end = {});
 
-  /// If its conditions do not hold, the other steps are still taken.
+  /// Adds `inner` as one step. If its conditions do not hold, the other steps
+  /// still run.
   transaction& nest(const transaction& inner);
 
   const std::string& bytes() const noexcept {
@@ -62,9 +65,9 @@ struct key_value {
 };
 
 struct step_result {
-  /// Of a nested transaction.
+  /// For a nested transaction: whether its conditions held.
   bool succeeded = false;
-  /// By a `get`, also within a nested transaction.
+  /// The keys that a `get` has read, also within a nested transaction.
   std::vector<key_value> found;
 };
 
@@ -78,7 +81,7 @@ transaction_result read_transaction(std::string_view reply);
 
 std::string login_request(const std::string& user, const std::string& password);
 
-/// The token for further calls.
+/// Returns the login token for further calls.
 std::string read_login(std::string_view reply);
 
 std::string timer_request(std::chrono::seconds length);
@@ -88,7 +91,8 @@ std::int64_t read_timer(std::string_view reply);
 std::string watch_request(const std::string& key);
 
 struct watch_result {
-  /// By the server: for a missing permission, or after a compaction.
+  /// Whether the server has cancelled the watch, for a missing permission or
+  /// after a compaction.
   bool is_cancelled = false;
   std::vector<key_value> written;
 };

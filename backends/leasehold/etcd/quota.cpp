@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How much of its quota etcd uses. Only its metrics tell that to every user.
+// Finds out how much of its quota etcd uses. Only the metrics page shows that
+// to every user.
 #include "leasehold/etcd/store.hpp"
 
 namespace leasehold::internal::etcd {
@@ -30,9 +31,9 @@ std::string read_metrics(const cluster& all, const host& to,
     while (reply.size() < enough && link.receive(reply, end, stop))
       ; // until the server closes the connection
   } catch (const std::runtime_error&) {
-    // What has come so far counts.
+    // The text that has arrived so far is still used.
   }
-  // Without a line that is cut short.
+  // Drops the last line if it is incomplete.
   return reply.substr(0, reply.rfind('\n') + 1);
 }
 

@@ -16,11 +16,11 @@ constexpr std::uint16_t default_port = 2379;
 std::vector<host> hosts_in(const url_reader& in) {
   std::vector<host> result;
   for (auto& each : split(in.hosts, ',')) {
-    auto place = split_address(each);
-    if (place.host.empty())
+    auto address = split_address(each);
+    if (address.host.empty())
       in.refuse("lacks a host; write etcd://host1,host2,host3");
     result.push_back(
-      {place.bare_host(), place.port_number().value_or(default_port)});
+      {address.bare_host(), address.port_number().value_or(default_port)});
   }
   return result;
 }
@@ -41,8 +41,10 @@ void take_parameters(url_reader& in, table& to) {
                 "ssl-key or ssl-name");
 }
 
-/// There is nothing to create. Connecting checks the login and its permission.
-/// The next grant compares its token with those of the first records.
+/// Serves as both `schema check` and `schema apply`, since etcd needs no
+/// schema. Connecting checks the login and its permission. The tokens of the
+/// first records are noted, so that the next grant detects a counter that is
+/// behind.
 failure check_cluster(const std::shared_ptr<table>& on) {
   constexpr std::size_t sample_records = 64;
   auto found = make_store(on)->list({.limit = sample_records});

@@ -31,7 +31,7 @@ public:
         else
           for (auto i : chunk)
             results[i] = result_of(why);
-        // The rest is not sent.
+        // The remaining chunks are not sent, so they certainly have no effect.
         if (why.code == ec::unknown_outcome)
           why.code = ec::unavailable;
       });
@@ -77,7 +77,7 @@ private:
   key_range range_of(const list_query& query) const {
     key_range result{table_->keys.lease(first_work_id(query)),
                      table_->keys.lease(start_of(query))};
-    // No work ID has either byte.
+    // The bytes 0xFF and 0 occur in no work ID, so they can end the range.
     result.end += query.work_id.empty() ? '\xFF' : '\0';
     return result;
   }
@@ -98,7 +98,7 @@ private:
 
   /// Adds the past runs and the states that the query asks for.
   void complete(page& to, const list_query& query) {
-    auto wants_state = [&](const sighting& x) {
+    auto wants_state = [&](const observed_entry& x) {
       auto size = x.stored.rec.external_state_bytes;
       return query.with_state && size != 0
              && (!query.only_small_states
@@ -122,7 +122,8 @@ private:
   }
 
   void add_rows(const list_query& query, listing& to) {
-    // Before the first read, or a slow list would show held leases as lapsed.
+    // The time is taken before the first read. Otherwise a slow listing would
+    // show held leases as lapsed.
     auto at = table_->clock.read();
     to.now_us = at.now_us;
     for_each_page(query, [&](page& found) {
@@ -145,7 +146,8 @@ private:
            --n, ++next)
         steps.nest(
           deletion_of(table_->keys, next->work_id, next->stored.revision));
-      // etcd checks permissions only for steps that are not nested.
+      // This write is there because etcd checks permissions only for steps that
+      // are not nested.
       steps.put(table_->keys.freed(), "");
       for (auto& step : session_.write(steps).steps)
         deleted += step.succeeded ? 1 : 0;

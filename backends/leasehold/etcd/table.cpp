@@ -9,7 +9,8 @@ std::vector<key_value> table_session::get(std::span<const std::string> keys,
                                           std::int64_t revision) {
   std::vector<key_value> result;
   while (!keys.empty()) {
-    // With room for the offset of tokens.
+    // One more than a full batch, so that the key `token-offset` fits into the
+    // same request.
     auto count = std::min(keys.size(), records_per_transaction + 1);
     transaction steps;
     for (auto& key : keys.first(count))
@@ -25,18 +26,20 @@ std::vector<key_value> table_session::get(std::span<const std::string> keys,
   return result;
 }
 
-sighting table_session::see(std::string work_id, const key_value& found) {
+observed_entry table_session::see(std::string work_id, const key_value& found) {
   auto at = shared.clock.read();
   auto stored = found.revision != 0 ? read_entry(found) : entry{};
-  auto over_us = stored.lasts_us < 0 ? -1 : at.running_us + stored.lasts_us;
-  return shared.seen.note({std::move(work_id), std::move(stored), over_us}, at);
+  auto ended_after_us
+    = stored.lasts_us < 0 ? -1 : at.running_us + stored.lasts_us;
+  return shared.seen.note(
+    {std::move(work_id), std::move(stored), ended_after_us}, at);
 }
 
-void table_session::settle(const std::vector<sighting*>& all) {
+void table_session::check_timers(const std::vector<observed_entry*>& all) {
   auto at = shared.clock.read();
-  std::map<std::string, std::vector<sighting*>> by_timer;
+  std::map<std::string, std::vector<observed_entry*>> by_timer;
   for (auto* x : all)
-    if (x->is_in_doubt(at))
+    if (x->may_have_lapsed(at))
       by_timer[shared.keys.timer(x->stored.timer)].push_back(x);
   std::vector<std::string> keys;
   keys.reserve(by_timer.size());
@@ -46,7 +49,7 @@ void table_session::settle(const std::vector<sighting*>& all) {
     by_timer.erase(running.key);
   for (auto& ended : by_timer)
     for (auto* x : ended.second) {
-      x->over_us = -1;
+      x->ended_after_us = -1;
       shared.seen.note(*x, at);
     }
 }
@@ -58,10 +61,10 @@ page table_session::read_page(const key_range& range) {
   auto skipped = shared.keys.lease("").size();
   for (auto& x : found)
     result.records.push_back(see(x.key.substr(skipped), x));
-  std::vector<sighting*> all;
+  std::vector<observed_entry*> all;
   for (auto& x : result.records)
     all.push_back(&x);
-  settle(all);
+  check_timers(all);
   return result;
 }
 

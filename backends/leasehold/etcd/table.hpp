@@ -12,13 +12,13 @@ namespace leasehold::internal::etcd {
 /// What the sessions of a source share.
 struct table : cluster {
   table_options options;
-  sightings seen;
+  entry_cache seen;
   timer_pool timers;
 };
 
 /// Records at one revision, in byte order.
 struct page {
-  std::vector<sighting> records;
+  std::vector<observed_entry> records;
   std::int64_t revision = 0;
   bool is_full = false;
 };
@@ -32,21 +32,25 @@ public:
     // nop
   }
 
-  /// One result for each key, which is empty if it is missing. All are read at
-  /// one revision, by default the newest.
+  /// Reads keys at one revision, by default the newest. Returns one result for
+  /// each key, which is empty if the key is missing.
   std::vector<key_value> get(std::span<const std::string> keys,
                              std::int64_t revision = 0);
 
-  /// Takes in a key `lease` that was just read, or is missing.
-  sighting see(std::string work_id, const key_value& found);
+  /// Parses a key `lease` that was just read, and notes it in the cache of the
+  /// source. `found` is empty if the key is missing.
+  observed_entry see(std::string work_id, const key_value& found);
 
-  /// Looks at the timers of those that are in doubt.
-  void settle(const std::vector<sighting*>& all);
+  /// For the leases that may have lapsed, asks etcd whether their timers have
+  /// ended, and if so sets `ended_after_us` to -1.
+  void check_timers(const std::vector<observed_entry*>& all);
 
-  /// Reads, sees and settles the keys `lease` of a range.
+  /// Reads the keys `lease` in a range, and passes them through `see` and
+  /// `check_timers`.
   page read_page(const key_range& range);
 
-  /// A timer that ends no earlier than `lasts_us` after `at`.
+  /// Returns a timer that ends no earlier than `lasts_us` after `at`. Starts
+  /// one if necessary.
   std::int64_t timer_for(std::int64_t lasts_us, moment at);
 
   table& shared;

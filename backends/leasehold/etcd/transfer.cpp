@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The seal is in the key `token-offset`. Version 0.2 reads that only when it
-// connects, so a move also freezes each record.
+// Export and import for etcd. The seal, which stops all grants, is in the key
+// `token-offset`. Version 0.2 reads that key only when it connects, so a move
+// also freezes each record.
 #include "leasehold/etcd/batch.hpp"
 #include "leasehold/etcd/store.hpp"
 
@@ -116,7 +117,8 @@ private:
     auto found = session_.get(std::vector{keys_.token_offset()}).front();
     require_seal(read_token_offset(found).seal == known_seal_);
     steps.if_revision_is(keys_.token_offset(), found.revision);
-    // etcd checks permissions only for steps that are not nested.
+    // The write to `freed` is there because etcd checks permissions only for
+    // steps that are not nested.
     require_seal(!session_.write(steps.put(keys_.freed(), "")).steps.empty());
   }
 
@@ -145,8 +147,8 @@ private:
                                static_cast<std::int64_t>(limit)});
   }
 
-  /// A lease that is held, or changes meanwhile, is left for the export to
-  /// find.
+  /// Freezes or thaws all records. It skips a lease that is held or changes
+  /// meanwhile; the export detects those.
   void set_frozen(bool is_frozen) {
     for (std::string after;;) {
       auto all = read_entries(after, backend::history_page_rows).records;

@@ -22,7 +22,8 @@ namespace leasehold::internal {
 
 namespace {
 
-// A reply holds up to 256 rows of work ID, holder and a small state, in hex.
+// The value of group_concat_max_len. A reply holds up to 256 rows of work ID,
+// holder and a small state, in hex.
 constexpr std::string_view longest_aggregate = "67108864";
 
 /// The deadline of this thread's current call.
@@ -46,9 +47,9 @@ bool is_client_error(unsigned number) {
          || (number >= 5000 && number <= 5999);
 }
 
-/// libmariadb ignores SIGPIPE for the whole process, which a library must not
-/// do. Only its writes through OpenSSL can raise the signal, so that stays only
-/// where they would end the process.
+/// Initializes libmariadb, which makes the whole process ignore SIGPIPE; a
+/// library must not do that. Only writes through OpenSSL can raise the signal,
+/// so the old handling is restored unless such a write would end the process.
 void start_library(bool is_encrypted) {
   static std::once_flag once;
   std::call_once(once, [is_encrypted] {
@@ -113,20 +114,21 @@ std::string_view mysql_rows::bytes(column name) const {
   return {row_[positions_[name]], lengths_[positions_[name]]};
 }
 
-/// A login whose later waits end at `wait_end`.
+/// A logged-in connection, on which every wait ends at the deadline `wait_end`.
 struct mysql_connection::session : mysql_login {
   explicit session(mysql_login made) : mysql_login(std::move(made)) {
     if (!handle)
       return;
     mysql_options(conn(), MARIADB_OPT_IO_WAIT,
                   reinterpret_cast<const void*>(on_io_wait));
-    // Otherwise OpenSSL would block without calling on_io_wait.
+    // On a blocking socket, OpenSSL would block without calling on_io_wait.
     auto fd = mysql_get_socket(conn());
     ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOCK);
   }
 
   ~session() {
-    // Sends the quit command only if that does not block.
+    // With a deadline in the past, closing sends the quit command only if that
+    // does not block.
     wait_end = {};
   }
 
@@ -152,7 +154,7 @@ st_mysql* mysql_connection::conn() const noexcept {
 }
 
 void mysql_connection::drop() noexcept {
-  // Nothing that is sent or received after this reaches either end.
+  // After the shutdown, no pending data can still reach the server or us.
   if (session_ && session_->handle)
     ::shutdown(mysql_get_socket(conn()), SHUT_RDWR);
   session_.reset();
@@ -303,7 +305,7 @@ mysql_reply mysql_connection::inspect_server(limit_clock::time_point end,
     }
   }
   if (result.state == mysql_reply::status::refused
-      && !is_passing_refusal(result.number))
+      && !is_transient_refusal(result.number))
     result.state = mysql_reply::status::ok;
   return result;
 }
@@ -322,7 +324,8 @@ mysql_reply mysql_connection::exchange(std::string_view sql,
       result.results.emplace_back(rows);
     else if (mysql_errno(conn()) != 0)
       return failed(position);
-    // -1 says that there are no more, and also that the connection was lost.
+    // mysql_next_result returns -1 both after the last result and for a lost
+    // connection, so the error number is checked too.
     auto more = mysql_next_result(conn());
     if (more > 0 || mysql_errno(conn()) != 0)
       return failed(position + 1);
@@ -369,7 +372,8 @@ mysql_reply mysql_connection::run(std::string_view sql,
                                   limit_clock::time_point end,
                                   const std::string* state) {
   auto result = run_once(sql, end, state);
-  // No privilege for a table, or for a column.
+  // Errors 1142 and 1143 deny access to a table or a column. The user may have
+  // been replaced, so log in again and retry.
   if ((result.number != 1142 && result.number != 1143)
       || result.position > find_commit(sql).value_or(result.position)
       || !options_.login->renews_after_denial(denied_at_))
@@ -388,7 +392,8 @@ mysql_reply mysql_connection::run_once(std::string_view sql,
   if (state != nullptr)
     if (auto res = upload(*state, end); !res.ok())
       return res;
-  // The semicolons of a procedure do not end statements.
+  // `create procedure` is sent whole, because the semicolons in its body do not
+  // end statements.
   return is_galera_ && !sql.starts_with("create ") ? exchange_each(sql, end)
                                                    : exchange(sql, end);
 }
@@ -416,7 +421,8 @@ mysql_reply mysql_connection::upload(std::string_view bytes,
   bind.buffer_type = MYSQL_TYPE_LONG_BLOB;
   if (mysql_stmt_bind_param(stmt.get(), &bind) != 0)
     return problem();
-  // In pieces, because a state may exceed the size limit of a packet.
+  // The state is sent in pieces, because it may exceed the size limit of a
+  // packet.
   for (auto rest = bytes; !rest.empty();) {
     auto part = rest.substr(0, piece);
     rest.remove_prefix(part.size());

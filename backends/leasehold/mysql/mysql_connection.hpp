@@ -15,7 +15,8 @@
 #include <string_view>
 #include <vector>
 
-// The handle of libmariadb, whose header stays in the source.
+// The handles of libmariadb, declared here so that only the source files
+// include its header.
 struct st_mysql;
 struct st_mysql_res;
 
@@ -28,19 +29,20 @@ public:
 
   explicit mysql_rows(st_mysql_res* res);
 
-  /// Goes on to the next row; false at the end.
+  /// Moves to the next row, or to the first; false at the end.
   bool next();
 
   std::uint64_t size() const noexcept;
 
-  /// The other members throw for a column that the result lacks.
+  /// Whether the result has this column. The other accessors throw if it does
+  /// not.
   bool has(column name) const noexcept {
     return positions_.has(name);
   }
 
   bool is_null(column name) const;
 
-  /// 0 for null.
+  /// Returns 0 for null.
   std::int64_t integer(column name) const;
 
   /// Times are stored as microseconds since the Unix epoch.
@@ -48,7 +50,7 @@ public:
     return integer(name);
   }
 
-  /// Empty for null.
+  /// Returns an empty string for null.
   std::string_view bytes(column name) const;
 
 private:
@@ -75,7 +77,7 @@ struct mysql_reply : server_reply {
   /// The results that have columns, in order.
   std::vector<mysql_rows> results;
 
-  /// The last result; only where a statement of the packet has one.
+  /// The last result. The packet must contain a statement that returns one.
   mysql_rows& rows() {
     return results.back();
   }
@@ -90,11 +92,12 @@ struct mysql_reply : server_reply {
 /// The position of the commit among the statements of a packet.
 std::optional<std::size_t> find_commit(std::string_view packet);
 
-/// Whether the server is only full, busy, starting or shutting down.
-bool is_passing_refusal(unsigned number);
+/// Whether the error is temporary: the server is full, busy, starting or
+/// shutting down.
+bool is_transient_refusal(unsigned number);
 
 struct mysql_connection_options {
-  /// libmariadb has defaults for those that are empty or 0.
+  /// For each of these that is empty or 0, libmariadb uses its default.
   std::string host;
   std::uint16_t port = 0;
   std::string socket;
@@ -105,19 +108,20 @@ struct mysql_connection_options {
 
   tls_files tls;
 
-  /// Whether an empty password is meant, rather than that of MYSQL_PWD.
+  /// Whether the URL has a password, even an empty one. If not, libmariadb
+  /// falls back on MYSQL_PWD.
   bool has_password = false;
 
   /// Whether the server's certificate must name `host`.
   bool checks_name = false;
 
-  /// Removed from every message.
+  /// Texts to remove from every error message.
   std::vector<std::string> secrets;
 
   /// Whether a connection without encryption is refused.
   bool encrypted = false;
 
-  /// Upper limit for a call.
+  /// The time limit for one call.
   duration timeout{0};
 
   /// Refuse a server that may lose commits in a crash.
@@ -218,7 +222,7 @@ private:
 
   bool is_galera_ = false;
 
-  /// The reason of the last refusal.
+  /// The message and the error number of the last refusal.
   std::string refusal_;
 
   unsigned refusal_number_ = 0;

@@ -5,7 +5,7 @@
 
 namespace leasehold::internal {
 
-bool is_passing_refusal(unsigned number) {
+bool is_transient_refusal(unsigned number) {
   auto shows_values = false;
   return classify_mysql_error(number, shows_values).why.code == ec::unavailable;
 }

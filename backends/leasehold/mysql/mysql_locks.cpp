@@ -34,7 +34,8 @@ protected:
     }
     auto text = sql_.render(
       statement_of(verb), {{"ttl", micros}, {"names", names}, {"rows", rows}});
-    // The position of the statement that changes something.
+    // The statement that writes is at position 1 of the packet, or at 2 if a
+    // read precedes it.
     auto looks_first = verb == lock_verb::remove || verb == lock_verb::sweep;
     return ask(text, looks_first ? 2 : 1, end);
   }

@@ -23,7 +23,7 @@ const char* or_null(const std::string& text) {
   return text.empty() ? nullptr : text.c_str();
 }
 
-/// These apply while connecting; later each call has its own deadline.
+/// Sets the timeouts for connecting. Later, each call has its own deadline.
 void set_timeouts(MYSQL* conn, duration timeout) {
   auto seconds = static_cast<unsigned>(
     std::chrono::ceil<std::chrono::seconds>(timeout).count());
@@ -34,9 +34,9 @@ void set_timeouts(MYSQL* conn, duration timeout) {
   ::mysql_options(conn, MYSQL_OPT_WRITE_TIMEOUT, &to_talk);
 }
 
-/// Null if the server's certificate is trusted and names `host`, if any. It
-/// uses the OpenSSL that libmariadb has brought, so this store need not link
-/// one.
+/// Returns what is wrong with the server's certificate, or null if it is
+/// trusted and names `host` (if given). It calls the OpenSSL that libmariadb
+/// has loaded, so this store need not link OpenSSL.
 const char* fault_of_certificate(const void* ssl, const char* host) {
   void* (*certificate_of)(const void*) = nullptr;
   long (*verdict_of)(const void*) = nullptr;
@@ -61,7 +61,7 @@ const char* fault_of_certificate(const void* ssl, const char* host) {
   return nullptr;
 }
 
-/// The start of MARIADB_TLS, whose header does not compile on its own.
+/// The first members of MARIADB_TLS, whose header does not compile on its own.
 struct mariadb_tls {
   void* data;
   void* transport;
@@ -73,7 +73,7 @@ struct certificate_check {
   const char* fault = nullptr;
 };
 
-/// That of this thread's current login.
+/// The certificate check of the login that this thread is performing.
 thread_local certificate_check current_check;
 
 /// libmariadb calls this after the handshake, before it sends the password.
@@ -82,9 +82,10 @@ int on_certificate(const mariadb_tls* tls, unsigned) {
   return current_check.fault == nullptr ? 0 : 1;
 }
 
-/// libmariadb 3.3 always checks the authority, and the name on request. 3.4
-/// checks both or neither, and never the name of a loopback address, so we
-/// check in its place. The library that is loaded decides, not its headers.
+/// Sets how the server's certificate is verified. libmariadb 3.3 always checks
+/// the authority, and the host name on request. 3.4 checks both or neither, and
+/// never the name of a loopback address, so there we do the check ourselves.
+/// The version of the loaded library counts, not that of the headers.
 void set_verification(MYSQL* conn, const mysql_connection_options& options) {
   // MARIADB_OPT_TLS_VERIFICATION_CALLBACK, which the headers of 3.3 lack.
   constexpr auto callback = static_cast<mysql_option>(MARIADB_OPT_IO_WAIT + 7);
@@ -97,7 +98,7 @@ void set_verification(MYSQL* conn, const mysql_connection_options& options) {
   auto is_ours = options.encrypted && mysql_get_client_version() >= 30400;
   if (is_ours && std::string_view{library}.starts_with("OpenSSL"))
     ::mysql_options(conn, callback, reinterpret_cast<void*>(&on_certificate));
-  // Unless this is off, 3.4 demands TLS of every server.
+  // Unless verification is off, libmariadb 3.4 demands TLS of every server.
   my_bool verifies = is_ours || options.checks_name ? 1 : 0;
   ::mysql_options(conn, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verifies);
 }
@@ -108,17 +109,19 @@ void set_tls(MYSQL* conn, const mysql_connection_options& options) {
                 files.ca.c_str(), nullptr, nullptr);
   if (!options.checks_name)
     return;
-  // Also for localhost.
+  // Forces TCP also for localhost, for which libmariadb would use a Unix
+  // socket.
   unsigned protocol = MYSQL_PROTOCOL_TCP;
   ::mysql_options(conn, MYSQL_OPT_PROTOCOL, &protocol);
 }
 
-/// The connection that this thread's current login is to use.
+/// A socket that we have connected for this thread's current login; see
+/// `on_login_wait`.
 thread_local descriptor chosen_socket;
 
-/// libmariadb can neither take a socket, nor check another name than the one
-/// that it connects to. So our socket replaces its own at the first wait,
-/// before any byte is exchanged.
+/// libmariadb can neither adopt a socket, nor verify another host name than the
+/// one that it connects to. So our socket replaces libmariadb's own at the
+/// first wait, before any byte is exchanged.
 int on_login_wait(my_socket fd, my_bool is_read, int limit_ms) {
   if (auto ours = std::exchange(chosen_socket, {})) {
     ::fcntl(ours.get(), F_SETFL, ::fcntl(fd, F_GETFL));
@@ -170,7 +173,8 @@ mysql_login log_in_at(socket_address address,
                       const credentials& who) {
   if (!options.checks_name)
     return log_in_at(address.host(), options, who);
-  // libmariadb goes there by itself.
+  // libmariadb picks the first address by itself, so that one needs no socket
+  // of ours.
   if (auto own = resolve_host(options.host, 0).addresses;
       !own.empty() && own.front().host() == address.host())
     return log_in_at(options.host, options, who);
@@ -185,8 +189,8 @@ mysql_login log_in_at(socket_address address,
 }
 
 /// libmariadb would stay with the first address that accepts a connection, even
-/// if that server is frozen. So an attempt beside `others` starts at another
-/// one. Empty if libmariadb is to choose.
+/// if that server is frozen. So while `others` attempts are still running, this
+/// one starts at another address. Empty if libmariadb is to choose.
 std::vector<socket_address>
 addresses_to_try(const mysql_connection_options& options, int others) {
   if (others == 0
@@ -207,7 +211,8 @@ mysql_login log_in_as(const credentials& who,
   auto is_answered
     = [&] { return got.handle || is_refused_login(got.refused); };
   for (auto pos = all.begin(); pos != all.end() && !is_answered(); ++pos)
-    // A wrong certificate says more than an address where nobody listens.
+    // Keeps the more useful error: a wrong certificate says more than an
+    // address where nobody listens.
     if (auto next = log_in_at(*pos, options, who);
         got.refused == 0 || next.refused != CR_CONNECTION_ERROR)
       got = std::move(next);

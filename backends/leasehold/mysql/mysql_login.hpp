@@ -12,13 +12,15 @@ struct mysql_login {
     void operator()(st_mysql* ptr) const noexcept;
   };
 
-  /// Null if the login failed, with this error number and message.
+  /// Null if the login failed; `refused` and `problem` then have the error
+  /// number and the message.
   std::unique_ptr<st_mysql, closer> handle;
   unsigned refused = 0;
   std::string problem = {};
 };
 
-/// Blocks. Throws unless the server accepts the login or refuses it for good.
+/// Logs in, and blocks meanwhile. Returns if the server accepts the login or
+/// refuses it permanently, and throws for any other failure.
 mysql_login log_in_to_mysql(const mysql_connection_options& options,
                             const opening& how);
 

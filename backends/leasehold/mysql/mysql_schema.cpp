@@ -65,7 +65,8 @@ private:
     return res.ok();
   }
 
-  /// The first column is the key. Returns whether the server answered.
+  /// Compares a table with the `expected` columns, of which the first must be
+  /// the key. Returns whether the server answered.
   bool check_table(const table_name& table,
                    std::span<const expected_column> expected) {
     auto res = connection_.run(
@@ -77,7 +78,7 @@ private:
     for (auto& row = res.rows(); row.next();) {
       auto& [type, flaw] = found[std::string{row.bytes("name")}];
       type = row.bytes("type");
-      // Older servers add a display width.
+      // Older servers report a display width, as in "bigint(20)".
       if (auto pos = type.find("int("); pos != std::string::npos)
         type.erase(pos + 3, type.find(')') - pos - 2);
       if (row.bytes("name") == expected.front().name
@@ -156,7 +157,8 @@ failure add_details(mysql_connection& connection, const mysql_options& options,
   }
 }
 
-/// Brings tables that work to the current format version.
+/// Upgrades usable tables to the current format version, and creates their
+/// routines.
 failure upgrade(mysql_connection& connection, const mysql_options& options,
                 const schema_report& report, bool are_new,
                 limit_clock::time_point end) {
@@ -168,7 +170,8 @@ failure upgrade(mysql_connection& connection, const mysql_options& options,
   auto& table = options.table;
   auto sql = schema_sql(dialect::mysql, table);
   auto res = connection.run(sql.render("check_routines"), end);
-  // MySQL could only drop them, with their grants, and calls would fail.
+  // Only MariaDB can replace outdated routines. MySQL would have to drop them,
+  // which loses their grants and makes calls fail.
   auto replaces = false;
   if (res.ok() && connection.version().find("MariaDB") != std::string::npos)
     while (res.rows().next())
@@ -191,8 +194,9 @@ failure upgrade(mysql_connection& connection, const mysql_options& options,
 
 } // namespace
 
-// An old server runs most statements, but no claim. The version alone does not
-// decide, because compatible servers have their own numbering.
+// A server that is too old runs most statements, but not the one that acquires.
+// The version alone does not decide, because compatible servers have their own
+// numbering.
 mysql_reply check_version(mysql_connection& connection,
                           limit_clock::time_point end) {
   auto result = connection.connect(end);
@@ -244,7 +248,8 @@ failure apply_mysql_schema(mysql_options options) {
     end);
   if (locked.state == mysql_reply::status::lost)
     return explain_fault(locked, options, false).why;
-  // A cluster may forbid the lock. Concurrent callers then repeat each other.
+  // A cluster may refuse the lock. Concurrent callers then run the same
+  // statements, which are safe to repeat.
   if (locked.ok()
       && (!locked.rows().next() || locked.rows().integer("answer") != 1))
     return {ec::unavailable, ec::none,

@@ -30,7 +30,7 @@ void add_address(const url_reader& in, mysql_connection_options& connection) {
   if (in.has("socket") && !host.empty())
     in.refuse("names a host and a socket; use one of them");
   if (connection.checks_name) {
-    // No certificate has the final dot.
+    // Certificates name a host without the final dot.
     if (host.ends_with('.'))
       host.pop_back();
     if (host.empty())

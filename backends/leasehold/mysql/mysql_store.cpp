@@ -85,8 +85,8 @@ private:
     return std::to_string(options_.issued.get());
   }
 
-  /// Ensures a session on a server that understands our SQL, and whose counter
-  /// is not behind `issued`.
+  /// Connects if needed. For a new session, it checks that the server
+  /// understands our SQL, and advances a token counter that is behind `issued`.
   mysql_reply start_session() {
     auto end = deadline_.end();
     auto result = connection_.connect(end);
@@ -99,14 +99,15 @@ private:
     auto send = [&](std::string_view call) {
       return connection_.run(sql_.render(call, {{"token", issued()}}), end);
     };
-    // If this fails, the first claim will report it.
+    // Errors are ignored here, because the first acquire will report them.
     if (options_.issued.get() != 0)
       if (auto found = send("is_behind"); found.ok() && found.rows().size() > 0)
         send("catch_up");
     return result;
   }
 
-  /// Sends a statement of backends/sql/mysql, which finds `state` in @lh_state.
+  /// Sends a statement of backends/sql/mysql. The statement can read `state`
+  /// from the variable @lh_state.
   mysql_reply run(std::string_view call, substitutions values,
                   const std::string* state = nullptr) {
     packet_.clear();
@@ -165,7 +166,7 @@ private:
     return rows.finish();
   }
 
-  /// For the reply to the last packet.
+  /// Classifies a failed reply to the packet that `run` sent last.
   statement_fault fault_of(const mysql_reply& res) const {
     auto fault = explain_fault(res, options_, false);
     auto commit = find_commit(packet_);
@@ -213,16 +214,18 @@ private:
     return {};
   }
 
-  /// A lapsed lease stays held while its holder's transaction has the row. No
-  /// timeout can be set for one transaction, so this ends one that is overdue,
-  /// if the user may.
+  /// Refuses the lapsed leases whose rows are still locked by a transaction of
+  /// their holder. MySQL has no timeout for a single transaction, so this kills
+  /// the connection of an overdue one, if our user may do that.
   void refuse_open_transactions(const indexes& lapsed) {
     auto res = run("open_transactions", {{"rows", work_id_rows(lapsed)}});
-    // The isolation level may still be pending.
+    // The failed packet may have left its isolation level set for the next
+    // transaction, so the session is dropped.
     if (!res.ok())
       return connection_.drop();
     auto session = connection_.sessions();
-    // A new session may be with a server where the ID is someone else's.
+    // Kills only within the same session. A new one may reach another server,
+    // where the connection ID belongs to somebody else.
     auto end_connection = [&](std::int64_t id) {
       return connection_.connect(deadline_.end()).ok()
              && connection_.sessions() == session
@@ -444,7 +447,8 @@ private:
     return res.ok() ? statement_fault{} : fault_of(res);
   }
 
-  /// Deletes rows whose tokens the counter had not reached.
+  /// Deletes rows whose tokens are above the counter, after advancing the
+  /// counter past them.
   statement_fault catch_up_and_forget(const indexes& chunk) {
     std::int64_t most = 0;
     for (auto i : chunk)
@@ -551,7 +555,7 @@ private:
   const mysql_options options_;
   mysql_connection connection_;
   sql_text sql_;
-  /// The last one that `run` has sent.
+  /// The packet that `run` has sent last.
   std::string packet_;
   std::size_t checked_session_ = 0;
 };

@@ -24,17 +24,19 @@ std::unique_ptr<table_transfer> make_mysql_transfer(mysql_options options);
 mysql_reply check_version(mysql_connection& connection,
                           limit_clock::time_point end);
 
-/// Also fails if the counter is behind the rows.
+/// Compares the database with the schema. It also fails if the token counter is
+/// behind the tokens in the rows.
 failure check_mysql_schema(const mysql_options& options);
 
-/// Also advances a counter that is behind the rows.
+/// Creates or upgrades the tables, and advances a token counter that is behind
+/// the tokens in the rows.
 failure apply_mysql_schema(mysql_options options);
 
 source_parts mysql_locks(const mysql_options& options,
                          const lock_layout& names);
 
-/// Classifies a failed packet; `uncertain` if it may have taken effect anyway.
-/// The only place that interprets error numbers.
+/// Classifies the error of a failed packet. `uncertain` says that the packet
+/// may have taken effect anyway.
 statement_fault explain_fault(const mysql_reply& res,
                               const mysql_options& options, bool uncertain);
 

@@ -89,7 +89,8 @@ public:
 private:
   static constexpr unsigned no_column = 1054;
 
-  /// For statements that rewrite the whole table.
+  /// A second session with a long timeout, for statements that rewrite the
+  /// whole table.
   mysql_transfer with_more_time() const {
     auto options = options_;
     options.connection.timeout = std::chrono::hours{1};
@@ -136,7 +137,7 @@ private:
     } while (res.number == no_column && format_.note_missing(res.message));
     if (res.ok() || is_one_of(res.number, expected))
       return res;
-    // This ends its transaction.
+    // Dropping the connection rolls back the failed transaction.
     connection_.drop();
     require_seal(res.number != 1048
                  && (res.number != no_column || call == "export"));

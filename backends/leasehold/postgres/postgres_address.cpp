@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where a program's own SOCI session is connected, and as whom.
+// Builds the store URL for the database and the user of a program's own SOCI
+// session.
 #include "leasehold/postgres/postgres_store.hpp"
 #include "leasehold/url/url.hpp"
 
@@ -52,7 +53,8 @@ std::string postgres_url_of(soci::session& sql) {
     std::string value = pos->val != nullptr ? pos->val : "";
     if (key == "options")
       value += settings;
-    // A default counts only if the environment could replace it.
+    // A value that equals libpq's default is left out, unless an environment
+    // variable would then override it.
     auto is_default = pos->compiled != nullptr && value == pos->compiled
                       && (!pos->envvar || !std::getenv(pos->envvar));
     if (!value.empty() && !is_default && key != "dbname")

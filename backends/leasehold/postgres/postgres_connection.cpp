@@ -71,7 +71,8 @@ void postgres_connection::drop() noexcept {
   // Prepared statements end with the session.
   prepared_.clear();
   if (session_) {
-    // Nothing reaches either end after this, and no call blocks.
+    // After the shutdown no pending data reaches the server or us, and closing
+    // cannot block.
     ::shutdown(PQsocket(conn()), SHUT_RDWR);
     session_.reset();
   }
@@ -167,8 +168,8 @@ std::string postgres_connection::settings(duration left) {
   // Two lock timeouts fit into a call, so a batch can continue without its
   // locked rows.
   set("lock_timeout", "'" + milliseconds(left * 4 / 10) + "'");
-  // A plan that was made while the table was small must still be right when it
-  // is large: always by the index.
+  // These settings force index scans. A plan that was cached while the table
+  // was small must still be fast when it is large.
   set("plan_cache_mode", "'force_generic_plan'");
   for (auto name : {"enable_seqscan", "enable_hashjoin", "enable_mergejoin",
                     "enable_bitmapscan", "jit"})
@@ -185,8 +186,8 @@ duration postgres_connection::left_until(limit_clock::time_point end) const {
   return std::clamp(left, duration{0}, options_.timeout);
 }
 
-// The timeouts change only for a call that has used part of its time, and for
-// the next call after it.
+// The server's timeouts are set again only if this call has already used part
+// of its time, or if the previous call has shortened them.
 reply postgres_connection::begin_call(limit_clock::time_point end) {
   if (auto state = connect(end); !state.ok() || is_pooled_)
     return state;
@@ -266,8 +267,9 @@ reply postgres_connection::finish(limit_clock::time_point end) {
   auto wait = [&](short events) {
     return wait_for_socket(PQsocket(conn()), events, end) == readiness::ready;
   };
-  // While output remains, the server has no complete message and commits
-  // nothing. Shutting the socket keeps it so.
+  // Until the output is flushed, the server has no complete message and commits
+  // nothing. `lost` shuts the socket down, so the request certainly has no
+  // effect.
   for (int left = PQflush(conn()); left != 0; left = PQflush(conn())) {
     if (left < 0)
       return lost(false, PQerrorMessage(conn()));
@@ -289,7 +291,8 @@ reply postgres_connection::finish(limit_clock::time_point end) {
         return lost(true, PQerrorMessage(conn()));
     }
     result_ptr next{PQgetResult(conn())};
-    // One null ends the results of a statement, two those of a pipeline.
+    // libpq returns one null result at the end of a statement, and two in a row
+    // at the end of a pipeline.
     if (!next && (was_null || !is_pipeline))
       break;
     was_null = !next;
@@ -348,8 +351,9 @@ reply postgres_connection::run(const prepared_statement& stmt,
                                limit_clock::time_point end) {
   auto result = run_once(stmt, params, end);
   has_succeeded_ |= result.ok();
-  // No privilege, or no role. Without a right to its schema, the table
-  // vanishes.
+  // These errors mean a missing privilege or role, so a new login may help. A
+  // user who has lost the right to the schema is told that the table is
+  // missing.
   auto is_denied = is_one_of(result.sqlstate, {"42501", "42704"})
                    || (result.sqlstate == "42P01" && has_succeeded_);
   if (!is_denied || !options_.login->renews_after_denial(denied_at_))

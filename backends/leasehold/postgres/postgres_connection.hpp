@@ -50,7 +50,7 @@ public:
     (add(values), ...);
   }
 
-  /// Each stays an array, even with a single value.
+  /// Passes each column as an array, even if it has a single value.
   static parameters of_arrays(std::span<binary_array> columns) {
     parameters result{};
     for (auto& x : columns)
@@ -88,7 +88,7 @@ private:
 /// A cursor on the rows of a result, which must outlive it.
 class postgres_rows {
 public:
-  /// Null counts as a result without rows.
+  /// A null `res` counts as a result without rows.
   explicit postgres_rows(const PGresult* res) noexcept;
 
   /// Moves to the next row, or to the first; false at the end.
@@ -100,7 +100,8 @@ public:
     return static_cast<std::size_t>(size_);
   }
 
-  /// The other members throw for a column that the result lacks.
+  /// Whether the result has this column. The other accessors throw if it does
+  /// not.
   bool has(column name) const noexcept {
     return positions_.has(name);
   }
@@ -110,10 +111,10 @@ public:
   /// A binary integer of any width; 0 for null.
   std::int64_t integer(column name) const;
 
-  /// Microseconds since the Unix epoch; 0 for null.
+  /// Reads a timestamp as microseconds since the Unix epoch; 0 for null.
   std::int64_t timestamp(column name) const;
 
-  /// Empty for null.
+  /// Returns an empty string for null.
   std::string_view bytes(column name) const;
 
 private:
@@ -147,16 +148,17 @@ struct connection_options {
   /// A libpq connection URI.
   std::string uri;
 
-  /// Wins over the user and the password in `uri`.
+  /// The credentials, which override the user and the password in `uri`.
   std::shared_ptr<login_source> login;
 
-  /// Removed from every message.
+  /// Texts to remove from every error message.
   std::vector<std::string> secrets;
 
-  /// Upper limit for a call.
+  /// The time limit for one call.
   duration timeout{0};
 
-  /// The table whose visibility each new session checks.
+  /// The lease table. Each new session checks that row level security does not
+  /// hide its rows.
   table_name table;
 
   /// Refuse a server that may lose commits in a crash.
@@ -272,7 +274,8 @@ private:
   /// Names of the statements that this session has prepared.
   std::set<std::string> prepared_;
 
-  /// The argument of the last `settings` that the session has run.
+  /// The time limit that the server's timeouts were last set for, by
+  /// `settings`.
   duration server_timeout_{0};
 
   std::vector<std::string> notifications_;

@@ -11,8 +11,8 @@ namespace leasehold::internal {
 
 namespace {
 
-/// A hash, so that any table name fits. All releases of leasehold must agree on
-/// it: FNV-1a, lowest digit first.
+/// The name of a NOTIFY channel. It is a hash, so that any table name fits. All
+/// versions of leasehold must agree on it: FNV-1a, lowest digit first.
 std::string channel_of(std::string_view name) {
   auto hash = std::uint64_t{14695981039346656037u};
   for (auto c : name)
@@ -36,7 +36,7 @@ bool listen_on(postgres_connection& connection, const postgres_options& options,
     sql += "listen " + name + ";";
   if (stop.is_requested() || !connection.run_text(sql, end()).ok())
     return false;
-  // Earlier notifications were missed.
+  // Notifications before LISTEN were missed, so any lease may be free.
   tell({});
   while (connection.await_notifications(
            limit_clock::now() + max_listener_silence, stop.fd)
@@ -52,7 +52,8 @@ bool listen_on(postgres_connection& connection, const postgres_options& options,
 } // namespace
 
 // The first channel ignores the schema, because `t` and `public.t` may be one
-// table; a namesake only costs a needless poll. Older releases use the second.
+// table. A table of the same name in another schema only causes a needless
+// poll. Older versions use the second channel.
 std::vector<std::string> channels_of(const table_name& table) {
   std::vector<std::string> result{channel_of(table.base)};
   if (!table.schema.empty())

@@ -22,7 +22,7 @@ listing read_page(postgres_statements& sql, const list_query& query,
   result.now_us = row.timestamp("now");
   result.is_replica = row.integer("is_replica") != 0;
   result.rows.reserve(row.size());
-  // An empty page has one row, for the time.
+  // An empty page still has one row, which carries the time and a null work ID.
   for (auto more = !row.is_null("work_id"); more; more = row.next()) {
     auto& listed = result.rows.emplace_back(read_row(row, query));
     if (listed.history && !row.is_null("line_note")) {

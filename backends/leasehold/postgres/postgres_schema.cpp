@@ -13,7 +13,7 @@ namespace leasehold::internal {
 
 namespace {
 
-/// `own_columns` come last.
+/// The last three are the `own_columns`, which a shared table may lack.
 constexpr std::array<expected_column, 13> lease_columns{{
   {"work_id", "text"},
   {"holder_id", "text"},
@@ -59,7 +59,8 @@ public:
     return report;
   }
 
-  /// If nothing is missing, this takes no lock and needs no privileges.
+  /// Runs `sql` if the check finds something missing. Otherwise this takes no
+  /// lock and needs no privileges.
   failure apply(bool with_clock_function, const std::string& sql) {
     if (auto found = check(with_clock_function).result();
         found.also != ec::schema_missing)
@@ -68,7 +69,7 @@ public:
     return why.ok() ? check(with_clock_function).result_after_apply() : why;
   }
 
-  /// Brings a table that works to the current format version.
+  /// Upgrades a usable table to the current format version.
   failure upgrade() {
     schema_report report{options_};
     check_columns(report);
@@ -93,8 +94,9 @@ public:
   }
 
 private:
-  /// For the states to come. All works without it, so this only warns, gives up
-  /// quickly, and leaves alone a column whose owner has chosen a method.
+  /// Turns on compression for future states. It is optional, so this only
+  /// warns, gives up quickly, and leaves alone a column whose owner has chosen
+  /// a method.
   failure compress() {
     if (run("check_compression").rows().size() == 0)
       return {};
@@ -146,7 +148,8 @@ private:
     return connection_.run_text(sql_.render(call, values), end_);
   }
 
-  /// A query that fails aborts the report, and has no rows.
+  /// Runs a query for the report. If it fails, the report is aborted and the
+  /// reply has no rows.
   reply query(std::string_view call, schema_report& report) {
     auto res = run(call);
     if (!res.ok())
@@ -167,13 +170,15 @@ private:
       if (name == "work_id" && row.bytes("is_key") != "t")
         flaw = "is not the key";
     }
-    // A table without any of these is shared with another program, and will do.
+    // A table that has none of the `own_columns` is shared with another
+    // program, and is usable without them.
     auto is_shared = std::none_of(own_columns.begin(), own_columns.end(),
                                   [&](auto x) { return found.contains(x); });
     auto count = lease_columns.size() - (is_shared ? own_columns.size() : 0);
     report.compare(options_.table.plain(), {lease_columns.data(), count},
                    found);
-    // Applying the schema would add our columns to it, and still not help.
+    // Detects the table of an old worklease. Applying the schema would add our
+    // columns to it, but would not make it usable.
     if (is_shared && found.contains("clean_handoff")
         && !found.contains("exit_mode"))
       report.abort({ec::store_failed, ec::not_a_store,
@@ -217,7 +222,8 @@ private:
     if (row.bytes("always_grows") != "t")
       report.add_difference(sequence + " does not always grow; run `alter "
                             + sequence + " increment by 1 no cycle`");
-    // Sessions would issue their cached values late.
+    // With a cache, a session could issue a lower token after another session
+    // has issued a higher one.
     if (row.bytes("cache_size") != "1")
       report.add_difference(
         sequence + " caches " + std::string{row.bytes("cache_size")}
@@ -250,7 +256,8 @@ private:
       report.add_denial("function " + name + ": this user may not execute it");
   }
 
-  /// Which privilege the user lacks for applying the schema.
+  /// Advice that names the privilege which the user lacks for applying the
+  /// schema.
   std::string advice_on_creating() {
     auto res = run("check_namespace");
     auto row = res.rows();

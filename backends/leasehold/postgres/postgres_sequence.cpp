@@ -45,7 +45,8 @@ failure postgres_sequence::catch_up(std::int64_t number) {
 }
 
 void postgres_sequence::note_grant(std::int64_t number, bool is_ahead) {
-  // The grants of this batch may have taken the sequence past the old tokens.
+  // The margin forces a jump even if the grants of this batch have already
+  // taken the sequence past the old tokens.
   constexpr std::int64_t beyond_a_batch = 10'000;
   if (number >= implausible_token)
     return;

@@ -12,26 +12,28 @@ namespace leasehold::internal {
 /// person may have set it back (ADR 29).
 class postgres_sequence {
 public:
-  /// The arguments must outlive this.
+  /// The arguments must outlive this object.
   postgres_sequence(postgres_statements& sql, const postgres_options& options)
     : sql_(sql), options_(options) {
     // nop
   }
 
-  /// Call it before claims. It finds and checks the sequence once per session:
-  /// a new session may be with another server, which has an old sequence.
+  /// Call this before acquires. It finds and checks the sequence once per
+  /// session, because a new session may reach another server whose sequence is
+  /// behind.
   failure prepare();
 
-  /// Makes the sequence jump if it is behind `number` or a row. Fails if it
-  /// stays behind.
+  /// Advances the sequence if it is behind `number` or the token of any row.
+  /// Fails if it stays behind.
   failure catch_up(std::int64_t number);
 
-  /// Notes a token that was just drawn. `is_ahead` if the sequence may not have
-  /// reached it.
+  /// Notes the token of a grant. `is_ahead` says that the token may be above
+  /// the sequence.
   void note_grant(std::int64_t number, bool is_ahead);
 
-  /// Replaces the token of a grant if that has shown the sequence to be behind.
-  /// Nobody may get such a token.
+  /// Gives a grant a new token if its `number` has shown that the sequence was
+  /// set back. No holder may get that number, which may have been issued
+  /// before.
   failure redraw_if_low(const std::string& work_id, std::int64_t& number);
 
 private:
@@ -40,13 +42,16 @@ private:
   int prepared_session_ = -1;
   bool is_known_ = false;
 
-  /// The highest token that this process had before the claims in progress.
+  /// The highest token that this process had seen before the acquires in
+  /// progress.
   std::int64_t issued_before_ = 0;
 
-  /// If not 0, the sequence must get past this before the next claim.
+  /// If not 0, the sequence must be advanced past this number before the next
+  /// acquire.
   std::int64_t owed_ = 0;
 
-  /// Tokens to replace. They stay through a failure, for a repeated acquire.
+  /// The tokens that `redraw_if_low` must replace. They are kept after a
+  /// failure, because a repeated acquire returns the same token.
   std::set<std::int64_t> low_tokens_;
 };
 

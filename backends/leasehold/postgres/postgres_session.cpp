@@ -17,7 +17,8 @@ namespace leasehold::internal {
 
 namespace {
 
-// libpq's own processors print to stderr. The text may be in any language.
+// Replaces libpq's notice handler, which prints to stderr. It recognizes the
+// warning by its source function, because the text may be in any language.
 void read_notice(void* is_unreplicated, const PGresult* notice) {
   auto* source = PQresultErrorField(notice, PG_DIAG_SOURCE_FUNCTION);
   if (source != nullptr && std::string_view{source} == "SyncRepWaitForLSN")
@@ -65,7 +66,7 @@ server_list servers_of(const std::string& uri) {
           setting("sslmode") == "verify-full"};
 }
 
-/// A name may resolve to several servers.
+/// Expands a single host name into its addresses, which may be several servers.
 void add_addresses(server_list& all) {
   auto name = all.hosts.front();
   if (name.empty() || name.front() == '/' || name.front() == '@')
@@ -75,7 +76,8 @@ void add_addresses(server_list& all) {
   all.hosts.assign(std::max<std::size_t>(all.addresses.size(), 1), name);
 }
 
-/// The last value of a parameter wins. libpq has defaults for missing ones.
+/// Appends the credentials to a URI, where they override earlier values. For an
+/// empty user or password, libpq uses its default.
 std::string with_login(std::string uri, const credentials& who) {
   if (!who.user.empty())
     uri += "&user=" + percent_encode(who.user);
@@ -88,10 +90,12 @@ bool has_final_dot(const std::string& host) {
   return host.ends_with('.');
 }
 
-/// Starts with a different server than the `others` attempts in progress.
+/// Starts to connect, beginning with another server than the `others` attempts
+/// that are still in progress.
 PGconn* start_connecting(const std::string& uri, int others) {
   auto all = servers_of(uri);
-  // libpq would look for the dot in the certificate.
+  // A final dot is removed from host names, because libpq would expect it in
+  // the certificate too.
   auto drops_dots
     = all.checks_names && std::ranges::any_of(all.hosts, has_final_dot);
   if ((others > 0 || drops_dots) && all.hosts.size() == 1
@@ -118,7 +122,8 @@ PGconn* start_connecting(const std::string& uri, int others) {
 }
 
 /// Finds a rejected user or a missing database in libpq's verbose error, where
-/// the SQLSTATE follows two spaces. Empty for other errors, which may pass.
+/// the SQLSTATE follows two spaces. Empty for other errors, which may be
+/// temporary.
 refusal refusal_in(std::string_view text) {
   constexpr std::size_t code_size = 5;
   auto was_full = false;
@@ -132,8 +137,9 @@ refusal refusal_in(std::string_view text) {
     // PgBouncer has this code for all of its errors.
     if (code == "08P01" && line.ends_with("authentication failed"))
       code = "28P01";
-    // libpq asks a full server again without TLS. If it has room by then,
-    // pg_hba.conf may reject what the first attempt would have been granted.
+    // If the server has too many connections, libpq tries again without TLS.
+    // pg_hba.conf may reject that second attempt, although the login is valid
+    // with TLS.
     if (was_full && code == "28000")
       continue;
     was_full = code.starts_with("53");
@@ -154,7 +160,7 @@ postgres_connection::session::session(const connection_options& options,
   if (!conn_)
     throw std::bad_alloc{};
   PQsetNoticeReceiver(conn(), read_notice, &is_unreplicated_);
-  // Includes the SQLSTATE.
+  // Verbose messages include the SQLSTATE, which `refusal_in` needs.
   PQsetErrorVerbosity(conn(), PQERRORS_VERBOSE);
   auto end = limit_clock::now()
              + std::max<duration>(options.timeout, std::chrono::seconds{2});

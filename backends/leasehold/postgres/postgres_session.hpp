@@ -16,15 +16,15 @@ public:
   session(const connection_options& options, const credentials& who,
           const opening& how);
 
-  /// How long an attempt runs before another starts beside it. Each of several
-  /// servers gets a turn within the timeout.
+  /// How long a connection attempt runs before a second one starts in parallel.
+  /// It is short enough to try each of several servers within the timeout.
   static duration attempt_delay(const connection_options& options);
 
   PGconn* conn() const {
     return conn_.get();
   }
 
-  /// Has no SQLSTATE if the server accepted us.
+  /// Why the server refused the login. The SQLSTATE is empty if it accepted us.
   const refusal& why_refused() const {
     return refusal_;
   }

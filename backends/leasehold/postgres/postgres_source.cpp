@@ -22,8 +22,9 @@ bool is_libpq_key(std::string_view key) {
   return found;
 }
 
-/// An & in a password turns the rest of it into parameters, which the error for
-/// an unknown parameter would show.
+/// Refuses unknown parameters after a password without naming them. An
+/// unescaped & turns the rest of a password into parameters, which the usual
+/// error would show.
 void check_password(const url_reader& in) {
   constexpr std::array<std::string_view, 10> ours{
     "password-file", "tokens", "history",    "table",        "wake",
@@ -127,10 +128,11 @@ source_parts configure_postgres(const std::string& text,
     login += ":" + percent_encode(*in.password);
     connection.secrets.push_back(*in.password);
   }
-  auto place = in.hosts + "/" + percent_encode(database);
-  connection.uri = "postgresql://" + login + (in.user ? "@" : "") + place + "?";
+  auto location = in.hosts + "/" + percent_encode(database);
+  connection.uri
+    = "postgresql://" + login + (in.user ? "@" : "") + location + "?";
   add_parameters(in, connection);
-  options.display = in.display("postgresql://" + in.shown_user() + place);
+  options.display = in.display("postgresql://" + in.shown_user() + location);
   if (locks)
     return postgres_locks(options, *locks);
   return {options.display,
@@ -147,7 +149,7 @@ source_parts configure_postgres(const std::string& text,
 
 std::string libpq_version() {
   auto number = PQlibVersion();
-  // From a program that loads libpq on demand.
+  // A program that loads libpq on demand reports 0 if the library is missing.
   if (number == 0)
     return "unavailable";
   return std::to_string(number / 10000) + '.' + std::to_string(number % 10000);

@@ -39,7 +39,8 @@ postgres_statements::postgres_statements(const postgres_options& options,
 }
 
 statement_cache postgres_statements::make_cache() const {
-  // The session may still have the statements for another format.
+  // Each format gets its own statement names, because the session may still
+  // have prepared those of another format.
   std::string suffix = is_shared_ ? "_shared" : "";
   if (!format_.has_history)
     suffix += format_.has_details ? "_2" : "_1";
@@ -121,7 +122,8 @@ void postgres_statements::detect_format() {
 void postgres_statements::use_sequence(std::string_view literal) {
   if (literal == sequence_)
     return;
-  // The session's prepared statements name the old one.
+  // The session's prepared statements refer to the old sequence, so a new
+  // session is needed.
   if (!sequence_.empty())
     connection_.drop();
   sequence_ = literal;

@@ -26,7 +26,8 @@ sql_text postgres_lease_sql(const postgres_options& options,
 /// Renders each statement at its first use.
 class statement_cache {
 public:
-  /// `suffix` ends the names under which a session prepares them.
+  /// `suffix` is appended to the names under which a session prepares the
+  /// statements.
   explicit statement_cache(sql_text sql, std::string suffix = {})
     : sql_(std::move(sql)), suffix_(std::move(suffix)) {
     // nop
@@ -44,7 +45,7 @@ private:
 /// columns that the table turns out to have.
 class postgres_statements {
 public:
-  /// The arguments must outlive this.
+  /// The arguments must outlive this object.
   postgres_statements(const postgres_options& options, table_format& format,
                       call_deadline& deadline);
 
@@ -52,8 +53,9 @@ public:
 
   reply run(std::string_view call, const parameters& params);
 
-  /// Adds the flag `many` unless there is a single row. Without arrays a
-  /// statement is faster, and a large state avoids the server's work memory.
+  /// Runs the variant `many` of a statement, which takes arrays, unless there
+  /// is a single row. Without arrays a statement is faster, and a large state
+  /// does not use the server's work memory.
   reply run_batch(std::string_view call, const parameters& params);
 
   statement_fault fault_of(const reply& res,

@@ -14,11 +14,12 @@ namespace leasehold::internal {
 
 namespace {
 
-// States over 64 KiB gain nothing from sharing a commit.
+// States over 64 KiB are sent alone, because they gain nothing from sharing a
+// commit.
 constexpr chunk_limits limits{256, std::size_t{1024} * 1024,
                               std::size_t{64} * 1024};
 
-// A read locks nothing, so it can be much larger.
+// A read locks nothing, so it can cover many more rows than a write.
 constexpr auto max_read_rows = std::size_t{16} * 1024;
 
 /// The operation that a result row is for.
@@ -26,7 +27,8 @@ std::size_t index_at(const indexes& chunk, const postgres_rows& row) {
   return chunk[static_cast<std::size_t>(row.integer("ord") - 1)];
 }
 
-/// Whether `retake` would probably have made this grant.
+/// Whether the fast path `retake` would probably have made this grant, because
+/// the lease had been released in order.
 bool follows_release(const outcome& got) {
   auto& before = got.previous;
   return got.ok()
@@ -113,7 +115,7 @@ private:
                         array_of(part, pg_type::bigint, &operation::request));
       if (res.ok())
         read_claims(part, res, no_grants);
-      // A bad row is left for the claims to isolate.
+      // If one row is at fault, the acquires that follow will single it out.
       else if (auto fault = sql_.fault_of(res); !fault.bad_row)
         fail(part, fault.why);
     }
@@ -130,7 +132,8 @@ private:
     return {};
   }
 
-  /// Runs a claim, whose parameters go on with ttl and request ID.
+  /// Runs an acquire statement, whose parameters start with work ID, holder,
+  /// ttl and request ID.
   template <class... Values>
   reply run_claim(const indexes& chunk, std::string_view call,
                   Values&&... values) {
@@ -223,8 +226,9 @@ private:
           fail({i}, why);
   }
 
-  /// Returns the number of answers. There is none for a lease that someone else
-  /// claimed between the statement's read and its write.
+  /// Reads the answers to acquires, and returns their number. There is no
+  /// answer for a lease that someone else acquired between the statement's read
+  /// and its write.
   std::size_t read_claims(const indexes& chunk, const reply& res,
                           omissions& incomplete) {
     constexpr int repeated = 0;
@@ -324,7 +328,8 @@ private:
         reasons.add_null();
       else
         reasons.add(std::string_view{to_string(ops_[i].reason)});
-      // Nobody needs to hear of a lease that this call takes again.
+      // Flag 1 notifies waiters, which is needless if this call acquires the
+      // lease again. Flag 2 clears the state.
       flags.add(std::int64_t{(is_acquired_next(ops_[i]) ? 0 : 1)
                              + (ops_[i].is_clearing_release() ? 2 : 0)});
     }
@@ -372,8 +377,8 @@ private:
     return res.ok() ? statement_fault{} : sql_.fault_of(res, op_kind::renew);
   }
 
-  /// An operation has no effect if its token is superseded, its lease is over,
-  /// or it repeats a release that succeeded.
+  /// Finds out why the statement skipped these operations: the token is
+  /// superseded, the lease is over, or a release had already succeeded.
   void explain_skipped(const indexes& chunk) {
     auto res
       = run_on(chunk, "read", tokens_of(chunk), binary_bigint(no_states));
@@ -405,7 +410,8 @@ private:
               + apply_command(options_.display)};
   }
 
-  /// Deletes a row whose token the sequence had not reached.
+  /// Deletes a row whose token is above the sequence, after advancing the
+  /// sequence past it.
   void catch_up_and_forget(std::size_t i) {
     if (auto why = is_second_forget_ ? set_back_again()
                                      : sequence_.catch_up(ops_[i].number);
@@ -417,21 +423,23 @@ private:
     is_second_forget_ = false;
   }
 
-  /// A release that is followed by a claim leaves the flush to the commit of
-  /// that. Not behind a pooler, which could change the server unnoticed.
+  /// Whether a release may commit without waiting for the disk, because the
+  /// commit of the acquire that follows will flush both. A pooler rules that
+  /// out, since it could switch servers unnoticed.
   bool may_defer_flush(const indexes& releases) {
     return releases.size() == 1 && is_acquired_next(ops_[releases.front()])
            && !sql_.connection().is_pooled()
            && sql_.connection().sessions() > 0;
   }
 
-  /// The commit of another session proves nothing: the server may have crashed.
+  /// Notes that a commit has flushed the earlier releases. That holds only
+  /// within one session, because the server may have crashed between two.
   void note_flush() {
     if (sql_.connection().sessions() == unflushed_session_)
       unflushed_.clear();
   }
 
-  /// Flushes the releases that no claim has flushed.
+  /// Flushes the releases that no later acquire has flushed.
   void finish() override {
     if (unflushed_.empty())
       return;
@@ -465,7 +473,8 @@ private:
         progress.is_done = found < sweep_page_rows;
         return {};
       }
-      // The others can go once the sequence has reached their tokens.
+      // The remaining rows can be deleted once the sequence has reached their
+      // tokens.
       if (auto why = has_caught_up ? set_back_again() : sequence_.catch_up(0);
           !why.ok())
         return why;
@@ -533,7 +542,8 @@ private:
   int unflushed_session_ = 0;
   bool is_second_forget_ = false;
 
-  /// Whether all claims of the last batch followed a release.
+  /// Whether all acquires of the last batch found a released lease. The next
+  /// batch then tries the fast path first.
   bool expects_released_ = false;
 };
 

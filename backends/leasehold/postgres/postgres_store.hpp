@@ -35,7 +35,8 @@ std::vector<std::string> channels_of(const table_name& table);
 std::vector<std::string>
 postgres_schema_statements(const postgres_options& options);
 
-/// With `is_brief`, it reads only a sample of a large table.
+/// Compares the database with the schema. With `is_brief`, it reads only a
+/// sample of a large table.
 failure check_postgres_schema(const postgres_options& options,
                               bool is_brief = false);
 
@@ -47,7 +48,7 @@ source_parts postgres_locks(const postgres_options& options,
 /// See store_client::url_of.
 std::string postgres_url_of(soci::session& sql);
 
-/// Classifies a failed statement. The only place that interprets an SQLSTATE.
+/// Classifies the error of a failed statement, and adds advice to its message.
 statement_fault explain_fault(const reply& res, const postgres_options& options,
                               bool is_write);
 

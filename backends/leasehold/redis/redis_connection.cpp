@@ -16,15 +16,15 @@ std::int64_t micros(limit_clock::time_point x) {
   return std::chrono::duration_cast<duration>(x.time_since_epoch()).count();
 }
 
-/// What may be behind a failure to connect that names no cause.
+/// A hint to append to a connection error that names no cause.
 std::string guess_cause(const redis_group& group, std::string_view problem) {
   auto says = [&](auto part) { return problem.find(part) != problem.npos; };
   if (auto primary = group.believed().primary)
     return says(primary->text())
              ? ""
              : "; the primary was announced as " + primary->text();
-  // A server that expects the other protocol hangs up, or waits for more. One
-  // with TLS also hangs up on a client too many.
+  // If only one side uses TLS, the server hangs up or waits for more bytes. A
+  // server with TLS also hangs up when it has too many clients.
   if (group.has_worked()
       || !(says("time limit") || says("closed") || says("reset") || says("TLS")
            || says("Protocol error")))
@@ -39,15 +39,15 @@ std::string guess_cause(const redis_group& group, std::string_view problem) {
 
 redis_connection::redis_connection(redis_group_ptr group,
                                    std::vector<redis_script> scripts,
-                                   std::optional<redis_place> importer)
+                                   std::optional<redis_endpoint> importer)
   : group_(std::move(group)), scripts_(std::move(scripts)),
     importer_(std::move(importer)),
     opener_(
       [of = group_, wanted = scripts_, only = importer_](const opening& how) {
         try {
           return std::make_unique<redis_session>(of, wanted, only, how.stop);
-        } catch (const redis_obstacle& e) {
-          if (e.lasts(of->has_worked()))
+        } catch (const redis_connect_error& e) {
+          if (e.is_permanent(of->has_worked()))
             throw session_error{ec::store_failed, e.also, e.what()};
           throw;
         }
@@ -61,9 +61,8 @@ void redis_connection::drop() noexcept {
 }
 
 redis_answer redis_connection::connect(limit_clock::time_point end) {
-  // A server that went away while nothing was asked has left an end of file in
-  // the socket. Finding that before a call is sent saves it from an unknown
-  // outcome.
+  // A server that closed an idle connection has left an end of file in the
+  // socket. Detecting that before sending avoids an unknown outcome.
   auto check = [this] {
     return session_->peer.wire.is_quiet() && !session_->is_replaced()
              ? ok_reply<redis_answer>()
@@ -81,7 +80,7 @@ redis_answer redis_connection::connect(limit_clock::time_point end) {
     result.no_session = problem.also;
     return result;
   }
-  if (!watch_ && group_->has_guides())
+  if (!watch_ && group_->has_discovery_nodes())
     watch_ = watch_primary(group_);
   return ok_reply<redis_answer>();
 }
@@ -117,11 +116,11 @@ bool redis_connection::leave_after(const redis_answer& got) {
     return true;
   }
   auto is_demoted = is_one_of(got.code, {"MOVED", "READONLY", "MASTERDOWN"});
-  // Another connection may lead to the server that writes now.
+  // A new connection may reach the current primary.
   if (is_demoted
       || is_one_of(got.code, {"NOREPLICAS", "CLUSTERDOWN", "NOAUTH"}))
     drop();
-  return got.code == "NOAUTH" || (is_demoted && group_->has_guides());
+  return got.code == "NOAUTH" || (is_demoted && group_->has_discovery_nodes());
 }
 
 bool redis_connection::await_move(limit_clock::time_point end) {
@@ -130,7 +129,8 @@ bool redis_connection::await_move(limit_clock::time_point end) {
   auto now = limit_clock::now();
   if (!move_seen_)
     move_seen_ = now;
-  // Renewals, which need not wait, may be queued behind this call.
+  // The wait is short, because renewals, which work during a migration, may be
+  // queued behind this call.
   auto longest = std::min<duration>(group_->settings.timeout / 4, 500ms);
   if (now + pause >= std::min(end, *move_seen_ + longest))
     return false;
@@ -138,7 +138,7 @@ bool redis_connection::await_move(limit_clock::time_point end) {
   return true;
 }
 
-redis_connection& redis_connection::detour_to(const redis_place& importer) {
+redis_connection& redis_connection::detour_to(const redis_endpoint& importer) {
   if (!detour_ || detour_->importer_ != importer)
     detour_ = std::make_unique<redis_connection>(group_, scripts_, importer);
   return *detour_;
@@ -149,7 +149,8 @@ redis_answer redis_connection::run_here(std::size_t script,
                                         const redis_words& arguments,
                                         limit_clock::time_point end) {
   conversation whole{*this};
-  // Once more if the server's clock was set meanwhile.
+  // A second attempt is needed if the script found its deadline passed only
+  // because the server's clock was changed.
   for (int i = 0; i < 2; ++i) {
     if (auto state = connect(end); !state.ok())
       return state;
@@ -173,8 +174,8 @@ redis_answer redis_connection::run_here(std::size_t script,
     auto result = evaluate(loaded, rest, end);
     if (!result.ok())
       return result;
-    // Seen from when the call left, the server is ahead by at most this:
-    // nothing is found too late that is not.
+    // Measured from the time of sending, this overestimates the server's lead.
+    // So the server never takes a call for late that is still in time.
     ahead_ = result.view()[0].integer() - micros(left);
     if (result.view()[1].text() == "late")
       continue;
@@ -192,7 +193,7 @@ redis_answer redis_connection::ask_to_write(const redis_words& key,
   command.add(key);
   command.add(redis_words{"0", ""});
   auto result = exchange(command, end);
-  // Whatever became of it, it was not the call.
+  // Only the probe was sent, so the actual call has had no effect.
   result.sent = false;
   if (!result.is_lost() && result.code != "NOREPLICAS")
     result.state = redis_answer::status::ok; // the script will say
@@ -205,12 +206,12 @@ redis_answer redis_connection::evaluate(const loaded_script& script,
   auto send = [&](redis_words command) {
     if (importer_)
       if (auto got = exchange({"ASKING"}, end); !got.ok())
-        return redis_loss(redis_obstacle::of(got).what());
+        return redis_loss(redis_connect_error::of(got).what());
     command.add(rest);
     return exchange(command, end);
   };
   auto result = send({"EVALSHA", script.digest});
-  // Somebody flushed the scripts. This brings it back.
+  // The server's script cache was flushed. EVAL loads the script again.
   if (result.code == "NOSCRIPT")
     result = send({"EVAL", script.text});
   return result;
@@ -218,13 +219,15 @@ redis_answer redis_connection::evaluate(const loaded_script& script,
 
 redis_answer redis_connection::await_replicas(limit_clock::time_point end) {
   auto wanted = group_->settings.replicas;
-  // The server's own limit frees it of a client that has left.
+  // WAIT gets a timeout, so that the server stops waiting for a client that has
+  // left.
   auto limit
     = std::chrono::ceil<std::chrono::milliseconds>(group_->settings.timeout);
   auto got = exchange(
     {"WAIT", std::to_string(wanted), std::to_string(limit.count())}, end);
   if (auto count = got.view().integer(); got.ok() && count >= wanted)
-    return group_->has_guides() ? await_successors(count, end) : std::move(got);
+    return group_->has_discovery_nodes() ? await_successors(count, end)
+                                         : std::move(got);
   drop();
   return redis_loss("too few replicas confirmed the call for replicas="
                       + std::to_string(wanted) + " ("
@@ -237,9 +240,9 @@ redis_answer redis_connection::await_successors(std::int64_t count,
                                                 limit_clock::time_point end) {
   using namespace std::chrono_literals;
   auto& replicas = session_->replicas;
-  auto patience
+  auto wait_limit
     = std::min<limit_clock::duration>((end - limit_clock::now()) / 3, 1s);
-  auto until = limit_clock::now() + patience;
+  auto until = limit_clock::now() + wait_limit;
   auto is_unchanged = true;
   do {
     if (count < replicas.wanted())
@@ -254,11 +257,12 @@ redis_answer redis_connection::await_successors(std::int64_t count,
       return redis_loss(got.message, true);
     is_unchanged = replicas.review({std::string{got.view().text()}});
     if (count < replicas.wanted() && limit_clock::now() >= until)
-      replicas.lose_patience();
+      replicas.skip_slow_replicas();
   } while (count < replicas.wanted());
   if (is_unchanged)
     return ok_reply<redis_answer>();
-  // A new session finds out whether the replica has been promoted.
+  // The set of replicas has changed. A new session finds out whether one of
+  // them has been promoted.
   auto before = session_->peer.info;
   drop();
   auto got = connect(end);
@@ -272,7 +276,7 @@ redis_answer redis_connection::await_successors(std::int64_t count,
 void redis_connection::give_identity(limit_clock::time_point end) {
   session_->peer.identity.reset();
   auto& key = session_->peer.identity_key();
-  // The store works without one.
+  // Errors are ignored, because the store also works without an identity.
   if (exchange({"SET", key, hex_digits(system_random()->next()), "NX"}, end)
         .ok())
     if (auto got = exchange({"GET", key}, end); got.ok())

@@ -13,17 +13,17 @@
 
 namespace leasehold::internal {
 
-/// Runs a few scripts on whichever server is the primary of a group. Heals by
-/// itself: a call on a lost connection connects again, though after a failed
-/// attempt not before a short pause. Not thread-safe.
+/// Runs a fixed set of scripts on whichever server is the primary of a group. A
+/// call on a lost connection reconnects, with a short pause after a failed
+/// attempt. Not thread-safe.
 class redis_connection {
 public:
-  /// `importer` is a node to which the slot is being moved, to be used in place
-  /// of the primary.
+  /// With an `importer`, it connects to that node instead of the primary. That
+  /// is the cluster node to which the slot of our keys is being migrated.
   redis_connection(redis_group_ptr group, std::vector<redis_script> scripts,
-                   std::optional<redis_place> importer = {});
+                   std::optional<redis_endpoint> importer = {});
 
-  /// The other calls do this by themselves.
+  /// Connects if needed. The other calls do this by themselves.
   redis_answer connect(limit_clock::time_point end);
 
   /// Runs one of the scripts, whose own arguments begin with ARGV[2]. There is
@@ -31,15 +31,15 @@ public:
   redis_answer run(std::size_t script, const redis_words& keys,
                    const redis_words& arguments, limit_clock::time_point end);
 
-  /// Hears from now on what is published on `channel`, until the connection is
-  /// lost. It is good for nothing else then.
+  /// Subscribes to `channel` until the connection is lost. The connection can
+  /// then run no other commands.
   redis_answer subscribe(std::string_view channel, limit_clock::time_point end);
 
-  /// The next message. The connection is lost if there is none until `end`, or
-  /// when `stop` becomes readable.
+  /// Waits for the next published message. If none arrives by `end`, or `stop`
+  /// becomes readable, the connection is dropped.
   redis_answer next_message(limit_clock::time_point end, int stop);
 
-  /// Gives the connection up; the next call makes another one.
+  /// Closes the connection; the next call reconnects.
   void drop() noexcept;
 
 private:
@@ -49,20 +49,23 @@ private:
                         const redis_words& arguments,
                         limit_clock::time_point end);
 
-  /// Leaves a server that refused because it is not the right one. Returns
-  /// whether another attempt should follow at once.
+  /// Drops the connection if the error `got` shows that another server or a new
+  /// login is needed. Returns whether to try again at once.
   bool leave_after(const redis_answer& got);
 
-  /// Pauses and returns true, unless the move is taking too long to wait for.
+  /// Pauses briefly for a slot migration and returns true. Returns false if the
+  /// migration is taking too long to wait for.
   bool await_move(limit_clock::time_point end);
 
-  redis_connection& detour_to(const redis_place& importer);
+  redis_connection& detour_to(const redis_endpoint& importer);
 
-  /// Whether the server takes writes, asked by one that changes nothing.
+  /// Tests whether the server accepts writes, with a write that changes
+  /// nothing.
   redis_answer ask_to_write(const redis_words& key,
                             limit_clock::time_point end);
 
-  /// Runs a script by its digest, or as a text if the server has lost it.
+  /// Runs a script by its digest, or sends its text if the server no longer has
+  /// it.
   redis_answer evaluate(const loaded_script& script, const redis_words& rest,
                         limit_clock::time_point end);
 
@@ -72,23 +75,24 @@ private:
 
   redis_answer await_replicas(limit_clock::time_point end);
 
-  /// Makes sure that Sentinels or a cluster promote no replica without the last
-  /// write, which `count` of them have.
+  /// Waits until every replica that could be promoted has the last write.
+  /// `count` replicas have confirmed it so far (ADR 80).
   redis_answer await_successors(std::int64_t count,
                                 limit_clock::time_point end);
 
-  /// Gives a store that has no identity one.
+  /// Writes a random name to the key `identity`, unless the store has one.
   void give_identity(limit_clock::time_point end);
 
   const redis_group_ptr group_;
   const std::vector<redis_script> scripts_;
-  const std::optional<redis_place> importer_;
+  const std::optional<redis_endpoint> importer_;
   session_opener<redis_session> opener_;
   std::unique_ptr<redis_session> session_;
   std::shared_ptr<void> watch_;
   std::optional<window_time> denied_at_;
 
-  /// These two are set only while the slot is being moved.
+  /// When a slot migration was first seen, and the connection to its target
+  /// node. Both are set only during a migration.
   std::optional<limit_clock::time_point> move_seen_;
   std::unique_ptr<redis_connection> detour_;
 

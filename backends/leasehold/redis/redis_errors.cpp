@@ -7,8 +7,9 @@ namespace leasehold::internal {
 
 namespace {
 
-bool passes(const redis_answer& got) {
-  // Only a script that has written nothing can be killed.
+bool is_transient_reply(const redis_answer& got) {
+  // A killed script is safe to retry, because Redis kills only scripts that
+  // have written nothing.
   return is_moving(got)
          || got.message.find("Script killed by user") != std::string::npos
          || is_one_of(got.code, {"LOADING", "BUSY", "MASTERDOWN", "NOREPLICAS",
@@ -55,17 +56,18 @@ std::string with_advice(const redis_answer& got) {
 
 } // namespace
 
-redis_obstacle redis_obstacle::of(const redis_answer& got) {
+redis_connect_error redis_connect_error::of(const redis_answer& got) {
   if (got.is_by_certificate)
     return mistake(got.message + "; check ssl-cert and ssl-key in the URL");
   if (got.is_lost())
     return {got.message == too_late ? kind::silence : kind::outage,
             got.message};
-  // `login_source` has already waited for a password that may change.
+  // A refused login is permanent here, because `login_source` has already
+  // waited for a new password.
   if (is_refused_login(got))
     return {kind::unfit, with_advice(got)};
-  redis_obstacle result{passes(got) ? kind::outage : kind::setup,
-                        with_advice(got)};
+  redis_connect_error result{
+    is_transient_reply(got) ? kind::outage : kind::setup, with_advice(got)};
   result.is_cluster_down = got.code == "CLUSTERDOWN";
   return result;
 }
@@ -76,7 +78,7 @@ failure explain(const redis_answer& got, bool is_write) {
             ec::none, "Redis: " + got.message};
   if (got.no_session)
     return {ec::store_failed, *got.no_session, "Redis: " + got.message};
-  return {passes(got) ? ec::unavailable : ec::store_failed,
+  return {is_transient_reply(got) ? ec::unavailable : ec::store_failed,
           got.code == "WRONGTYPE" ? ec::not_a_store : ec::none,
           "Redis: " + with_advice(got)};
 }
@@ -98,7 +100,7 @@ bool is_denial(const redis_answer& got) {
 }
 
 bool is_refused_login(const redis_answer& got) {
-  // The last is that of Redis 5.
+  // Redis 5 has no code WRONGPASS, and answers with this text.
   return is_one_of(got.code, {"NOAUTH", "WRONGPASS"})
          || got.message.starts_with("ERR invalid password");
 }

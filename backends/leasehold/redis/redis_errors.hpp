@@ -9,34 +9,35 @@
 
 namespace leasehold::internal {
 
-/// Why a server gives us no session.
-struct redis_obstacle : std::runtime_error {
-  /// In the order in which they are worth reporting.
+/// Thrown when no session can be opened with a server.
+struct redis_connect_error : std::runtime_error {
+  /// The causes, from the least to the most worth reporting.
   enum class kind : std::uint8_t {
-    /// No answer yet.
+    /// The server has not answered in time.
     silence,
-    /// It passes by itself.
+    /// A temporary failure.
     outage,
-    /// A mistake in the URL or its files, unless they have worked before.
+    /// A mistake in the URL or in the files that it names. It counts as
+    /// temporary if a session has worked before.
     setup,
-    /// Somebody must act.
+    /// A permanent failure, which somebody must correct.
     unfit,
   };
 
-  redis_obstacle(kind its_cause, const std::string& text,
-                 ec its_also = ec::none)
+  redis_connect_error(kind its_cause, const std::string& text,
+                      ec its_also = ec::none)
     : runtime_error(text), cause(its_cause), also(its_also) {
     // nop
   }
 
-  /// Of a command that failed while a session was being set up.
-  static redis_obstacle of(const redis_answer& got);
+  /// The error for a command that failed while a session was being set up.
+  static redis_connect_error of(const redis_answer& got);
 
-  static redis_obstacle mistake(const std::string& text) {
+  static redis_connect_error mistake(const std::string& text) {
     return {kind::setup, text, ec::config_invalid};
   }
 
-  bool lasts(bool has_worked) const noexcept {
+  bool is_permanent(bool has_worked) const noexcept {
     return cause == kind::unfit || (cause == kind::setup && !has_worked);
   }
 
@@ -48,10 +49,11 @@ struct redis_obstacle : std::runtime_error {
 
 failure explain(const redis_answer& got, bool is_write);
 
-/// The same for an error that a script caught.
+/// As `explain`, for an error that a script has caught and returned as text.
 failure explain_error(std::string_view error);
 
-/// Whether the keys are on their way to another node of a cluster.
+/// Whether the error says that the keys are being migrated to another node of a
+/// cluster.
 bool is_moving(const redis_answer& got);
 
 /// Whether the user lacks a right to the command or its keys.

@@ -10,8 +10,9 @@ namespace leasehold::internal {
 
 namespace {
 
-/// Keeps only the latest places.
-void set_member(std::vector<redis_place>& all, const redis_place& x,
+/// Adds `x` to the set `all`, or removes it. Only the latest 32 endpoints are
+/// kept.
+void set_member(std::vector<redis_endpoint>& all, const redis_endpoint& x,
                 bool is_member) {
   constexpr std::size_t most = 32;
   std::erase(all, x);
@@ -23,20 +24,21 @@ void set_member(std::vector<redis_place>& all, const redis_place& x,
 
 } // namespace
 
-std::string redis_place::text() const {
+std::string redis_endpoint::text() const {
   return port == 0 ? host : url_host(host) + ':' + std::to_string(port);
 }
 
-std::optional<redis_place> redis_place::neighbour(std::string_view its_host,
-                                                  std::int64_t its_port) const {
+std::optional<redis_endpoint>
+redis_endpoint::neighbour(std::string_view its_host,
+                          std::int64_t its_port) const {
   if (its_port == 0 || !std::in_range<std::uint16_t>(its_port))
     return std::nullopt;
-  return redis_place{its_host.empty() ? host : std::string{its_host},
-                     static_cast<std::uint16_t>(its_port)};
+  return redis_endpoint{its_host.empty() ? host : std::string{its_host},
+                        static_cast<std::uint16_t>(its_port)};
 }
 
-std::optional<redis_place>
-redis_place::redirection(std::string_view error) const {
+std::optional<redis_endpoint>
+redis_endpoint::redirection(std::string_view error) const {
   auto target = split_address(error.substr(error.rfind(' ') + 1));
   return neighbour(target.bare_host(), target.port_number().value_or(0));
 }
@@ -50,7 +52,7 @@ std::optional<bool> redis_group::is_cluster() const {
   return is_cluster_;
 }
 
-bool redis_group::has_guides() const {
+bool redis_group::has_discovery_nodes() const {
   return !settings.sentinel.empty() || is_cluster() == true;
 }
 
@@ -66,12 +68,13 @@ redis_group::belief redis_group::believed() const {
   return belief_;
 }
 
-redis_place redis_group::note_primary(const redis_place& primary,
-                                      std::int64_t epoch) {
-  // Sentinels that are set up anew count from 0 again.
+redis_endpoint redis_group::note_primary(const redis_endpoint& primary,
+                                         std::int64_t epoch) {
+  // An epoch is forgotten after this time, because Sentinels that are set up
+  // anew count from 0 again.
   constexpr std::chrono::seconds epoch_life{10};
   std::lock_guard guard{mtx_};
-  if (is_one_of(primary, strangers_))
+  if (is_one_of(primary, foreign_))
     return primary;
   auto now = limit_clock::now();
   if (belief_.primary && epoch < epoch_ && now < epoch_heard_ + epoch_life)
@@ -83,10 +86,10 @@ redis_place redis_group::note_primary(const redis_place& primary,
   return primary;
 }
 
-void redis_group::note_stranger(const redis_place& primary, bool is_stranger) {
+void redis_group::note_foreign(const redis_endpoint& primary, bool is_foreign) {
   std::lock_guard guard{mtx_};
-  set_member(strangers_, primary, is_stranger);
-  if (is_stranger && belief_.primary == primary)
+  set_member(foreign_, primary, is_foreign);
+  if (is_foreign && belief_.primary == primary)
     belief_.primary.reset();
 }
 
@@ -100,40 +103,40 @@ void redis_group::note_identity(std::string found) {
   identity_ = std::move(found);
 }
 
-std::vector<redis_place> redis_group::guides() const {
+std::vector<redis_endpoint> redis_group::discovery_nodes() const {
   std::lock_guard guard{mtx_};
   auto result = settings.seeds;
-  for (auto& place : learned_)
-    if (!is_one_of(place, result))
-      result.push_back(place);
-  std::stable_partition(result.begin(), result.end(), [&](auto& place) {
-    return !is_one_of(place, silent_);
+  for (auto& endpoint : learned_)
+    if (!is_one_of(endpoint, result))
+      result.push_back(endpoint);
+  std::stable_partition(result.begin(), result.end(), [&](auto& endpoint) {
+    return !is_one_of(endpoint, silent_);
   });
   return result;
 }
 
-void redis_group::note_guides(std::vector<redis_place> learned) {
+void redis_group::note_discovery_nodes(std::vector<redis_endpoint> learned) {
   std::lock_guard guard{mtx_};
   if (!learned.empty())
     learned_ = std::move(learned);
 }
 
-void redis_group::note_silence(const redis_place& of, bool is_silent) {
+void redis_group::note_silence(const redis_endpoint& of, bool is_silent) {
   std::lock_guard guard{mtx_};
   set_member(silent_, of, is_silent);
 }
 
-bool redis_group::is_silent(const redis_place& x) const {
+bool redis_group::is_silent(const redis_endpoint& x) const {
   std::lock_guard guard{mtx_};
   return is_one_of(x, silent_);
 }
 
-bool redis_group::is_misnamed(const redis_place& x) const {
+bool redis_group::is_misnamed(const redis_endpoint& x) const {
   std::lock_guard guard{mtx_};
   return is_one_of(x, misnamed_);
 }
 
-void redis_group::note_misnamed(const redis_place& x, bool is_misnamed) {
+void redis_group::note_misnamed(const redis_endpoint& x, bool is_misnamed) {
   std::lock_guard guard{mtx_};
   set_member(misnamed_, x, is_misnamed);
 }

@@ -18,30 +18,32 @@
 
 namespace leasehold::internal {
 
-struct redis_place {
-  /// The path of a Unix socket if the port is 0.
+struct redis_endpoint {
+  /// A host name or address or, if `port` is 0, the path of a Unix socket.
   std::string host;
   std::uint16_t port = 0;
 
-  bool operator==(const redis_place&) const = default;
+  bool operator==(const redis_endpoint&) const = default;
 
   std::string text() const;
 
-  /// A place that the server here announces. Without a host it means its own.
-  std::optional<redis_place> neighbour(std::string_view its_host,
-                                       std::int64_t its_port) const;
+  /// The endpoint of another server that this one has announced. An empty host
+  /// means this server's host. Returns nothing for an invalid port.
+  std::optional<redis_endpoint> neighbour(std::string_view its_host,
+                                          std::int64_t its_port) const;
 
-  /// Where a MOVED or an ASK of the server here points.
-  std::optional<redis_place> redirection(std::string_view error) const;
+  /// The target of a MOVED or ASK error that this server has sent.
+  std::optional<redis_endpoint> redirection(std::string_view error) const;
 };
 
 struct redis_settings {
-  std::vector<redis_place> seeds;
+  std::vector<redis_endpoint> seeds;
 
   /// If set, the seeds are Sentinels, and this is their name for the primary.
   std::string sentinel;
 
-  /// If it is null, Sentinels that ask for a password get `login`.
+  /// The login for Sentinels. If it is null, Sentinels that ask for a password
+  /// get `login`.
   std::shared_ptr<login_source> sentinel_login;
 
   std::shared_ptr<login_source> login;
@@ -57,33 +59,35 @@ struct redis_settings {
   /// Whether a server that forgets everything at a restart is refused.
   bool durable = true;
 
-  /// Whether the keys have a time to live, so that a server that is full would
-  /// evict them under more policies.
+  /// Whether our keys have a time to live. A full server then also evicts them
+  /// under the volatile-* policies.
   bool volatile_keys = false;
 
-  /// A key that never exists, beside the others on a single server, and in
-  /// their slot on a cluster. The latter is empty if they share no slot.
+  /// The name of a key that never exists outside a script: `spare_key` on a
+  /// single server, and `slot_key`, in the slot of our keys, on a cluster.
+  /// `slot_key` is empty if our keys share no slot.
   std::string spare_key;
   std::string slot_key;
 
-  /// The key of the store's identity, in these two forms. Empty for plain
-  /// locks.
+  /// The key that holds the store's random name, on a single server and on a
+  /// cluster. Empty for plain locks.
   std::string identity_key;
   std::string slot_identity_key;
 
   /// The URL for messages.
   std::string display;
 
-  /// Upper limit for a call.
+  /// The time limit for one call.
   duration timeout{0};
 };
 
-/// Shared by all sessions of a source. Thread-safe.
+/// What all sessions of a source know about its servers. Thread-safe.
 class redis_group {
 public:
-  /// Who the primary is said to be, and how often that has changed.
+  /// The server that is currently taken for the primary, and how often that has
+  /// changed.
   struct belief {
-    std::optional<redis_place> primary;
+    std::optional<redis_endpoint> primary;
     std::uint64_t changes = 0;
   };
 
@@ -93,48 +97,59 @@ public:
 
   redis_turns turns{settings.timeout};
 
-  /// Nothing until a session has worked.
+  /// Whether the servers form a Redis Cluster; unknown until a session has
+  /// worked.
   std::optional<bool> is_cluster() const;
 
   bool has_worked() const {
     return is_cluster().has_value();
   }
 
-  /// Whether there is somebody to ask for the primary.
-  bool has_guides() const;
+  /// Whether there are discovery nodes: Sentinels or cluster nodes that can be
+  /// asked for the primary.
+  bool has_discovery_nodes() const;
 
-  /// Returns false if earlier sessions were with the other kind of server.
+  /// Notes that a session works. Returns false if it is with a cluster and
+  /// earlier ones were not, or the reverse.
   bool note_session(bool is_cluster);
 
   belief believed() const;
 
-  /// A Sentinel that missed a failover has a lower `epoch`, and is not believed
-  /// while others say better. Returns who is believed to be the primary.
-  redis_place note_primary(const redis_place& primary, std::int64_t epoch = 0);
+  /// Notes that a discovery node has named `primary`, and returns the primary
+  /// to use. A Sentinel that missed a failover reports a lower `epoch`, and is
+  /// ignored while others report a higher one.
+  redis_endpoint note_primary(const redis_endpoint& primary,
+                              std::int64_t epoch = 0);
 
-  /// A primary of another store is never believed, whoever names it.
-  void note_stranger(const redis_place& primary, bool is_stranger);
+  /// Notes whether `primary` belongs to another store. If so, it is never used,
+  /// whichever node names it.
+  void note_foreign(const redis_endpoint& primary, bool is_foreign);
 
-  /// Of the store that the last session had; empty if that has none.
+  /// The random name of the store that the last session reached; empty if it
+  /// has none.
   std::string identity() const;
 
   void note_identity(std::string found);
 
-  /// The seeds and the learned Sentinels or nodes; silent ones come last.
-  std::vector<redis_place> guides() const;
+  /// The nodes to ask for the primary: the hosts of the URL, and the Sentinels
+  /// or cluster nodes that they have named. Those that did not answer come
+  /// last.
+  std::vector<redis_endpoint> discovery_nodes() const;
 
-  void note_guides(std::vector<redis_place> learned);
+  void note_discovery_nodes(std::vector<redis_endpoint> learned);
 
-  void note_silence(const redis_place& of, bool is_silent);
+  void note_silence(const redis_endpoint& of, bool is_silent);
 
-  bool is_silent(const redis_place& x) const;
+  bool is_silent(const redis_endpoint& x) const;
 
-  /// Whether its certificate had the name of a seed instead of its own.
-  bool is_misnamed(const redis_place& x) const;
+  /// Whether the certificate of `x` named a host of the URL instead of `x`
+  /// itself.
+  bool is_misnamed(const redis_endpoint& x) const;
 
-  void note_misnamed(const redis_place& x, bool is_misnamed);
+  void note_misnamed(const redis_endpoint& x, bool is_misnamed);
 
-  /// The one watch of the group, which lives as long as somebody keeps it.
+  /// Returns the group's single watch for a new primary, and calls `start` if
+  /// there is none. The watch runs as long as somebody keeps the pointer.
   std::shared_ptr<void>
   share_watch(const std::function<std::shared_ptr<void>()>& start);
 
@@ -144,10 +159,10 @@ private:
   belief belief_;
   std::int64_t epoch_ = 0;
   limit_clock::time_point epoch_heard_;
-  std::vector<redis_place> learned_;
-  std::vector<redis_place> silent_;
-  std::vector<redis_place> misnamed_;
-  std::vector<redis_place> strangers_;
+  std::vector<redis_endpoint> learned_;
+  std::vector<redis_endpoint> silent_;
+  std::vector<redis_endpoint> misnamed_;
+  std::vector<redis_endpoint> foreign_;
   std::string identity_;
   std::weak_ptr<void> watch_;
 };

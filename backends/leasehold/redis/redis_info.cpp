@@ -14,11 +14,11 @@ bool has_mode(const redis_info& info, std::string_view mode) {
 } // namespace
 
 std::string_view redis_info::operator[](std::string_view name) const {
-  auto mark = "\n" + std::string{name} + ":";
-  auto pos = text.find(mark);
+  auto line_start = "\n" + std::string{name} + ":";
+  auto pos = text.find(line_start);
   if (pos == std::string::npos)
     return {};
-  auto rest = std::string_view{text}.substr(pos + mark.size());
+  auto rest = std::string_view{text}.substr(pos + line_start.size());
   return rest.substr(0, rest.find_first_of("\r\n"));
 }
 
@@ -81,7 +81,7 @@ std::string redis_info::replica_stamp() const {
 
 std::string redis_info::risk(const redis_settings& settings) const {
   auto policy = (*this)["maxmemory_policy"];
-  // Without a limit nothing is evicted.
+  // Without a memory limit, the server evicts nothing.
   if ((*this)["maxmemory"] != "0"
       && (policy.starts_with("allkeys")
           || (settings.volatile_keys && policy.starts_with("volatile"))))

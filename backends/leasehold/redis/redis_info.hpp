@@ -8,7 +8,8 @@ namespace leasehold::internal {
 struct redis_replica {
   std::string host;
   std::int64_t port = 0;
-  /// It is in sync, and has been heard from in the last seconds.
+  /// Whether the replica is in sync, and the primary has heard from it in the
+  /// last two seconds.
   bool keeps_up = false;
 };
 
@@ -16,7 +17,7 @@ struct redis_replica {
 struct redis_info {
   std::string text;
 
-  /// Empty if it is missing.
+  /// The value of a field; empty if the field is missing.
   std::string_view operator[](std::string_view name) const;
 
   bool is_sentinel() const;
@@ -25,20 +26,21 @@ struct redis_info {
 
   bool is_replica() const;
 
-  /// Before version 7, or a late 6.2, Redis did not hold back the writes of
-  /// scripts where `min-replicas-to-write` is not met.
+  /// Whether scripts may write although `min-replicas-to-write` is not met.
+  /// Redis allowed that before version 7 and the late releases of 6.2.
   bool lets_scripts_write() const;
 
   /// The names of the primaries that a Sentinel watches.
   std::vector<std::string> primaries() const;
 
-  /// Those that are connected to a primary.
+  /// The replicas that are connected to this primary.
   std::vector<redis_replica> replicas() const;
 
-  /// Changes whenever a replica comes or goes.
+  /// A text that changes whenever a replica connects or disconnects.
   std::string replica_stamp() const;
 
-  /// How the server could lose leases; empty if it tells of no way.
+  /// Describes a setting with which the server could lose leases; empty if INFO
+  /// shows none.
   std::string risk(const redis_settings& settings) const;
 };
 

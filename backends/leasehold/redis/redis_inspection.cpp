@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What would go wrong in the next failover.
+// The checks of `schema check` that find what would go wrong in the next
+// failover.
 #include "leasehold/redis/redis_search.hpp"
 #include "leasehold/redis/redis_store.hpp"
 
@@ -8,7 +9,8 @@ namespace leasehold::internal {
 
 namespace {
 
-/// Gives back a lease that nobody has: even that answer waits for the replicas.
+/// Checks that enough replicas confirm a write, by deleting a lease that does
+/// not exist. Even the answer `fenced` waits for the replicas.
 failure check_confirmation(backend::store& session) {
   auto op = operation::forget(token_access::make("-", "-", 1, 0));
   auto got = session.execute({&op, 1}).front();
@@ -16,28 +18,31 @@ failure check_confirmation(backend::store& session) {
                                 : failure{got.code, got.also, got.detail};
 }
 
-/// Neither settings nor users are replicated.
+/// Checks a server that may become the primary. Each needs its own check,
+/// because Redis replicates neither settings nor users.
 std::string risk_at(const redis_group_ptr& group,
-                    const redis_place& place) try {
+                    const redis_endpoint& endpoint) try {
   redis_peer peer{
     group,
-    addresses_of(place).front(),
+    addresses_of(endpoint).front(),
     std::min<duration>(group->settings.timeout, std::chrono::seconds{1}),
     {}};
   peer.greet_server();
   return peer.info.risk(group->settings);
 
-} catch (const redis_obstacle& e) {
+} catch (const redis_connect_error& e) {
 
-  // The replicas behind a provider's endpoint are not for clients.
-  return group->has_guides() || e.cause >= redis_obstacle::kind::setup
+  // Without Sentinels or a cluster, an unreachable replica is no problem:
+  // hosted services do not let clients connect to their replicas.
+  return group->has_discovery_nodes()
+             || e.cause >= redis_connect_error::kind::setup
            ? std::string{"does not work: "} + e.what()
            : "";
 }
 
 std::string risk_of_count(const redis_group& group, std::size_t replicas) {
   auto wanted = group.settings.replicas;
-  if (wanted == 0 && replicas > 0 && group.has_guides())
+  if (wanted == 0 && replicas > 0 && group.has_discovery_nodes())
     return "a failover can lose confirmed checkpoints and grant a held lease "
            "again; run two replicas, and add replicas=1 to the URL";
   if (wanted > 0 && replicas == wanted)
@@ -57,25 +62,26 @@ failure inspect_redis(const redis_group_ptr& group,
   auto primary = find_primary(group, {}, {});
   group->note_session(primary.info.is_cluster());
   auto replicas = primary.info.replicas();
-  // A slot can move to any node.
-  auto others = primary.info.is_cluster() ? primary.ask_for_guides()
-                                          : std::vector<redis_place>{};
+  // On a cluster all nodes are checked, because our slot can move to any of
+  // them.
+  auto others = primary.info.is_cluster() ? primary.ask_for_discovery_nodes()
+                                          : std::vector<redis_endpoint>{};
   for (auto& x : replicas)
-    if (auto place = primary.address.named.neighbour(x.host, x.port);
-        place && !is_one_of(*place, others))
-      others.push_back(*place);
+    if (auto endpoint = primary.address.named.neighbour(x.host, x.port);
+        endpoint && !is_one_of(*endpoint, others))
+      others.push_back(*endpoint);
   std::vector<std::string> warnings;
-  for (auto& place : others)
-    if (auto risk = risk_at(group, place); !risk.empty())
-      warnings.push_back("the server " + place.text()
+  for (auto& endpoint : others)
+    if (auto risk = risk_at(group, endpoint); !risk.empty())
+      warnings.push_back("the server " + endpoint.text()
                          + ", which may take over, " + risk);
   if (auto risk = risk_of_count(*group, replicas.size()); !risk.empty())
     warnings.push_back(risk);
   return {ec::none, ec::none, join(warnings, "\n")};
 
-} catch (const redis_obstacle& e) {
+} catch (const redis_connect_error& e) {
 
-  return {e.lasts(false) ? ec::store_failed : ec::unavailable, e.also,
+  return {e.is_permanent(false) ? ec::store_failed : ec::unavailable, e.also,
           std::string{"Redis: "} + e.what()};
 }
 

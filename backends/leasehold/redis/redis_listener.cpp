@@ -18,7 +18,7 @@ make_redis_listener(const redis_options& options, backend::on_freed tell) {
       const redis_keys keys{options};
       if (!connection->subscribe(keys.names, end).ok())
         return false;
-      // Earlier messages were missed.
+      // Messages before the subscription were missed, so any lease may be free.
       tell({});
       while (!stop.is_requested()) {
         auto got = connection->next_message(

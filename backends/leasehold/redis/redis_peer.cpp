@@ -12,13 +12,14 @@ namespace leasehold::internal {
 
 namespace {
 
-/// The names of which a certificate must have one. Servers announce each other
-/// by address, while their certificates often have only the name in the URL.
+/// The host names to accept in the certificate of `endpoint`. Servers announce
+/// each other by address, while their certificates often have only the name in
+/// the URL.
 std::vector<std::string> certificate_names(const redis_settings& settings,
-                                           const redis_place& place) {
+                                           const redis_endpoint& endpoint) {
   auto name_of = [](auto& x) { return x.port == 0 ? "localhost" : x.host; };
-  std::vector<std::string> result{name_of(place)};
-  if (!is_one_of(place, settings.seeds))
+  std::vector<std::string> result{name_of(endpoint)};
+  if (!is_one_of(endpoint, settings.seeds))
     for (auto& seed : settings.seeds)
       if (!is_one_of(name_of(seed), result))
         result.push_back(name_of(seed));
@@ -26,11 +27,12 @@ std::vector<std::string> certificate_names(const redis_settings& settings,
 }
 
 server_socket dial(redis_group& group, const redis_address& to,
-                   duration patience) {
+                   duration wait_limit) {
   auto& settings = group.settings;
   auto names = certificate_names(settings, to.named);
   auto own_name = names.front();
-  // Each name that does not match costs a handshake.
+  // Each name that does not match costs a handshake, so a name that failed
+  // before is tried last.
   if (group.is_misnamed(to.named))
     std::rotate(names.begin(), names.begin() + 1, names.end());
   std::string problem;
@@ -40,16 +42,16 @@ server_socket dial(redis_group& group, const redis_address& to,
       if (settings.tls)
         tls = settings.tls->start(name);
       server_socket made{to.socket, std::move(tls),
-                         limit_clock::now() + patience};
+                         limit_clock::now() + wait_limit};
       group.note_misnamed(to.named, name != own_name);
       return made;
     } catch (const certificate_error& e) {
       problem = e.what();
     } catch (const std::runtime_error& e) {
-      throw redis_obstacle::of(redis_loss(e.what()));
+      throw redis_connect_error::of(redis_loss(e.what()));
     }
   }
-  throw redis_obstacle::mistake(settings.tls->explain(problem));
+  throw redis_connect_error::mistake(settings.tls->explain(problem));
 }
 
 redis_answer
@@ -59,10 +61,10 @@ log_in(login_source& source,
     return source.log_in(attempt, [](redis_answer& got) {
       return is_refused_login(got) ? &got.message : nullptr;
     });
-  } catch (const redis_obstacle&) {
+  } catch (const redis_connect_error&) {
     throw;
   } catch (const std::runtime_error& e) {
-    throw redis_obstacle{redis_obstacle::kind::outage, e.what()};
+    throw redis_connect_error{redis_connect_error::kind::outage, e.what()};
   }
 }
 
@@ -73,10 +75,10 @@ std::string what_it_watches(const redis_info& sentinel) {
   return "watches " + (names.empty() ? "no primary" : join(names));
 }
 
-redis_obstacle unexpected_sentinel(const redis_info& info,
-                                   const std::string& url) {
+redis_connect_error unexpected_sentinel(const redis_info& info,
+                                        const std::string& url) {
   auto names = info.primaries();
-  return redis_obstacle::mistake(
+  return redis_connect_error::mistake(
     "the server is a Sentinel, which " + what_it_watches(info) + "; write "
     + url + (url.find('?') == std::string::npos ? '?' : '&')
     + "sentinel=" + (names.size() == 1 ? percent_encode(names[0]) : "NAME"));
@@ -96,20 +98,22 @@ std::int64_t slot_of(std::string_view tagged_key) {
 
 } // namespace
 
-std::vector<redis_address> addresses_of(const redis_place& place) {
-  if (place.port == 0) {
-    if (auto file = socket_address::of_file(place.host))
-      return {{place, place, *file}};
-    throw redis_obstacle::of(redis_loss("the path of the socket is too long"));
+std::vector<redis_address> addresses_of(const redis_endpoint& endpoint) {
+  if (endpoint.port == 0) {
+    if (auto file = socket_address::of_file(endpoint.host))
+      return {{endpoint, endpoint, *file}};
+    throw redis_connect_error::of(
+      redis_loss("the path of the socket is too long"));
   }
-  auto found = server_addresses(place.host, place.port);
+  auto found = server_addresses(endpoint.host, endpoint.port);
   if (found.addresses.empty())
-    throw redis_obstacle::of(redis_loss(::gai_strerror(found.error)));
+    throw redis_connect_error::of(redis_loss(::gai_strerror(found.error)));
   std::vector<redis_address> result;
   result.reserve(found.addresses.size());
   for (auto& each : found.addresses)
-    result.push_back({place, {each.host(), place.port}, each});
-  // As other clients do, in case another server has the same port on IPv6.
+    result.push_back({endpoint, {each.host(), endpoint.port}, each});
+  // IPv4 comes first, as in other clients, in case another server has the same
+  // port on IPv6.
   std::stable_partition(result.begin(), result.end(), [](auto& x) {
     return x.socket.storage.ss_family == AF_INET;
   });
@@ -117,30 +121,31 @@ std::vector<redis_address> addresses_of(const redis_place& place) {
 }
 
 redis_peer::redis_peer(redis_group_ptr group, redis_address to,
-                       duration its_patience, std::stop_token stop)
-  : address(std::move(to)), patience(its_patience),
-    wire(dial(*group, address, patience)), group_(std::move(group)) {
+                       duration its_wait_limit, std::stop_token stop)
+  : address(std::move(to)), wait_limit(its_wait_limit),
+    wire(dial(*group, address, wait_limit)), group_(std::move(group)) {
   wire.is_unwanted = [stop] { return stop.stop_requested(); };
 }
 
 redis_answer redis_peer::ask(const redis_words& command) {
-  auto got = wire.exchange(command, limit_clock::now() + patience);
+  auto got = wire.exchange(command, limit_clock::now() + wait_limit);
   if (got.is_lost())
-    throw redis_obstacle::of(got);
+    throw redis_connect_error::of(got);
   return got;
 }
 
 redis_answer redis_peer::require(const redis_words& command) {
   auto got = ask(command);
   if (!got.ok())
-    throw redis_obstacle::of(got);
+    throw redis_connect_error::of(got);
   return got;
 }
 
 redis_answer redis_peer::authenticate(const credentials& login) {
   if (!login.user.empty()) {
     auto got = ask({"AUTH", login.user, login.password});
-    // Before version 6 all are one user.
+    // Redis has had user names only since version 6. An older server gets the
+    // password alone.
     if (got.message.find("wrong number of arguments") == std::string::npos)
       return got;
   }
@@ -151,10 +156,11 @@ redis_answer redis_peer::authenticate(const credentials& login) {
 void redis_peer::greet_server() {
   auto got = log_in(*group_->settings.login, [this](auto& login) {
     auto verdict = authenticate(login);
-    // A Sentinel without a password refuses any, and still answers this.
-    auto about = wire.exchange({"INFO"}, limit_clock::now() + patience);
+    // INFO is sent even if AUTH failed: a Sentinel without a password refuses
+    // every AUTH, but its INFO shows that it is a Sentinel.
+    auto about = wire.exchange({"INFO"}, limit_clock::now() + wait_limit);
     if (verdict.ok() && about.is_lost())
-      throw redis_obstacle::of(about);
+      throw redis_connect_error::of(about);
     info.text = about.view().text();
     if (about.message.starts_with("ERR unknown command"))
       about.message
@@ -165,7 +171,7 @@ void redis_peer::greet_server() {
   if (info.is_sentinel())
     throw unexpected_sentinel(info, group_->settings.display);
   if (!got.ok())
-    throw redis_obstacle::of(got);
+    throw redis_connect_error::of(got);
 }
 
 void redis_peer::greet_sentinel() {
@@ -179,56 +185,57 @@ void redis_peer::greet_sentinel() {
     return ask({"PING"});
   });
   if (is_refused_login(got))
-    throw redis_obstacle{
-      redis_obstacle::kind::setup,
+    throw redis_connect_error{
+      redis_connect_error::kind::setup,
       "the Sentinel refuses our login (" + got.message
         + "); give its own as sentinel-password or sentinel-password-file in "
           "the URL, with sentinel-user if it has users"};
 }
 
-redis_testimony redis_peer::ask_sentinel() {
+redis_primary_report redis_peer::ask_sentinel() {
   auto& name = group_->settings.sentinel;
-  // First, so that an old address never gets a new epoch.
+  // The epoch is read before the address, so that an old address is never
+  // paired with a new epoch.
   auto about = ask({"SENTINEL", "MASTER", name});
   if (about.message.starts_with("ERR unknown command"))
-    throw redis_obstacle::mistake(
+    throw redis_connect_error::mistake(
       "the server is not a Sentinel; name the Sentinels in the URL (their "
       "usual port is 26379), or remove sentinel="
       + percent_encode(name));
   auto got = ask({"SENTINEL", "GET-MASTER-ADDR-BY-NAME", name});
   if (got.code == "NOPERM")
-    throw redis_obstacle::mistake(
+    throw redis_connect_error::mistake(
       got.message
       + "; grant the user +sentinel|get-master-addr-by-name, "
         "+sentinel|master and +sentinel|sentinels");
   if (!got.ok())
-    throw redis_obstacle::of(got);
-  if (auto place = address.named.neighbour(got.view()[0].text(),
-                                           got.view()[1].integer())) {
+    throw redis_connect_error::of(got);
+  if (auto endpoint = address.named.neighbour(got.view()[0].text(),
+                                              got.view()[1].integer())) {
     auto facts = about.view();
     auto epoch = facts.field("config-epoch").integer();
-    group_->note_primary(*place, epoch);
-    return {place, epoch, facts.field("num-slaves").integer(),
+    group_->note_primary(*endpoint, epoch);
+    return {endpoint, epoch, facts.field("num-slaves").integer(),
             is_one_of(facts.field("failover-state").text(),
                       {"send_slaveof_noone", "wait_promotion"})};
   }
   info.text = ask({"INFO"}).view().text();
-  throw redis_obstacle::mistake(
+  throw redis_connect_error::mistake(
     "the Sentinel knows no primary " + printable(name)
     + (info.is_sentinel() ? ", and " + what_it_watches(info) : "")
     + "; correct sentinel= in the URL");
 }
 
-redis_testimony redis_peer::ask_for_primary() {
+redis_primary_report redis_peer::ask_for_primary() {
   if (!group_->settings.sentinel.empty())
     return ask_sentinel();
   auto got = ask({"EXISTS", group_->settings.slot_key});
   if (got.ok() || is_moving(got))
     return {};
-  auto place = address.named.redirection(got.message);
-  if (got.code != "MOVED" || !place)
-    throw redis_obstacle::of(got);
-  return {group_->note_primary(*place)};
+  auto endpoint = address.named.redirection(got.message);
+  if (got.code != "MOVED" || !endpoint)
+    throw redis_connect_error::of(got);
+  return {group_->note_primary(*endpoint)};
 }
 
 const std::string& redis_peer::identity_key() const {
@@ -236,19 +243,19 @@ const std::string& redis_peer::identity_key() const {
                            : group_->settings.identity_key;
 }
 
-std::vector<redis_place> redis_peer::ask_for_replicas() {
+std::vector<redis_endpoint> redis_peer::ask_for_replicas() {
   auto slot = slot_of(group_->settings.slot_key);
   auto got = ask({"CLUSTER", "SLOTS"});
-  std::vector<redis_place> found;
+  std::vector<redis_endpoint> found;
   for (std::size_t i = 0; i < got.view().size(); ++i) {
     auto range = got.view()[i];
     if (slot < range[0].integer() || slot > range[1].integer())
       continue;
-    // The first node of a range is its primary.
+    // Element 2 of a range is its primary, and the replicas follow.
     for (std::size_t k = 3; k < range.size(); ++k)
-      if (auto place
+      if (auto endpoint
           = address.named.neighbour(range[k][0].text(), range[k][1].integer()))
-        found.push_back(*place);
+        found.push_back(*endpoint);
   }
   return found;
 }
@@ -262,18 +269,19 @@ void redis_peer::read_identity() {
     identity = got.view().text();
 }
 
-std::vector<redis_place> redis_peer::ask_for_guides() {
-  std::vector<redis_place> found;
+std::vector<redis_endpoint> redis_peer::ask_for_discovery_nodes() {
+  std::vector<redis_endpoint> found;
   auto add = [&](redis_view host, redis_view port) {
-    auto place = address.named.neighbour(host.text(), port.integer());
-    if (place && !is_one_of(*place, found))
-      found.push_back(*place);
+    auto endpoint = address.named.neighbour(host.text(), port.integer());
+    if (endpoint && !is_one_of(*endpoint, found))
+      found.push_back(*endpoint);
   };
   if (auto& name = group_->settings.sentinel; !name.empty()) {
     auto got = ask({"SENTINEL", "SENTINELS", name});
     found.push_back(address.named);
     for (std::size_t i = 0; i < got.view().size(); ++i)
-      // A Sentinel never forgets another that has gone.
+      // Skips Sentinels that are down, because a Sentinel keeps listing those
+      // that have gone.
       if (got.view()[i].field("flags").text().find("s_down")
           == std::string_view::npos)
         add(got.view()[i].field("ip"), got.view()[i].field("port"));

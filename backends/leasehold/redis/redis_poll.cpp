@@ -8,8 +8,8 @@ namespace leasehold::internal {
 
 namespace {
 
-[[noreturn]] void withhold_belief(const std::string& why) {
-  throw redis_obstacle{redis_obstacle::kind::outage, why};
+[[noreturn]] void throw_undecided(const std::string& why) {
+  throw redis_connect_error{redis_connect_error::kind::outage, why};
 }
 
 } // namespace
@@ -20,30 +20,31 @@ redis_poll::redis_poll(redis_group& group) : group_(group) {
 
 void redis_poll::add(redis_peer primary) {
   auto address = primary.address;
-  auto same = std::ranges::find_if(claimants_, [&](auto& x) {
+  auto same = std::ranges::find_if(candidates_, [&](auto& x) {
     return !primary.info["run_id"].empty()
            && x.peer.info["run_id"] == primary.info["run_id"];
   });
-  if (same == claimants_.end())
-    same = claimants_.insert(same, redis_claimant{std::move(primary)});
+  if (same == candidates_.end())
+    same = candidates_.insert(same, redis_candidate{std::move(primary)});
   same->names.insert(same->names.end(), {address.named, address.numeric});
 }
 
-redis_claimant* redis_poll::at(const std::optional<redis_place>& place) {
+redis_candidate* redis_poll::at(const std::optional<redis_endpoint>& endpoint) {
   auto pos = std::ranges::find_if(
-    claimants_, [&](auto& x) { return is_one_of(place, x.names); });
-  return pos == claimants_.end() ? nullptr : &*pos;
+    candidates_, [&](auto& x) { return is_one_of(endpoint, x.names); });
+  return pos == candidates_.end() ? nullptr : &*pos;
 }
 
-bool redis_poll::is_same_store(const redis_claimant& x,
-                               const redis_claimant* y) const {
+bool redis_poll::is_same_store(const redis_candidate& x,
+                               const redis_candidate* y) const {
   if (settings_.sentinel.empty())
     return y == &x;
-  // Within one store, the epochs of the Sentinels decide.
+  // With Sentinels, only the identity matters here. Their epochs decide between
+  // the servers of one store.
   return y == nullptr || x.peer.identity == y->peer.identity;
 }
 
-redis_poll::tally redis_poll::count(const redis_claimant& x) {
+redis_poll::tally redis_poll::count(const redis_candidate& x) {
   tally result;
   std::set<std::string> counted;
   for (auto& vote : votes) {
@@ -51,25 +52,26 @@ redis_poll::tally redis_poll::count(const redis_claimant& x) {
       continue;
     auto is_for = is_same_store(x, at(vote.said.primary));
     result.all_for += is_for ? 1 : 0;
-    if (is_one_of(vote.guide, settings_.seeds)
-        && counted.insert(vote.guide.text()).second)
+    if (is_one_of(vote.discovery_node, settings_.seeds)
+        && counted.insert(vote.discovery_node.text()).second)
       ++(is_for ? result.seeds_for : result.seeds_against);
   }
   return result;
 }
 
-bool redis_poll::has_changed(const redis_claimant& x) const {
+bool redis_poll::has_changed(const redis_candidate& x) const {
   return !identity_.empty() && x.peer.identity.value_or(identity_) != identity_;
 }
 
-bool redis_poll::is_ours(const redis_claimant& x) {
+bool redis_poll::is_ours(const redis_candidate& x) {
   auto is_known = [this](auto& y) {
     return !identity_.empty() && y.peer.identity == identity_;
   };
-  if (std::ranges::any_of(claimants_, is_known))
+  if (std::ranges::any_of(candidates_, is_known))
     return is_known(x);
   auto got = count(x);
-  // The store was emptied or replaced, and new processes go there too.
+  // The store may have been emptied or replaced. We follow it only with a
+  // majority of all hosts, because new processes will go there too.
   if (has_changed(x))
     return got.seeds_for * 2 > settings_.seeds.size()
            && got.all_for * 2 > votes.size();
@@ -81,7 +83,8 @@ bool redis_poll::is_decisive(const redis_vote& vote) {
   auto* x = at(vote.said.primary);
   if (x == nullptr || has_changed(*x))
     return false;
-  // A replica that is missing may have been promoted by any one Sentinel.
+  // If the primary lacks a replica, any single Sentinel may have promoted that
+  // replica, so all of them must be asked.
   if (!settings_.sentinel.empty()
       && (std::ssize(x->peer.info.replicas())
             < std::max<std::int64_t>(vote.said.replicas, 1)
@@ -101,25 +104,27 @@ const redis_vote* redis_poll::decide() {
   for (auto& vote : votes) {
     if (!vote.said.primary)
       continue;
-    words.push_back(vote.guide.text() + " names " + vote.said.primary->text());
+    words.push_back(vote.discovery_node.text() + " names "
+                    + vote.said.primary->text());
     auto* x = at(vote.said.primary);
     if ((x == nullptr || is_ours(*x))
         && (best == nullptr || rank_of(*best) < rank_of(vote)))
       best = &vote;
   }
   if (best == nullptr && !words.empty())
-    withhold_belief(
+    throw_undecided(
       "the hosts do not agree on a primary with our data (" + join(words)
       + "); if that lasts, remove those of another group from the URL");
   auto* found = best != nullptr ? at(best->said.primary) : nullptr;
   if (found == nullptr)
     return nullptr;
   if (best->said.is_promoting && settings_.replicas > 0)
-    withhold_belief("a failover is under way");
-  // That is how an old primary looks which has just been started again.
+    throw_undecided("a failover is under way");
+  // An old primary that has just been restarted also has no replicas, so this
+  // case needs answers from half of the Sentinels.
   if (best->said.replicas > 0 && found->peer.info.replicas().empty()
       && words.size() * 2 < settings_.seeds.size())
-    withhold_belief("too few Sentinels answer to tell whether a primary "
+    throw_undecided("too few Sentinels answer to tell whether a primary "
                     "without replicas is the current one ("
                     + join(words) + "); start the others");
   return best;
@@ -127,17 +132,17 @@ const redis_vote* redis_poll::decide() {
 
 redis_peer redis_poll::follow(const redis_vote& vote) {
   auto& chosen = *at(vote.said.primary);
-  for (auto& x : claimants_)
+  for (auto& x : candidates_)
     for (auto& name : x.names)
-      group_.note_stranger(name, x.peer.identity && chosen.peer.identity
-                                   && x.peer.identity != chosen.peer.identity);
+      group_.note_foreign(name, x.peer.identity && chosen.peer.identity
+                                  && x.peer.identity != chosen.peer.identity);
   if (settings_.sentinel.empty()) {
-    group_.note_guides(chosen.peer.ask_for_guides());
+    group_.note_discovery_nodes(chosen.peer.ask_for_discovery_nodes());
   } else {
-    if (auto& place = vote.said.primary;
-        place && group_.note_primary(*place, vote.said.epoch) != place)
-      withhold_belief("the Sentinels that answer have missed a failover");
-    group_.note_guides(vote.fellows);
+    if (auto& endpoint = vote.said.primary;
+        endpoint && group_.note_primary(*endpoint, vote.said.epoch) != endpoint)
+      throw_undecided("the Sentinels that answer have missed a failover");
+    group_.note_discovery_nodes(vote.other_sentinels);
   }
   if (chosen.peer.identity)
     group_.note_identity(*chosen.peer.identity);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides which primary to believe, from what the guides have said (ADR 80).
+// Decides which server is the primary, from the answers of Sentinels or cluster
+// nodes (ADR 80).
 #pragma once
 
 #include "leasehold/redis/redis_peer.hpp"
@@ -10,18 +11,19 @@
 namespace leasehold::internal {
 
 /// A server that calls itself a primary.
-struct redis_claimant {
+struct redis_candidate {
   redis_peer peer;
-  /// Under which we have reached it.
-  std::vector<redis_place> names = {};
+  /// The endpoints under which we have reached this server.
+  std::vector<redis_endpoint> names = {};
 };
 
 struct redis_vote {
-  redis_place guide;
-  /// Names no primary if the guide has answered with an error.
-  redis_testimony said = {};
-  /// The Sentinels that this one knows.
-  std::vector<redis_place> fellows = {};
+  redis_endpoint discovery_node;
+  /// The node's answer. It names no primary if the node has answered with an
+  /// error.
+  redis_primary_report said = {};
+  /// The other Sentinels that the voting Sentinel knows.
+  std::vector<redis_endpoint> other_sentinels = {};
 };
 
 class redis_poll {
@@ -30,44 +32,45 @@ public:
 
   void add(redis_peer primary);
 
-  /// Null if no primary has been reached there.
-  redis_claimant* at(const std::optional<redis_place>& place);
+  /// The candidate at this endpoint; null if no primary has been reached there.
+  redis_candidate* at(const std::optional<redis_endpoint>& endpoint);
 
-  /// Whether the vote needs no further guide to confirm it.
+  /// Whether `vote` can be followed without asking further nodes.
   bool is_decisive(const redis_vote& vote);
 
-  /// The vote to follow once all guides were asked; null if its primary is out
-  /// of reach.
-  /// @throws redis_obstacle if none can be believed.
+  /// The vote to follow once all nodes were asked; null if the primary that it
+  /// names is unreachable.
+  /// @throws redis_connect_error if no vote can be trusted.
   const redis_vote* decide();
 
-  /// Tells the group, and returns the primary of `vote`.
-  /// @throws redis_obstacle if the group has heard of a newer one.
+  /// Notes the primary of `vote` in the group, and returns its connection.
+  /// @throws redis_connect_error if the group has heard of a newer primary.
   redis_peer follow(const redis_vote& vote);
 
   std::list<redis_vote> votes;
 
 private:
-  /// How many guides lead to the store of a claimant, and how many elsewhere.
+  /// How many nodes point to the store of a candidate, and how many to another.
+  /// Seeds are the hosts of the URL.
   struct tally {
     std::size_t seeds_for = 0;
     std::size_t seeds_against = 0;
     std::size_t all_for = 0;
   };
 
-  tally count(const redis_claimant& x);
+  tally count(const redis_candidate& x);
 
-  bool is_same_store(const redis_claimant& x, const redis_claimant* y) const;
+  bool is_same_store(const redis_candidate& x, const redis_candidate* y) const;
 
-  /// Whether it has other data than the last session had.
-  bool has_changed(const redis_claimant& x) const;
+  /// Whether `x` has another store identity than the last session found.
+  bool has_changed(const redis_candidate& x) const;
 
-  bool is_ours(const redis_claimant& x);
+  bool is_ours(const redis_candidate& x);
 
   redis_group& group_;
   const redis_settings& settings_ = group_.settings;
   const std::string identity_ = group_.identity();
-  std::list<redis_claimant> claimants_;
+  std::list<redis_candidate> candidates_;
 };
 
 } // namespace leasehold::internal

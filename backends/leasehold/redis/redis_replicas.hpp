@@ -17,18 +17,20 @@ public:
     review(info);
   }
 
-  /// How many a write should wait for.
+  /// How many replicas a write should wait for.
   std::int64_t wanted() const {
-    return limit_clock::now() < impatient_until_ ? 0 : keeping_up_;
+    return limit_clock::now() < skips_slow_until_ ? 0 : keeping_up_;
   }
 
-  /// Whether a write that `count` replicas have needs no `review`.
+  /// Whether a write that `count` replicas have confirmed is safe without
+  /// another `review`.
   bool is_all(std::int64_t count) const {
     using namespace std::chrono_literals;
     return count >= connected_ && limit_clock::now() < reviewed_at_ + 200ms;
   }
 
-  /// Returns whether the primary has had the same replicas all the time.
+  /// Updates the counts from INFO. Returns whether the primary has had the same
+  /// replicas throughout the session.
   bool review(const redis_info& info) {
     auto all = info.replicas();
     connected_ = std::ssize(all);
@@ -37,9 +39,10 @@ public:
     return info.replica_stamp() == stamp_;
   }
 
-  /// A replica is too slow to wait for.
-  void lose_patience() {
-    impatient_until_ = limit_clock::now() + std::chrono::seconds{5};
+  /// Stops waiting for additional replicas for five seconds, because one is too
+  /// slow.
+  void skip_slow_replicas() {
+    skips_slow_until_ = limit_clock::now() + std::chrono::seconds{5};
   }
 
 private:
@@ -47,7 +50,7 @@ private:
   std::int64_t connected_ = 0;
   std::int64_t keeping_up_ = 0;
   limit_clock::time_point reviewed_at_;
-  limit_clock::time_point impatient_until_;
+  limit_clock::time_point skips_slow_until_;
 };
 
 } // namespace leasehold::internal

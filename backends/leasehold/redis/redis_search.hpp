@@ -7,11 +7,12 @@
 
 namespace leasehold::internal {
 
-/// The greeted primary. Without Sentinels or a cluster it may be a replica, if
-/// the URL leads to nothing better. With `only`, it is the server there.
-/// @throws redis_obstacle
+/// Returns a logged-in connection to the primary. Without Sentinels or a
+/// cluster, it may be to a replica if the URL leads to nothing better. With
+/// `only`, it is to that server.
+/// @throws redis_connect_error
 redis_peer find_primary(const redis_group_ptr& group,
-                        const std::optional<redis_place>& only,
+                        const std::optional<redis_endpoint>& only,
                         const std::stop_token& stop);
 
 /// Keeps `redis_group::believed` up to date while the result lives. A primary

@@ -10,7 +10,8 @@ namespace leasehold::internal {
 
 namespace {
 
-// SETRANGE of nothing changes nothing, but is refused where writes are.
+// The start of every script; see `redis_script`. An empty SETRANGE changes
+// nothing, but fails on a server that refuses writes.
 constexpr std::string_view head = R"(
 local time = redis.call('TIME')
 local now = time[1] * 1000000 + time[2]
@@ -25,14 +26,15 @@ local function refusal(key)
 end
 )";
 
-// A cluster runs no script on a half-moved slot if one of its keys is missing,
-// as the spare key always is.
+// Takes the spare key off KEYS. That key never exists, and a cluster refuses a
+// script with a missing key while its slot is being migrated.
 constexpr std::string_view take_spare = R"(
 local spare, KEYS = KEYS[#KEYS], {unpack(KEYS, 1, #KEYS - 1)}
 )";
 
-// WAIT covers only what precedes a connection's last write, and a repeated call
-// may write nothing. The first DEL lets a full server take the SET.
+// Ends a script with a dummy write. WAIT covers only what precedes a
+// connection's last write, and a repeated call may write nothing. The first DEL
+// makes a server that is out of memory accept the SET.
 constexpr std::string_view write_after_body = R"(
 local out = body()
 if not out.err then
@@ -65,66 +67,69 @@ redis_session::loaded_script load(redis_peer& peer, const redis_script& script,
 }
 
 [[noreturn]] void refuse_server(const std::string& why) {
-  throw redis_obstacle{redis_obstacle::kind::unfit, "the server " + why,
-                       ec::config_invalid};
+  throw redis_connect_error{redis_connect_error::kind::unfit,
+                            "the server " + why, ec::config_invalid};
 }
 
 void check_fitness(redis_peer& peer, const redis_settings& settings) {
-  // While it does, it tells of no file that it keeps.
+  // While a server loads its data, INFO does not show its append-only file, so
+  // the checks below would be wrong.
   if (peer.info["loading"] == "1")
-    throw redis_obstacle{redis_obstacle::kind::outage,
-                         "LOADING the server is loading its data"};
+    throw redis_connect_error{redis_connect_error::kind::outage,
+                              "LOADING the server is loading its data"};
   if (auto risk = peer.info.risk(settings); !risk.empty())
     refuse_server(risk);
-  // If that is not allowed, we should know before anything is written.
+  // If our user may not run WAIT, we must find out before anything is written.
   if (settings.replicas > 0 && !peer.info.is_replica())
     peer.require({"WAIT", "0", "1"});
 }
 
-bool has_taken_over(const redis_group_ptr& group, const redis_place& replica,
-                    const redis_peer& primary, duration patience,
+bool has_taken_over(const redis_group_ptr& group, const redis_endpoint& replica,
+                    const redis_peer& primary, duration wait_limit,
                     const std::stop_token& stop) {
   try {
-    redis_peer asked{group, addresses_of(replica).front(), patience, stop};
+    redis_peer asked{group, addresses_of(replica).front(), wait_limit, stop};
     asked.greet_server();
-    // Only a primary that has the slot answers this.
+    // Only the primary that owns the slot answers this without a redirection.
     asked.require({"EXISTS", group->settings.slot_key});
     asked.read_identity();
     return asked.info["master_replid2"] == primary.info["master_replid"]
            && asked.identity == primary.identity;
-  } catch (const redis_obstacle&) {
+  } catch (const redis_connect_error&) {
     return false;
   }
 }
 
-/// A replica that a cluster promotes leaves its primary before it tells anyone.
-/// Until it does, another replica would confirm writes that are then lost.
+/// Throws if a replica of `primary` has taken over. In a cluster, a promoted
+/// replica disconnects from its primary before it tells other nodes. Until it
+/// does, another replica would confirm writes that are then lost.
 void check_succession(const redis_group_ptr& group, redis_peer& primary,
                       const std::stop_token& stop) {
   using namespace std::chrono_literals;
   auto listed = primary.ask_for_replicas();
   if (listed.size() <= primary.info.replicas().size())
     return;
-  auto patience = std::min<duration>(group->settings.timeout / 4, 1s);
+  auto wait_limit = std::min<duration>(group->settings.timeout / 4, 1s);
   for (auto& replica : listed)
-    if (has_taken_over(group, replica, primary, patience, stop))
-      throw redis_obstacle{redis_obstacle::kind::outage,
-                           "a failover is under way"};
+    if (has_taken_over(group, replica, primary, wait_limit, stop))
+      throw redis_connect_error{redis_connect_error::kind::outage,
+                                "a failover is under way"};
 }
 
 } // namespace
 
 redis_session::redis_session(const redis_group_ptr& group,
                              const std::vector<redis_script>& wanted,
-                             const std::optional<redis_place>& only,
+                             const std::optional<redis_endpoint>& only,
                              const std::stop_token& stop)
   : peer(find_primary(group, only, stop)),
     asks_first(peer.info.lets_scripts_write()), replicas(peer.info) {
   auto& settings = group->settings;
-  // A node of a cluster has just vouched for itself, and may be known to others
-  // under another address. What Sentinels say always counts.
+  // Only later changes of the believed primary end a session with a cluster
+  // node, which has just confirmed its role and may be known to others under
+  // another address. What Sentinels say always counts.
   auto outdated = settings.sentinel.empty() ? group->believed().changes : 0;
-  peer.patience = settings.timeout;
+  peer.wait_limit = settings.timeout;
   if (settings.database != 0)
     peer.require({"SELECT", std::to_string(settings.database)});
   check_fitness(peer, settings);
@@ -136,7 +141,7 @@ redis_session::redis_session(const redis_group_ptr& group,
     refuse_server("has changed between a cluster and a single server, whose "
                   "keys differ; stop all users of the table, then start them");
   peer.wire.is_unwanted = nullptr;
-  if (!only && group->has_guides())
+  if (!only && group->has_discovery_nodes())
     peer.wire.is_unwanted = [group, outdated, here = peer.address] {
       auto now = group->believed();
       return now.changes != outdated && now.primary && !here.is(now.primary);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A server that is fit for leases and has our scripts.
+// A connection to a server that is fit for leases and has loaded our scripts.
 #pragma once
 
 #include "leasehold/redis/redis_peer.hpp"
@@ -8,22 +8,27 @@
 
 namespace leasehold::internal {
 
-/// Scripts find the server's time in microseconds as `now`, and as the text
-/// `at`, and begin their reply with that. A server that takes no writes may
-/// have been replaced, and not know who holds what: a script whose answer
-/// somebody acts upon begins with `refusal(key)`, of a text that may be
-/// missing, and returns what that returns, if anything. Its second result is
-/// what a server says that is full. What a stopped server
-/// finds in its socket when it goes on is not run any more once its caller has
-/// given up.
+/// A Lua script, which the session prefixes with a common head.
+///
+/// The head provides the server's time in microseconds as the number `now` and
+/// the text `at`; each reply must begin with `at`. It also skips a call whose
+/// deadline has passed, such as one that a stopped server finds in its socket
+/// when it resumes.
+///
+/// A server that refuses writes may have been replaced, and not know who holds
+/// what. So a script whose answer is acted upon first calls `refusal(key)`,
+/// with a string key that need not exist, and returns the first result if there
+/// is one. The second result is the error of a server that is out of memory.
 struct redis_script {
   enum class kind : std::uint8_t {
     /// Waits for no replica.
     unconfirmed,
-    /// Its answer counts once the replicas have all that it saw and wrote.
+    /// The answer counts only once the replicas have all that the script read
+    /// and wrote.
     confirmed,
-    /// Confirmed, and runs while its slot is half moved. It touches one key,
-    /// writes if it succeeds, and concludes nothing from what is missing.
+    /// As `confirmed`, but also runs while its cluster slot is being migrated.
+    /// Such a script touches one key, writes if it succeeds, and concludes
+    /// nothing from missing data.
     roaming,
   };
 
@@ -35,26 +40,27 @@ struct redis_session {
   struct loaded_script {
     std::string text;
     std::string digest;
-    /// To be passed after the script's own keys; may be empty.
+    /// Keys to pass after the script's own keys; may be empty.
     redis_words more_keys;
     bool needs_replicas = false;
   };
 
-  /// Finds the primary, or takes the server at `only`. Blocks.
-  /// @throws redis_obstacle
+  /// Connects to the primary or, if `only` is set, to that server. Blocks.
+  /// @throws redis_connect_error
   redis_session(const redis_group_ptr& group,
                 const std::vector<redis_script>& wanted,
-                const std::optional<redis_place>& only,
+                const std::optional<redis_endpoint>& only,
                 const std::stop_token& stop);
 
-  /// Whether the group has heard of another primary since.
+  /// Whether the group has heard of another primary since this session began.
   bool is_replaced() const {
     return peer.wire.is_unwanted && peer.wire.is_unwanted();
   }
 
   redis_peer peer;
 
-  /// Whether scripts may write where commands may not.
+  /// Whether each script needs a test write before it, because this server lets
+  /// scripts write when it refuses other commands.
   bool asks_first;
 
   replica_count replicas;

@@ -12,7 +12,8 @@ namespace leasehold::internal {
 
 namespace {
 
-/// There are no tables. Connecting checks the server's settings.
+/// Serves as both `schema check` and `schema apply`, since Redis has no tables.
+/// Connecting checks the server's settings.
 failure check_server(const redis_options& options) {
   list_query any;
   any.limit = 1;
@@ -20,8 +21,8 @@ failure check_server(const redis_options& options) {
   return {found.code, found.also, std::move(found.detail)};
 }
 
-/// Comes first: an & in the password turns the rest of it into parameters,
-/// which other errors would show.
+/// Call this before other parameters are read: an unescaped & in the password
+/// turns the rest of it into parameters, which other errors would show.
 std::shared_ptr<login_source> take_sentinel_login(url_reader& in) {
   if (in.has("sentinel-password")
       && in.query.back().first != "sentinel-password")
@@ -66,7 +67,8 @@ unsigned take_replicas(url_reader& in) {
   return *count;
 }
 
-std::vector<redis_place> take_seeds(url_reader& in, std::uint16_t usual_port) {
+std::vector<redis_endpoint> take_seeds(url_reader& in,
+                                       std::uint16_t usual_port) {
   if (auto socket = in.take("socket", ""); !socket.empty()) {
     if (!in.hosts.empty())
       in.refuse("names a host and a socket; use one of them");
@@ -76,14 +78,14 @@ std::vector<redis_place> take_seeds(url_reader& in, std::uint16_t usual_port) {
   if (in.hosts.find('%') != std::string::npos)
     in.refuse(
       "has a % in its host; for a Unix socket write ?socket=/path/to/socket");
-  std::vector<redis_place> result;
+  std::vector<redis_endpoint> result;
   for (auto& each : split(in.hosts, ',')) {
     if (each.empty() && !in.hosts.empty())
       in.refuse("has an empty host; remove the extra comma");
-    auto place = split_address(each);
-    auto host = place.bare_host();
+    auto endpoint = split_address(each);
+    auto host = endpoint.bare_host();
     result.push_back({host.empty() ? "127.0.0.1" : host,
-                      place.port_number().value_or(usual_port)});
+                      endpoint.port_number().value_or(usual_port)});
   }
   return result;
 }
@@ -97,7 +99,8 @@ std::string database_of(const url_reader& in) {
 }
 
 std::string display_of(const url_reader& in, const std::string& database) {
-  // A user without a password is usually a password without its colon.
+  // A user without a password is hidden, because it is usually a password whose
+  // colon was forgotten.
   auto hides_user
     = !in.password && !is_one_of(in.user.value_or(""), {"", "default"});
   return in.display(in.scheme + "://" + (hides_user ? "***@" : in.shown_user())
@@ -143,7 +146,7 @@ source_parts configure_redis(const std::string& text,
   redis_settings settings;
   settings.sentinel_login = take_sentinel_login(in);
   auto locks = in.take_lock_prefix();
-  // Keys start with the table name.
+  // Redis has no tables, but all keys start with the table name.
   in.take_table(dialect::mysql, options);
   if (settings.sentinel_login || in.has("sentinel"))
     settings.sentinel = take_sentinel(in);

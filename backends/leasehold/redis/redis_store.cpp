@@ -5,7 +5,7 @@
 #include "leasehold/backend/digests.hpp"
 #include "leasehold/backend/fleet_mirror.hpp"
 #include "leasehold/identifier.hpp"
-#include "leasehold/session/replica_stay.hpp"
+#include "leasehold/session/replica_reconnect.hpp"
 #include "leasehold/sql/details.hpp"
 
 #include <algorithm>
@@ -18,7 +18,7 @@ namespace leasehold::internal {
 
 namespace {
 
-// A script blocks the server. These keep it to about a millisecond.
+// A script blocks the server. These limits keep one to about a millisecond.
 constexpr chunk_limits limits{256, std::size_t{1024} * 1024,
                               std::size_t{64} * 1024};
 
@@ -37,7 +37,8 @@ failure explain_record(const redis_keys& keys, std::string_view key,
   return result;
 }
 
-/// An owner is a token, a space and the holder.
+/// Adds the owner of a lease as the scripts store it: the token, a space and
+/// the holder.
 void add_owner(redis_words& to, const operation& op,
                std::string_view before = {}) {
   to.add_joined({before, redis_digits{op.number}.text(), " ", op.holder_id});
@@ -81,7 +82,8 @@ public:
         results[i] = result_of(why);
       return results;
     }
-    // The given order is all that operations on one work ID need.
+    // A script runs its operations in order, so several on one work ID need no
+    // separate chunks.
     for_each_chunk(ops, all, limits, [&](const indexes& chunk) {
       if (!renew_all(ops, chunk, results))
         run_chunk(ops, chunk, inline_state_limit(ops, chunk), results);
@@ -95,14 +97,15 @@ public:
     auto result = mirror_.list(
       query, [&] { return read_rows(query); },
       [this](auto& x) { return list_changes(x); });
-    // Not for probes, single leases, later pages, the fleet's records or the
-    // overview that pages read again and again.
+    // The scan for keys of other programs is costly. It is skipped for probes,
+    // single leases, later pages, the fleet's records, and the overview that
+    // status pages read repeatedly.
     if (result.code == ec::none && result.detail.empty() && query.limit != 1
         && query.work_id.empty() && query.after.empty()
         && !query.only_small_states
         && !query.prefix.starts_with(reserved_prefix))
       result.detail = find_foreign_key(query.prefix);
-    if (stay_.ends_after(result))
+    if (reconnect_.is_due_after(result))
       connection_.drop();
     return result;
   }
@@ -118,7 +121,8 @@ private:
     return options_.group->settings.timeout;
   }
 
-  /// Starts a call. The first connection decides on the names of the keys.
+  /// Starts the time limit of a call. The first call also connects, because the
+  /// names of the keys depend on whether the server is a cluster.
   failure begin() {
     deadline_ = call_deadline{limit_clock::now() + timeout()};
     if (knows_keys_)
@@ -140,8 +144,8 @@ private:
 
   changes list_changes(const change_query& query);
 
-  /// Describes a key of another program that is in the place of a lease, if it
-  /// finds one. That takes a scan of the whole database, so the effort is
+  /// Looks for a key of another program that has the name of a lease, and
+  /// describes it. That takes a scan of the whole database, so the effort is
   /// bounded: about 100,000 keys in a session's first list, and the next 1,000
   /// in each later one.
   std::string find_foreign_key(const std::string& prefix) {
@@ -161,14 +165,16 @@ private:
     return {};
   }
 
-  /// The fast path. Returns whether the chunk has its answers.
+  /// The fast path for a chunk that has only renewals. Returns whether it has
+  /// set their results.
   bool renew_all(std::span<const operation> ops, indexes chunk,
                  std::vector<outcome>& results) {
     if (chunk.size() < least_alike || !std::ranges::all_of(chunk, [&](auto i) {
           return ops[i].kind == op_kind::renew;
         }))
       return false;
-    // Of two renewals of one lease, the longer must be written last.
+    // Sorts by ttl, because of two renewals of one lease the longer must be
+    // written last.
     auto ttl_of = [&](std::size_t i) { return ops[i].ttl.count(); };
     if (!std::ranges::is_sorted(chunk, {}, ttl_of))
       std::ranges::sort(chunk, {}, ttl_of);
@@ -231,8 +237,9 @@ private:
       renew_during_move(ops, chunk, results);
   }
 
-  /// A renewal needs only the records, on whichever node has them now. What is
-  /// not renewed keeps its result.
+  /// Renews leases during a slot migration. A renewal needs only the hash of
+  /// records, on whichever node has it now. Operations that are not renewed
+  /// keep their results.
   void renew_during_move(std::span<const operation> ops, indexes chunk,
                          std::vector<outcome>& results) {
     std::erase_if(chunk, [&](auto i) { return ops[i].kind != op_kind::renew; });
@@ -358,7 +365,7 @@ private:
   std::string scan_cursor_ = "0";
   int scan_steps_ = 100;
   fleet_mirror mirror_;
-  replica_stay stay_;
+  replica_reconnect reconnect_;
 };
 
 backend::row to_row(redis_view from, std::string work_id,
@@ -433,7 +440,7 @@ listing redis_store::read_rows(const list_query& query) {
         if (result.detail.empty())
           result.detail = why.detail;
       }
-      // Without an owner there is no record that could be shown.
+      // A row without an owner only reports a problem, and is not listed.
       if (!view[r][9].text().empty())
         result.rows.push_back(
           to_row(view[r], std::move(work_id), query, result.now_us));

@@ -39,7 +39,8 @@ struct redis_keys {
     // nop
   }
 
-  /// Right once a session of the group has worked.
+  /// The result is right only after a session has worked, which shows whether
+  /// the servers form a cluster.
   explicit redis_keys(const redis_options& options)
     : redis_keys(options.table,
                  options.hash_tag || options.group->is_cluster() == true) {
@@ -76,7 +77,7 @@ enum lease_script : std::size_t {
 
 std::vector<redis_script> lease_scripts(const table_options& options);
 
-/// Puts the functions that read a record before a script.
+/// Prefixes a script with the Lua functions that read a record.
 std::string with_record_functions(std::string_view script);
 
 std::unique_ptr<table_transfer>

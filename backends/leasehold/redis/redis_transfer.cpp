@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The seal is in the key of the last token. A frozen record has the exit
-// "expired" in place of none.
+// Export and import for Redis. The seal, which stops all grants, is stored in
+// the key of the last token. A frozen record has the exit "expired" instead of
+// an empty one.
 #include "leasehold/redis/redis_store.hpp"
 #include "leasehold/sql/details.hpp"
 
@@ -108,7 +109,8 @@ public:
   record_page read(const std::string& after, std::size_t limit) override {
     record_page result;
     auto names = keys();
-    // A name may lack its record.
+    // Reads on until a page has a record, because the set of names may have
+    // names without one.
     for (auto cursor = names(after);
          !cursor.empty() && result.records.empty();) {
       auto got = run(reading, {"read", cursor,
@@ -154,7 +156,7 @@ private:
   static constexpr std::size_t reading = 0;
   static constexpr std::size_t writing = 1;
 
-  /// A script blocks the server.
+  /// Pages are small, because a script blocks the server.
   static constexpr std::size_t page_records = 256;
 
   static backend::record record_in(redis_view row) {
@@ -183,7 +185,8 @@ private:
     return x;
   }
 
-  /// Adds its line among the records, and the count and words of its fields.
+  /// Adds the arguments that write one record: its value in the hash of
+  /// records, and then the count and the words of its own hash.
   static void add_record(redis_words& to, const backend::record& x) {
     auto time = [](std::int64_t us) {
       return std::to_string(std::max<std::int64_t>(us, 0));
@@ -234,7 +237,8 @@ private:
                  .text();
   }
 
-  /// The first connection decides on their names.
+  /// The names of the keys. This connects first, because they depend on whether
+  /// the server is a cluster.
   redis_keys keys() {
     if (auto got = connection_.connect(limit_clock::now() + timeout_);
         !got.ok())

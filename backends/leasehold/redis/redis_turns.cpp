@@ -25,7 +25,8 @@ redis_turns::await_turn(const std::stop_token& stop) {
       return std::nullopt;
     if (now >= next) {
       turn_begun_ = now;
-      // A round may hang in a name lookup or at a frozen server.
+      // Another session may start after this delay, because a round may hang in
+      // a name lookup or at a frozen server.
       next_turn_ = now + default_attempt_delay;
       return std::nullopt;
     }
@@ -42,7 +43,8 @@ void redis_turns::end_round(limit_clock::time_point begun,
     failure_ = std::move(failure);
     result_begun_ = std::max(result_begun_, begun);
   }
-  // Servers that are slow get a longer pause.
+  // The pause grows by the duration of the round, to spare servers that are
+  // slow.
   if (auto now = limit_clock::now(); begun >= turn_begun_)
     next_turn_ = std::min<limit_clock::time_point>(
       begun + default_attempt_delay, now + pause_ + (now - begun));

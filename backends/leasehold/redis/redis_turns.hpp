@@ -16,32 +16,36 @@
 namespace leasehold::internal {
 
 struct redis_failed_round {
-  redis_obstacle obstacle;
-  /// Whether more patience may help.
-  bool has_met_silence = false;
+  redis_connect_error connect_error;
+  /// Whether a server timed out, so that a round with a longer time limit may
+  /// succeed.
+  bool has_timed_out = false;
 };
 
-/// Thread-safe.
+/// Lets one session at a time search for the primary, and gives its failure to
+/// those that wait. Thread-safe.
 class redis_turns {
 public:
   /// `timeout` is the limit of a call.
   explicit redis_turns(duration timeout);
 
-  /// Returns the failure of a round that another session began after this call,
-  /// or nothing if the caller is to make a round itself.
+  /// Waits until it is the caller's turn to run a round of the search, and then
+  /// returns nothing. If a round that another session began after this call
+  /// fails first, returns that failure.
   std::optional<redis_failed_round> await_turn(const std::stop_token& stop);
 
-  /// `failure` is empty if the round has found the primary.
+  /// Reports the result of a round. `failure` is empty if it has found the
+  /// primary.
   void end_round(limit_clock::time_point begun,
                  std::optional<redis_failed_round> failure);
 
 private:
-  /// Between a quick round that failed and the next.
+  /// The pause between a round that failed quickly and the next.
   const duration pause_;
   std::mutex mtx_;
   std::condition_variable_any ended_;
   std::optional<redis_failed_round> failure_;
-  /// When the newest round began that has ended.
+  /// The start time of the newest round that has ended.
   limit_clock::time_point result_begun_;
   limit_clock::time_point turn_begun_;
   limit_clock::time_point next_turn_;

@@ -10,19 +10,22 @@ namespace leasehold::internal {
 
 namespace {
 
-constexpr std::chrono::seconds guide_patience{1};
+constexpr std::chrono::seconds discovery_timeout{1};
 
-/// One guide may be frozen or cut off together with the primary.
-constexpr std::size_t watched_guides = 3;
+/// Several nodes are watched, because one may be frozen or cut off together
+/// with the primary.
+constexpr std::size_t watched_nodes = 3;
 
-/// Each `turn` leads to another guide, and then to another of its addresses.
-std::unique_ptr<redis_peer> open_guide(const redis_group_ptr& group,
-                                       std::size_t turn,
-                                       const std::stop_token& stop) {
-  auto guides = group->guides();
-  auto all = addresses_of(guides[turn % guides.size()]);
+/// Connects to a Sentinel or cluster node. `turn` counts through the nodes, and
+/// then through the addresses of each.
+std::unique_ptr<redis_peer> open_discovery_node(const redis_group_ptr& group,
+                                                std::size_t turn,
+                                                const std::stop_token& stop) {
+  auto discovery_nodes = group->discovery_nodes();
+  auto all = addresses_of(discovery_nodes[turn % discovery_nodes.size()]);
   auto result = std::make_unique<redis_peer>(
-    group, all[turn / guides.size() % all.size()], guide_patience, stop);
+    group, all[turn / discovery_nodes.size() % all.size()], discovery_timeout,
+    stop);
   if (group->settings.sentinel.empty())
     result->greet_server();
   else
@@ -37,44 +40,49 @@ public:
       opener_(
         [group, turn = std::make_shared<std::atomic<std::size_t>>()](
           const opening& how) {
-          return open_guide(group, (*turn)++, how.stop);
+          return open_discovery_node(group, (*turn)++, how.stop);
         },
-        guide_patience) {
+        discovery_timeout) {
     // nop
   }
 
-  /// Asks the guide whose turn it is.
+  /// Asks the next of the watched nodes for the primary.
   void look(listener_stop stop) {
-    // A short command is over before the second look.
+    // The first call does nothing, so that a short-lived command opens no extra
+    // connection.
     if (!std::exchange(has_begun_, true))
       return;
-    auto& guide = guides_[turn_++ % guides_.size()];
-    auto end = limit_clock::now() + redis_glance;
-    if (guide && !is_one_of(guide->address.named, group_->guides()))
-      guide.reset();
-    auto is_new = !guide;
-    if (is_new && !opener_.connect(guide, end, ok_reply<server_reply>).ok())
+    auto& discovery_node = discovery_nodes_[turn_++ % discovery_nodes_.size()];
+    auto end = limit_clock::now() + redis_check_interval;
+    if (discovery_node
+        && !is_one_of(discovery_node->address.named, group_->discovery_nodes()))
+      discovery_node.reset();
+    auto is_new = !discovery_node;
+    if (is_new
+        && !opener_.connect(discovery_node, end, ok_reply<server_reply>).ok())
       return;
-    // One that fails is not put back.
-    auto asked = std::move(guide);
+    // The connection is taken out of its slot, and put back only if it works.
+    auto asked = std::move(discovery_node);
     asked->wire.is_unwanted = [stop] { return stop.is_requested(); };
     auto believed = group_->believed().primary;
     try {
-      // One that names another primary may be of another store.
+      // Learns further nodes only from one that agrees on the primary. A node
+      // that names another primary may belong to another store.
       if (asked->ask_for_primary().primary == believed && believed && is_new)
-        group_->note_guides(asked->ask_for_guides());
-    } catch (const redis_obstacle& e) {
-      // All nodes say so during an election, which new connections would slow.
+        group_->note_discovery_nodes(asked->ask_for_discovery_nodes());
+    } catch (const redis_connect_error& e) {
+      // During an election all nodes report that the cluster is down. The
+      // connection is kept, because new ones would slow the election.
       if (!e.is_cluster_down)
         throw;
     }
-    guide = std::move(asked);
+    discovery_node = std::move(asked);
   }
 
 private:
   const redis_group_ptr group_;
   session_opener<redis_peer> opener_;
-  std::array<std::unique_ptr<redis_peer>, watched_guides> guides_;
+  std::array<std::unique_ptr<redis_peer>, watched_nodes> discovery_nodes_;
   std::size_t turn_ = 0;
   bool has_begun_ = false;
 };
@@ -88,7 +96,8 @@ std::shared_ptr<void> watch_primary(const redis_group_ptr& group) try {
       try {
         watch->look(stop);
       } catch (const std::exception&) {
-        // Sessions report what is wrong.
+        // The error is ignored here, because the sessions meet and report it
+        // too.
       }
       return false;
     });
@@ -96,7 +105,8 @@ std::shared_ptr<void> watch_primary(const redis_group_ptr& group) try {
 
 } catch (const std::system_error&) {
 
-  // Without a thread, calls leave a frozen primary at their time limit.
+  // No thread could be started. Calls then leave a frozen primary only when
+  // they time out.
   return nullptr;
 }
 

@@ -12,7 +12,7 @@ namespace leasehold::internal {
 
 namespace {
 
-/// A size as the protocol has it.
+/// Appends a length line of the Redis protocol, such as "$5\r\n".
 void add_size(std::string& bytes, char kind, std::size_t size) {
   std::array<char, 24> line{kind};
   auto* end = std::to_chars(&line[1], &line[21], size).ptr;
@@ -124,7 +124,8 @@ redis_answer redis_wire::receive(limit_clock::time_point end, int stop) {
   result.value.reset(static_cast<redisReply*>(found));
   if (result.value->type == REDIS_REPLY_ERROR)
     result = redis_refusal(result.view().text());
-  // This answers no command: the server has read none, and hangs up.
+  // The server sends this before it reads any command, and hangs up. So our
+  // command has had no effect.
   if (result.message.starts_with("ERR max number of clients"))
     return redis_loss(result.message
                       + "; if that lasts, raise the server's maxclients");
@@ -134,7 +135,7 @@ redis_answer redis_wire::receive(limit_clock::time_point end, int stop) {
 
 void redis_wire::feed(limit_clock::time_point end, int stop) {
   for (auto now = limit_clock::now(); now < end; now = limit_clock::now()) {
-    auto until = is_unwanted ? std::min(end, now + redis_glance) : end;
+    auto until = is_unwanted ? std::min(end, now + redis_check_interval) : end;
     if (std::string bytes; socket_.receive(bytes, until, stop)) {
       redisReaderFeed(reader_.get(), bytes.data(), bytes.size());
       return;

@@ -29,14 +29,14 @@ public:
     // nop
   }
 
-  /// Elements of an array.
+  /// The number of elements of an array; 0 for other replies.
   std::size_t size() const noexcept {
     return value_ != nullptr && value_->type == REDIS_REPLY_ARRAY
              ? value_->elements
              : 0;
   }
 
-  /// One that is not there is empty.
+  /// An element of an array; an empty view if there is no such element.
   redis_view operator[](std::size_t i) const noexcept {
     return i < size() ? redis_view{value_->element[i]} : redis_view{};
   }
@@ -47,10 +47,11 @@ public:
              : std::string_view{};
   }
 
-  /// Of an array in which names and values alternate.
+  /// Looks up a value in an array in which names and values alternate.
   redis_view field(std::string_view name) const noexcept;
 
-  /// Also of a text; 0 if it is none.
+  /// The value of an integer reply, or the number at the start of a text;
+  /// otherwise 0.
   std::int64_t integer() const noexcept;
 
 private:
@@ -63,18 +64,19 @@ struct redis_reply_deleter {
   }
 };
 
-/// How a call went.
+/// The result of a command: the server's reply, or why there is none.
 struct redis_answer : server_reply {
   std::unique_ptr<redisReply, redis_reply_deleter> value;
 
   /// The first word of a refusal, for example OOM.
   std::string code;
 
-  /// Set if a lasting obstacle allows no session, to its `also`. The message
-  /// then has its advice already.
+  /// Set if a permanent error prevents any session. It holds that error's
+  /// second code, and `message` already includes the advice.
   std::optional<ec> no_session;
 
-  /// TLS 1.3 refuses our certificate only after the handshake.
+  /// Whether the connection was lost over a certificate. With TLS 1.3, a server
+  /// refuses ours only after the handshake.
   bool is_by_certificate = false;
 
   bool is_lost() const noexcept {
@@ -86,12 +88,14 @@ struct redis_answer : server_reply {
   }
 };
 
-/// An error of the server, without the arguments that some of them repeat.
+/// The answer for an error reply. It removes the arguments that some errors
+/// quote.
 redis_answer redis_refusal(std::string_view error);
 
 redis_answer redis_loss(std::string_view why, bool sent = false);
 
-/// A number as text. A token is too long for a string without an allocation.
+/// A number as text in a fixed buffer. A std::string would allocate memory for
+/// the digits of a token.
 class redis_digits {
 public:
   explicit redis_digits(std::int64_t number)
@@ -109,7 +113,7 @@ private:
   std::size_t size_;
 };
 
-/// Words of a call, as they are sent.
+/// The arguments of a command, encoded in the Redis protocol.
 class redis_words {
 public:
   redis_words() = default;
@@ -127,13 +131,13 @@ public:
     add(redis_digits{number}.text());
   }
 
-  /// One word that consists of these.
+  /// Adds one argument that is the concatenation of `parts`.
   void add_joined(std::initializer_list<std::string_view> parts);
 
-  /// Those of another one, behind these.
+  /// Appends all arguments of `more`.
   void add(const redis_words& more);
 
-  /// The first one alone; there must be one.
+  /// A list with only the first argument, which must exist.
   redis_words first() const;
 
   std::size_t count() const noexcept {
@@ -150,10 +154,10 @@ private:
 };
 
 /// How often a wait checks that its server is still the primary.
-inline constexpr std::chrono::milliseconds redis_glance{250};
+inline constexpr std::chrono::milliseconds redis_check_interval{250};
 
-/// hiredis parses the replies. After an answer that is lost, a wire is of no
-/// more use.
+/// Sends commands on a socket, and parses the replies with hiredis. After an
+/// answer that `is_lost`, the object must be discarded.
 class redis_wire {
 public:
   explicit redis_wire(server_socket socket);
@@ -164,10 +168,11 @@ public:
   /// The next reply. The wait also ends when `stop` is readable.
   redis_answer receive(limit_clock::time_point end, int stop = -1);
 
-  /// Whether the server has neither said anything nor gone away.
+  /// Whether the connection is still open, and has no unread input.
   bool is_quiet();
 
-  /// If set, a wait asks this at each `redis_glance`, and ends if it is true.
+  /// If set, a wait calls this after each `redis_check_interval`, and gives up
+  /// if it returns true.
   std::function<bool()> is_unwanted;
 
 private:

@@ -12,14 +12,14 @@
 
 namespace leasehold::internal {
 
-/// "2027-03-01T02:00:00Z".
+/// Formats a due time, as in "2027-03-01T02:00:00Z".
 std::string due_text(std::int64_t due_us);
 
-/// Reads "2027-03-01T02:00:00Z". It may have a space for the T, no seconds or
-/// minutes, and an offset or else this machine's time zone. With `times`, it
-/// must be a due time, and a date alone means the due time on that day.
-/// Without, a date means midnight in UTC. Returns the time, or what is wrong
-/// and what to do.
+/// Parses a time such as "2027-03-01T02:00:00Z". A space may replace the T, and
+/// seconds or minutes may be left out. Without an offset, the time is in this
+/// machine's zone. With `times`, it must be a due time of that schedule, and a
+/// date alone means the due time on that day. Without `times`, a date means
+/// midnight in UTC. Returns the time, or an error message.
 std::variant<std::int64_t, std::string>
 parse_due(std::string_view text, const fleet::schedule* times = nullptr);
 

@@ -22,18 +22,21 @@ namespace {
 using std::chrono::microseconds;
 using value_set = std::bitset<60>;
 
-// February 29 on a given weekday may be 40 years away.
+// How far to search for a due time. February 29 on a given weekday may be 40
+// years away.
 constexpr int horizon_days = 41 * 366;
-// Each member publishes its schedule.
+// The number of expressions is limited, because each member of the fleet
+// publishes its schedule in the store.
 constexpr int most_cron_lines = 32;
 
 struct cron_field {
   const char* title;
   unsigned low;
   unsigned high;
-  /// From `low` on. The first three letters of each are enough.
+  /// The names of the values from `low` on. Their first three letters are
+  /// accepted too.
   std::array<std::string_view, 12> names{};
-  /// The other forms, for an error.
+  /// The other forms that the field accepts, for an error message.
   const char* hint = "";
 };
 
@@ -55,8 +58,9 @@ constexpr std::array<cron_field, 5> cron_fields{{
    ", a name, MON#1 for the first Monday or FRIL for the last Friday"},
 }};
 
-// The set of days has the last of the month at 0. That of weekdays has a row
-// for every week, one for each of the weeks 1 to 5, and one for the last.
+// In the set of days, bit 0 stands for the last day of the month. The set of
+// weekdays has rows of 8 bits: row 0 for every week, rows 1 to 5 for that week
+// of the month, and row 6 for its last week.
 constexpr unsigned last_day = 0;
 constexpr unsigned week_row = 8;
 constexpr unsigned last_week = 6;
@@ -110,10 +114,10 @@ value_set read_field(std::string_view text, const cron_field& field) {
   for (auto& item : internal::split(text, ',')) {
     if (&field == &cron_fields[2] && item == "l")
       result.set(last_day);
-    else if (auto mark = item.find('#'); is_weekday && mark != item.npos)
+    else if (auto hash = item.find('#'); is_weekday && hash != item.npos)
       set_weekday(
-        item.substr(0, mark),
-        read_value(item.substr(mark + 1), {"week of the month", 1, 5}));
+        item.substr(0, hash),
+        read_value(item.substr(hash + 1), {"week of the month", 1, 5}));
     else if (is_weekday && item.size() > 1 && item.ends_with('l'))
       set_weekday(item.substr(0, item.size() - 1), last_week);
     else
@@ -190,7 +194,7 @@ struct cron_line {
       return false;
     auto number = static_cast<unsigned>(day.day());
     auto left = cctz::civil_day{cctz::civil_month{day} + 1} - day;
-    // cctz counts from Monday.
+    // cctz numbers weekdays from Monday, and cron from Sunday.
     auto weekday = (static_cast<unsigned>(cctz::get_weekday(day)) + 1) % 7;
     auto in_week = [&](unsigned x) { return weekdays[x * week_row + weekday]; };
     auto by_month = days[number] || (left == 1 && days[last_day]);
@@ -199,8 +203,9 @@ struct cron_line {
     return either_day ? by_month || by_week : by_month && by_week;
   }
 
-  /// Calls `due` for each moment that counts as this local time. Returns
-  /// whether the clock shows it exactly once.
+  /// Calls `due` for each instant at which this local time is due. Returns
+  /// whether the local time occurs exactly once, which a change of clocks may
+  /// prevent.
   template <class F>
   bool resolve(cctz::civil_minute time, F& due) const {
     auto info = zone.lookup(time);
@@ -213,7 +218,8 @@ struct cron_line {
     return info.kind == info.UNIQUE;
   }
 
-  /// The local time at which a search begins, wide of any change of clocks.
+  /// The local time at which a search begins. Near a change of clocks it is
+  /// moved against the `direction`, so that no due time is missed.
   cctz::civil_minute start_of(std::int64_t from_us, int direction) const {
     std::chrono::sys_seconds from{
       std::chrono::floor<std::chrono::seconds>(microseconds{from_us})};
@@ -253,12 +259,12 @@ struct cron_line {
 };
 
 cron_line read_cron_line(std::string_view cron, std::string_view zone) {
-  std::string place{zone};
+  std::string zone_name{zone};
   std::string fields;
   for (auto& word : cron_words(cron)) {
     if (fields.empty()
         && (word.starts_with("CRON_TZ=") || word.starts_with("TZ=")))
-      place = word.substr(word.find('=') + 1);
+      zone_name = word.substr(word.find('=') + 1);
     else
       fields += word + ' ';
   }
@@ -272,16 +278,16 @@ cron_line read_cron_line(std::string_view cron, std::string_view zone) {
     throw std::runtime_error{"cron expression " + printable(cron) + ": "
                              + problem.what()};
   }
-  auto found = internal::find_zone(place);
+  auto found = internal::find_zone(zone_name);
   if (!found)
-    throw std::runtime_error{internal::zone_problem(place)};
+    throw std::runtime_error{internal::zone_problem(zone_name)};
   x->zone = *found;
-  x->text = fields + place;
-  auto meaning = std::move(place);
+  x->text = fields + zone_name;
+  auto meaning = std::move(zone_name);
   for (auto& set : {x->minutes, x->hours, x->days, x->months, x->weekdays})
     meaning += set.to_string();
   meaning += x->either_day ? '|' : '&';
-  // 52 bits, which every store keeps exactly.
+  // The ID has 52 bits, which every store keeps exactly.
   x->id = static_cast<std::int64_t>(internal::digest_of(meaning) >> 12) | 1;
   return std::move(*x);
 }
@@ -335,7 +341,8 @@ std::optional<schedule> schedule::from_text(std::string_view text) {
   std::string cron;
   for (auto& line : internal::split(text, ';')) {
     auto gap = line.rfind(' ');
-    // Spares `parse` its search for a similar zone.
+    // An unknown zone is rejected here, because `parse` would search all zones
+    // for a similar name.
     if (gap == line.npos || !internal::find_zone(line.substr(gap + 1)))
       return std::nullopt;
     cron += (cron.empty() ? "TZ=" : ";TZ=") + line.substr(gap + 1) + ' '

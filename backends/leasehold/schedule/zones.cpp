@@ -21,7 +21,7 @@ std::string zone_folder() {
   return folder.starts_with('/') ? folder : "/usr/share/zoneinfo";
 }
 
-/// Empty unless `name` is that of a zone file.
+/// The path of the file for a zone; empty if `name` is not a zone.
 std::string zone_file(std::string_view name) {
   constexpr auto* letters = "abcdefghijklmnopqrstuvwxyz0123456789_+-/";
   auto tail = '/' + std::string{name};
@@ -35,9 +35,10 @@ std::string zone_file(std::string_view name) {
   return magic == "TZif" ? path : "";
 }
 
-/// A file ends with the rule for all later years, as in "CET-1CEST,M3.5.0,...".
-/// cctz 2.3 takes the offsets for it from the last two transitions, which in a
-/// slim file may be those of an older rule.
+/// Checks that cctz has understood the rule for all later years at the end of a
+/// zone file, such as "CET-1CEST,M3.5.0,...". cctz 2.3 takes that rule's
+/// offsets from the last two transitions, which in a slim file may belong to an
+/// older rule.
 bool follows_closing_rule(const cctz::time_zone& zone,
                           const std::string& path) {
   std::ifstream in{path};
@@ -76,7 +77,8 @@ std::vector<std::string> zone_names() {
 std::optional<cctz::time_zone> find_zone(std::string_view name) {
   if (name == "UTC")
     return cctz::utc_time_zone();
-  // cctz never reads a file again, so an update must not change the verdict.
+  // Zones are cached. cctz never reads a file twice, so a check against an
+  // updated file could reject a zone that has worked.
   static std::mutex mtx;
   static auto* found = new std::map<std::string, cctz::time_zone, std::less<>>;
   std::lock_guard guard{mtx};
@@ -100,7 +102,8 @@ std::string zone_problem(std::string_view name) {
   auto known = zone_names();
   if (known.empty())
     return subject + " cannot be read; install tzdata";
-  // Abbreviations and offsets that look alike are hours apart.
+  // Abbreviations and offsets get no suggestion by spelling, because similar
+  // ones can be hours apart.
   auto meant = name.find('/') == name.npos ? "" : nearest(known, name);
   for (auto& x : known)
     if (to_lower('/' + x).ends_with('/' + to_lower(name)))

@@ -11,7 +11,8 @@
 
 namespace leasehold::internal {
 
-/// No name leads out of the folder of zones. UTC needs no file.
+/// Loads a time zone. No name can reach a file outside the folder of zones. UTC
+/// needs no file.
 std::optional<cctz::time_zone> find_zone(std::string_view name);
 
 /// Why `find_zone` has found nothing, and what to do.

@@ -10,8 +10,9 @@
 namespace leasehold::internal {
 
 /// For libraries whose calls cannot be interrupted: runs `call` on a new
-/// thread, and leaves that behind at `end`. So `call` must own all that it
-/// uses. Returns whether it has ended in time, or throws what it has thrown.
+/// thread, and abandons the thread at the deadline `end`. So `call` must own
+/// all that it uses. Returns whether it ended in time, or rethrows its
+/// exception.
 inline bool call_until(limit_clock::time_point end,
                        std::function<void()> call) {
   constexpr int most_threads = 256;
@@ -25,7 +26,8 @@ inline bool call_until(limit_clock::time_point end,
   start_thread([own = std::move(call), to = std::move(result)]() mutable {
     ++threads;
     try {
-      // Its destructor may block too.
+      // The function is also destroyed here, within the deadline, because its
+      // destructor may block too.
       std::exchange(own, {})();
       to.set_value();
     } catch (...) {

@@ -8,7 +8,7 @@
 namespace leasehold::internal {
 
 /// The highest token or revision that one store has given this process, in any
-/// session. Copies share it.
+/// session. Copies of this object share the value.
 class highest_number {
 public:
   std::int64_t get() const noexcept {

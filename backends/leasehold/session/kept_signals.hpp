@@ -9,8 +9,9 @@
 
 namespace leasehold::internal {
 
-/// Takes INT and TERM back from Firebird's client, if that takes them within
-/// this scope. It would close all connections before the leases are released.
+/// Restores the handlers of SIGINT and SIGTERM if Firebird's client replaces
+/// them within this scope. Its handler would close all connections before the
+/// leases are released.
 class kept_signals {
 public:
   kept_signals() {
@@ -36,9 +37,9 @@ private:
     struct sigaction action = {};
 
     bool is_taken() const {
-      Dl_info place{};
-      return ::dladdr(reinterpret_cast<void*>(action.sa_handler), &place) != 0
-             && std::string_view{place.dli_fname}.find("libfbclient")
+      Dl_info symbol{};
+      return ::dladdr(reinterpret_cast<void*>(action.sa_handler), &symbol) != 0
+             && std::string_view{symbol.dli_fname}.find("libfbclient")
                   != std::string_view::npos;
     }
   };

@@ -63,7 +63,8 @@ credentials login_source::current() {
   if (!read_)
     return of_url_;
   std::unique_lock guard{mtx_};
-  // Beside a read that hangs, the old ones may still do.
+  // Stale credentials are still returned while another thread reads new ones,
+  // because that read may hang.
   if (!known_ || is_denied_ || (is_stale_ && !is_reading_))
     refresh(guard);
   if (!known_)

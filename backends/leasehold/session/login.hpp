@@ -14,8 +14,8 @@ namespace leasehold::internal {
 
 using backend::credentials;
 
-/// How long a secret may lag its server. Kubernetes updates a mounted one only
-/// at intervals.
+/// How long a password file may still be out of date after the server has
+/// changed the password. Kubernetes updates a mounted secret only at intervals.
 inline constexpr std::chrono::minutes longest_rotation{5};
 
 /// The credentials that all sessions of a source share (ADR 64). Thread-safe.
@@ -23,13 +23,15 @@ inline constexpr std::chrono::minutes longest_rotation{5};
 /// so they belong on the threads of a `session_opener`.
 class login_source {
 public:
-  /// `read` may be empty. It is never called twice at once.
+  /// `read` fetches the current credentials; if it is empty, those of the URL
+  /// are used. It is never called twice at once.
   login_source(credentials of_url, std::function<credentials()> read,
                const window_clock& clock = system_window_clock());
 
-  /// Returns `connect(credentials)`, after a second call if they were out of
-  /// date. `refusal_of(result)` points to the server's message if it refused
-  /// the login, and is null otherwise. Throws as `refused` does.
+  /// Returns `connect(credentials)`. If the login is refused and the
+  /// credentials have changed, it calls `connect` once more.
+  /// `refusal_of(result)` points to the server's message if it refused the
+  /// login, and is null otherwise. Throws as `refused` does.
   template <class Connect, class RefusalOf>
   auto log_in(Connect connect, RefusalOf refusal_of) {
     auto used = current();
@@ -45,38 +47,43 @@ public:
     return result;
   }
 
-  /// The last that could be read. Throws if there never were any.
+  /// The latest credentials that could be read. Throws if no read has ever
+  /// succeeded.
   credentials current();
 
-  /// Whether there are others than these, which a server has refused. Reads
-  /// them again, unless that was done a moment ago.
+  /// Whether the credentials now differ from `used`, which a server has
+  /// refused. Reads them again, unless that was done a moment ago.
   bool has_changed(const credentials& used);
 
   /// Notes that a server has accepted a login.
   void accepted();
 
-  /// Returns the server's `message` without the password, and with any likely
-  /// cause. Throws it instead while a rotation may be under way, so that the
-  /// refusal counts as an outage.
+  /// Notes a refused login. Returns the server's `message` without the
+  /// password, and with any likely cause. While the password may be in
+  /// rotation, it throws that text instead, so that the refusal counts as an
+  /// outage.
   std::string refused(const credentials& used, std::string message);
 
-  /// Makes `current` read them again. Does not wait for a read.
+  /// Makes the next `current` read the credentials again. Does not wait for a
+  /// read.
   void forget();
 
-  /// An open session has been denied something, perhaps because its user was
-  /// replaced. Returns whether it should log in anew and try again. `last_time`
-  /// is the session's own, and limits that to once a second. Does not block.
+  /// Call this when an open session is denied access, perhaps because its user
+  /// was replaced. Returns whether the session should log in anew and try
+  /// again. The session keeps `last_time`, which limits this to once a second.
+  /// Does not block.
   bool renews_after_denial(std::optional<window_time>& last_time);
 
 private:
-  /// Joins the read in progress, or starts one unless it is too soon.
+  /// Waits for the read of the credentials that is in progress, or starts one
+  /// unless the last was too recent.
   void refresh(std::unique_lock<std::mutex>& guard);
 
   const credentials of_url_;
   const std::function<credentials()> read_;
   const window_clock& clock_;
 
-  /// Not held during a read.
+  /// This mutex is not held while `read_` runs.
   std::mutex mtx_;
   std::condition_variable read_ended_;
   std::optional<credentials> known_;
@@ -84,10 +91,12 @@ private:
   std::string problem_;
   bool is_reading_ = false;
   bool is_stale_ = false;
-  /// Until the next read has ended, the known ones are of no use.
+  /// Set after a denial: `current` must not return `known_` until the next read
+  /// has ended.
   bool is_denied_ = false;
   bool has_worked_ = false;
-  /// Grows with each read, until a login is accepted.
+  /// The least time between two reads. It grows with each read, until a login
+  /// is accepted.
   duration pause_{0};
   window_time next_read_{0};
   std::optional<window_time> refused_since_;

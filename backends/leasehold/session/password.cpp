@@ -44,7 +44,8 @@ std::string read_again(const std::string& origin, const std::string& path) {
 
 std::function<std::string()> password_reader(std::string origin,
                                              const std::string& path) {
-  // The program may change its directory. Links are followed at each call.
+  // The path is made absolute, because the program may change its directory.
+  // Symbolic links are still followed at each call.
   std::error_code ignored;
   return [origin = std::move(origin),
           path = std::filesystem::absolute(path, ignored).string(),

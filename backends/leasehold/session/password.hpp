@@ -12,10 +12,11 @@ namespace leasehold::internal {
 
 inline constexpr std::size_t max_secret_bytes = std::size_t{1024} * 1024;
 
-/// The only line of `text` that is not blank. Its spaces and quotes stay.
+/// Returns the password, which is the only line of `text` that is not blank.
+/// Spaces and quotes are not removed.
 std::string password_in(const std::string& origin, std::string text);
 
-/// Reads a file that was read before. Refuses a pipe, which might block.
+/// Reads a file for a second time. Refuses a pipe, which might block.
 std::string read_again(const std::string& origin, const std::string& path);
 
 /// A function that reads the password in a file at each call.

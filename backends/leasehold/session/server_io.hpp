@@ -15,7 +15,7 @@ namespace leasehold::internal {
 
 inline constexpr std::string_view too_late = "no answer within the time limit";
 
-/// How a request went.
+/// The result of a request to a server.
 struct server_reply {
   enum class status : std::uint8_t {
     ok,
@@ -31,7 +31,7 @@ struct server_reply {
   /// request had no effect.
   bool sent = false;
 
-  /// One line, without credentials.
+  /// The error as one line, without credentials.
   std::string message;
 
   bool ok() const noexcept {

@@ -11,11 +11,11 @@
 
 namespace leasehold::internal {
 
-/// How full a store with a quota is. All is 0 if that is unknown.
+/// How full a store with a quota is. Both numbers are 0 if that is unknown.
 struct store_space {
   std::uint64_t used_bytes = 0;
   std::uint64_t quota_bytes = 0;
-  /// Empty while there is enough left.
+  /// Empty while enough space is left.
   std::string warning = {};
 };
 
@@ -30,17 +30,20 @@ struct source_parts {
   std::vector<std::string> statements = {};
   std::shared_ptr<login_source> login = {};
   std::function<failure()> inspect = {};
-  /// If set, the start of a process uses it in place of `check_schema`.
+  /// A cheaper check. If set, a process uses it at its start instead of
+  /// `check_schema`.
   std::function<failure()> check_briefly = {};
-  /// Null for plain locks, nodes and memory.
+  /// Opens a session for export and import. Null for plain locks, nodes and the
+  /// memory store.
   std::function<std::unique_ptr<table_transfer>()> open_transfer = {};
-  /// Blocks, but not once the given descriptor is readable. Null without a
-  /// quota.
+  /// Reads how full the store is. It blocks, but returns once the given
+  /// descriptor is readable. Null for a store without a quota.
   std::function<store_space(int)> read_space = {};
-  /// For a node, which has no `open_transfer`.
+  /// Reads the seal through a node, which has no `open_transfer`.
   std::function<std::string()> read_seal = {};
 
-  /// Blocks. Empty for a store without a seal. @throws session_error
+  /// The store's seal (see `table_transfer`); empty if it has none. Blocks.
+  /// @throws session_error
   std::string seal() const {
     return read_seal       ? read_seal()
            : open_transfer ? open_transfer()->seal()

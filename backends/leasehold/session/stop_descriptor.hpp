@@ -18,7 +18,8 @@ public:
     // nop
   }
 
-  /// Negative if the process has none left; a wait then ends at its deadline.
+  /// The descriptor, or a negative number if the process has run out of them. A
+  /// wait then ends only at its deadline.
   int get() const noexcept {
     return event_.get();
   }

@@ -29,14 +29,15 @@ using backend::sweep_result;
 /// whatever tests do to time.
 using limit_clock = std::chrono::steady_clock;
 
-/// How often one call tries a statement or a claim.
+/// How often one call tries a statement or an acquire.
 inline constexpr int max_attempts = 5;
 
 /// Larger states are fetched one at a time, which bounds the size of a reply.
 inline constexpr std::int64_t max_inline_state = std::int64_t{64} * 1024;
 
-/// The largest state that the answers to `chunk` include. In a burst whose
-/// callers can fetch their states, only small ones come unasked.
+/// The largest state to include in the answers to `chunk`. If it has many
+/// operations whose callers can fetch their states later, only small states are
+/// included.
 inline std::int64_t inline_state_limit(std::span<const backend::operation> ops,
                                        const indexes& chunk) {
   constexpr std::ptrdiff_t few = 4;
@@ -54,7 +55,8 @@ inline std::int64_t listed_state_limit(const list_query& query) noexcept {
                                    : max_inline_state;
 }
 
-/// Whether a page of a listing may have `history_page_rows`.
+/// Whether a listing may use pages of `history_page_rows`, which is more than
+/// the usual size.
 inline bool has_large_pages(const list_query& query) noexcept {
   return query.with_history && (!query.with_state || query.only_small_states);
 }
@@ -97,8 +99,9 @@ inline std::string_view valid_prefix(std::string_view bound) {
   return result;
 }
 
-/// Text that is above all work IDs that `query` selects; empty for no bound.
-/// Only an ASCII character has a successor in every encoding.
+/// An upper bound for the work IDs that `query` selects; empty if there is
+/// none. Only an ASCII character is incremented, because others have no
+/// successor in some encodings.
 inline std::string end_of(const list_query& query) {
   std::string result{valid_prefix(start_of(query))};
   while (!result.empty() && static_cast<unsigned char>(result.back()) >= 0x7F)
@@ -108,7 +111,8 @@ inline std::string end_of(const list_query& query) {
   return result;
 }
 
-/// Whether a scan in byte order that has found `result` stops at `work_id`.
+/// Whether a scan in byte order, which has collected `result` so far, stops at
+/// `work_id`.
 inline bool ends_listing(const list_query& query, const listing& result,
                          const std::string& work_id) {
   auto selected = query.work_id.empty() ? work_id.starts_with(query.prefix)
@@ -127,7 +131,7 @@ struct statement_fault {
   /// The server asks for the same statement again.
   bool retry = false;
 
-  /// Another connection may do better.
+  /// Whether to reconnect, because a new connection may succeed.
   bool reconnect = false;
 
   /// The values of one row are at fault.
@@ -136,7 +140,8 @@ struct statement_fault {
   /// The wait for a row lock timed out.
   bool locked_row = false;
 
-  /// A lasting failure without a known cause is usually a missing privilege.
+  /// Whether this looks like a missing privilege, which is the usual reason for
+  /// a permanent failure without a known cause.
   bool is_denial() const noexcept {
     return why.code == ec::store_failed && why.also == ec::none && !bad_row;
   }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What `leasehold export`, `import` and `after-restore` need of a store (ADR
-// 81).
+// What `leasehold export`, `import` and `after-restore` need of a store. A
+// *seal* is a word in the store that makes it refuse all grants (ADR 81).
 #pragma once
 
 #include "leasehold/backend/rules.hpp"
@@ -14,8 +14,8 @@
 
 namespace leasehold::internal {
 
-/// The seal of a store whose records have been moved. All others are of
-/// imports.
+/// The seal of a store whose records have been moved elsewhere. Any other seal
+/// belongs to an import.
 inline constexpr std::string_view moved_seal = "moved";
 
 /// What a sealed store answers in place of a grant.
@@ -23,7 +23,7 @@ inline constexpr const char* sealed_text
   = "the store is sealed for a move, so it grants no leases; `leasehold schema "
     "check` names the next step";
 
-/// A page of several records may leave out larger states.
+/// A page with several records may leave out states above this size.
 inline constexpr std::int64_t transfer_state_bytes = 8192;
 
 struct named_record {
@@ -39,40 +39,44 @@ struct record_page {
 
 /// One session that reads and writes whole records. Errors are `session_error`.
 ///
-/// A change takes effect only while the store has the seal that this session
-/// has last read or put. So the seal fences an import that was stalled.
+/// A *seal* is a word in the store that makes it refuse all grants. A change
+/// takes effect only while the store has the seal that this session has last
+/// read or put. So the seal also fences an import that was stalled.
 class table_transfer {
 public:
   virtual ~table_transfer() = default;
 
-  /// A word of up to 32 small letters, digits and underscores; empty for none.
+  /// Reads the seal: a word of up to 32 lower-case letters, digits and
+  /// underscores, or an empty one if the store has none.
   std::string seal() {
     return known_seal_ = read_seal();
   }
 
-  /// Makes the store refuse grants to all versions. Replaces the seal of an
-  /// import without a gap. Under `moved_seal`, held leases go on.
+  /// Seals the store, so that all versions of leasehold are refused grants. It
+  /// replaces the seal of an import atomically. Under `moved_seal`, leases that
+  /// are held keep working.
   void put_seal(const std::string& word) {
     write_seal(word);
     known_seal_ = word;
   }
 
-  /// Under `moved_seal`, once no lease is held: no checkpoint revives a lapsed
-  /// one any more.
+  /// Keeps checkpoints from reviving lapsed leases. Call it under `moved_seal`,
+  /// once no lease is held.
   virtual void freeze() = 0;
 
-  /// Undoes both. The store must have a seal.
+  /// Undoes `put_seal` and `freeze`. The store must have a seal.
   virtual void remove_seal() = 0;
 
-  /// No token of a deleted record was higher.
+  /// The value of the token counter. No deleted record had a higher token.
   virtual std::int64_t last_token() = 0;
 
-  /// The next records in byte order; none at the end. Unless `limit` is 1, a
-  /// large state may be left out, and is then in `external_state_bytes`.
+  /// Reads the records after `after` in byte order; none at the end. Unless
+  /// `limit` is 1, a large state may be left out, and its size is then in
+  /// `external_state_bytes`.
   virtual record_page read(const std::string& after, std::size_t limit) = 0;
 
-  /// All later tokens are higher than `token`. The store must have no seal, or
-  /// that of an import.
+  /// Makes all later tokens higher than `token`. The store must have no seal,
+  /// or that of an import.
   virtual void raise_tokens(std::int64_t token) = 0;
 
   /// Whether the store's tokens can overtake its clock by themselves.
@@ -82,7 +86,7 @@ public:
 
   // -- under the seal of an import --------------------------------------------
 
-  /// Without `replaces`, the store must lack these records.
+  /// Writes records. Unless `replaces` is set, they must not exist yet.
   virtual void write(std::span<const named_record> all, bool replaces) = 0;
 
   /// Deletes all records.
@@ -107,13 +111,14 @@ inline std::int64_t state_limit_for(std::size_t limit) noexcept {
   return limit == 1 ? INT32_MAX : transfer_state_bytes;
 }
 
-/// A counter with the seal, for stores that keep it as text: "N", or "sealed
-/// WORD N", which is no number to earlier versions.
+/// A token counter together with the store's seal, for stores that keep both as
+/// one text: "N", or "sealed WORD N". Earlier versions cannot parse the second
+/// form, so they grant nothing.
 struct sealable_counter {
   std::string seal;
   std::int64_t number = 0;
 
-  /// Nothing if it is neither.
+  /// Returns nothing if `text` has neither form.
   static std::optional<sealable_counter> parse(std::string_view text) {
     auto words = split(text, ' ');
     auto value = parse_number<std::int64_t>(words.back());

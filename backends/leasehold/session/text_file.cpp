@@ -68,7 +68,8 @@ std::string read_text(const std::string& path, std::size_t limit,
   std::ifstream in{path, std::ios::binary};
   if (!in)
     return printable(path) + ": " + std::strerror(errno);
-  // A device may have no end.
+  // The size is limited while reading, because a device such as /dev/zero has
+  // no end.
   std::string text;
   std::array<char, 65536> block;
   while (in && text.size() <= limit) {
@@ -88,7 +89,8 @@ std::string read_text(const std::string& path, std::size_t limit,
 std::string to_utf8(std::string text) {
   auto is_little = text.starts_with("\xff\xfe");
   auto is_big = text.starts_with("\xfe\xff");
-  // UTF-16 without a mark: one byte of the first character is zero.
+  // UTF-16 without a byte order mark shows as a zero byte in the first
+  // character.
   auto is_bare = text.size() >= 2 && (text[0] == '\0') != (text[1] == '\0');
   if (is_little || is_big || is_bare) {
     auto rest = std::string_view{text}.substr(is_bare ? 0 : 2);

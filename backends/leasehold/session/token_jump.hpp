@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Where fencing tokens go on once a store has forgotten some (ADR 93). A store
-// issues fewer tokens than microseconds pass, so its clock is above all that
-// were lost, however often a backup is restored.
+// How the token counter jumps after a store has lost data, as in a restore
+// (ADR 93). A store issues less than one token per microsecond, so its time in
+// microseconds is above all lost tokens, however often a backup is restored.
 #pragma once
 
 #include <algorithm>
@@ -14,7 +14,8 @@ namespace leasehold::internal {
 /// not follow it, which would leave no tokens for other leases.
 inline constexpr auto implausible_token = std::int64_t{1} << 62;
 
-/// Each jump adds this, for the tokens that others draw meanwhile.
+/// Each jump adds this margin, for the tokens that other processes draw
+/// meanwhile.
 inline constexpr std::int64_t jump_margin = 1'000'000;
 
 /// The new value of a counter that was found behind `known`, a token that has
@@ -34,9 +35,9 @@ constexpr bool is_ahead_of(std::int64_t token, std::int64_t clock_us) noexcept {
   return token > clock_us + minute_us && token < implausible_token;
 }
 
-/// The new value of a counter that a restore has set back to `last`. It follows
-/// from the time, so that each restore goes further than the one before.
-/// `runs_ahead` if the store's tokens can overtake its clock.
+/// The new value of a counter that a restore has set back to `last`. It depends
+/// on the time, so that each restore jumps further than the one before.
+/// `runs_ahead` says that the store's tokens can overtake its clock.
 constexpr std::int64_t jump_after_restore(std::int64_t last,
                                           std::int64_t now_us,
                                           bool runs_ahead) noexcept {
@@ -44,7 +45,8 @@ constexpr std::int64_t jump_after_restore(std::int64_t last,
     return last + now_us / 1000;
   auto clock_us
     = now_us + (runs_ahead || is_ahead_of(last, now_us) ? long_lead_us : 0);
-  // The margins of jumps must not add up.
+  // A counter within one margin of the clock is ignored, so that repeated jumps
+  // do not add up their margins.
   return jump_past(last < clock_us + jump_margin ? 0 : last, clock_us);
 }
 

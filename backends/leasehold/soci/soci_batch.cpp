@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A transaction locks its rows in byte order, and then the counter if it may
-// grant a lease. So grants exclude each other, also of rows that are missing.
+// grant a lease. The counter's lock makes grants exclude each other, even if
+// the row does not exist yet.
 #include "leasehold/soci/soci_batch.hpp"
 
 namespace leasehold::internal {
@@ -23,7 +24,7 @@ public:
     // nop
   }
 
-  /// An operation whose record is locked has no outcome.
+  /// Applies the operations. One whose record is locked gets no outcome.
   std::vector<std::optional<outcome>> apply(const std::vector<operation>& ops) {
     if (is_plain_read(ops.front()) && table_.has_row(table_.server.is_replica))
       throw session_error{ec::unavailable, ec::none,
@@ -56,7 +57,8 @@ private:
            && !rows_[op.work_id].is_held(now_);
   }
 
-  /// A checkpoint that revives a lease needs it too, for the seal.
+  /// Locks the counter for a grant. A checkpoint that revives a lapsed lease
+  /// locks it too, because the counter's row holds the seal.
   void lock_counter(const std::vector<operation>& ops,
                     const std::vector<std::string>& missing) {
     auto grants = draws_token(ops.front()) && busy_.size() < ops.size();
@@ -122,7 +124,8 @@ private:
 
   soci_table& table_;
   const bool writes_;
-  /// Read before the counter, so that this is not behind it by a race.
+  /// This is read before the counter. In the other order, a concurrent grant
+  /// could make the counter seem to be behind.
   const std::int64_t issued_ = table_.options.issued.get();
   soci_table::records rows_;
   std::set<std::string> busy_;
@@ -147,7 +150,8 @@ void soci_batch::run_part(const indexes& part) {
     std::erase_if(some, [this](auto i) { return !results_[i].ok(); });
     run_step(kind, std::move(some));
   }
-  // Most locks are those of other holders, and go in a moment.
+  // Retries the postponed operations. Most row locks belong to the transactions
+  // of other holders, and are released in a moment.
   constexpr std::chrono::milliseconds longest_pause{100};
   for (std::chrono::milliseconds pause{1}; !deferred_.empty();
        pause = std::min(2 * pause, longest_pause)) {

@@ -5,11 +5,11 @@
 
 namespace leasehold::internal {
 
-/// Runs the operations of one call, so that a record that is locked or damaged
-/// costs only its own.
+/// Runs the operations of one call. A record that is locked or damaged fails
+/// only the operations on that record.
 class soci_batch {
 public:
-  /// The arguments must outlive this.
+  /// The arguments must outlive this object.
   soci_batch(soci_link& link, const soci_options& options,
              std::span<const operation> ops)
     : link_(link), options_(options), ops_(ops) {
@@ -19,19 +19,20 @@ public:
   std::vector<outcome> run() &&;
 
 private:
-  /// In the order in which they run, so that leases are kept first. An acquire
-  /// that is refused only looks.
+  /// The steps of a batch in the order in which they run; changes come first,
+  /// to keep leases alive. An acquire first reads without locks (`look`), and
+  /// goes on to `grant` only if it was not refused.
   enum class step : std::uint8_t { change, read, look, grant };
 
-  /// Operations on distinct records.
+  /// Runs operations that are all on different records.
   void run_part(const indexes& part);
 
-  /// Runs those of `some` that belong to the step.
+  /// Runs the operations in `some` that belong to this step.
   void run_step(step kind, indexes some);
 
   void run_chunk(step kind, const indexes& chunk);
 
-  /// Puts an operation off whose record is locked.
+  /// Postpones an operation whose record is locked.
   void defer(std::size_t i);
 
   soci_link& link_;

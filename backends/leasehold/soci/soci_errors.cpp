@@ -28,8 +28,9 @@ struct error_codes {
   }
 };
 
-/// The backends are loaded by name, so their classes cannot be linked. Each has
-/// its code as its first member.
+/// Reads the first member of a backend's exception class, which is its error
+/// code. A cast to that class is impossible, because the backends are loaded at
+/// run time and not linked.
 template <class T>
 const T& first_member(const soci::soci_error& of) {
   const auto* bytes = reinterpret_cast<const char*>(&of);
@@ -73,11 +74,11 @@ error_codes codes_of(const std::exception& error) {
   return {};
 }
 
-statement_fault passing_conflict() {
+statement_fault transient_conflict() {
   return {.why = {ec::unavailable, ec::none, {}}, .retry = true};
 }
 
-statement_fault lasting_fault(ec also, bool is_of_one_row = false) {
+statement_fault permanent_fault(ec also, bool is_of_one_row = false) {
   return {.why = {ec::store_failed, also, {}}, .bad_row = is_of_one_row};
 }
 
@@ -91,43 +92,46 @@ std::optional<statement_fault> classify_sqlite(int code) {
     case 6:  // locked
     case 15: // a lost race for a lock
     case 17: // the schema has changed
-      return passing_conflict();
+      return transient_conflict();
     case 1: // no table or column
-      return lasting_fault(ec::schema_missing);
+      return permanent_fault(ec::schema_missing);
     case 3: // permissions
     case 8: // read-only
-      return lasting_fault(ec::none);
+      return permanent_fault(ec::none);
     case 11: // damaged
     case 26: // no database
-      return lasting_fault(ec::not_a_store);
+      return permanent_fault(ec::not_a_store);
     case 19: // a constraint
-      return lasting_fault(ec::none, true);
+      return permanent_fault(ec::none, true);
     default:
       return lost_server();
   }
 }
 
 statement_fault classify_firebird(const error_codes& x) {
-  // No permission; something that this version lacks.
+  // The codes for a missing permission, and for a feature that this version of
+  // Firebird lacks.
   if (x.has_firebird({335544352, 335544843}))
-    return lasting_fault(ec::none);
+    return permanent_fault(ec::none);
   if (x.has_firebird({335544578, 335544580})) // no column; no table
-    return lasting_fault(ec::schema_missing);
+    return permanent_fault(ec::schema_missing);
   if (x.has_firebird({335544558})) // a check constraint
-    return lasting_fault(ec::none, true);
-  // A deadlock, a lock, a concurrent update, a concurrent insert.
+    return permanent_fault(ec::none, true);
+  // The codes for a deadlock, a lock conflict, a concurrent update and a
+  // concurrent insert.
   if (x.has_firebird({335544336, 335544345, 335544451, 335544665}))
-    return passing_conflict();
+    return transient_conflict();
   return lost_server();
 }
 
-/// A driver passes on its server's code, or else has one of its own.
+/// An ODBC driver reports either its server's SQLSTATE or one of its own.
 std::optional<statement_fault> classify_odbc(const std::string& state) {
   if (is_one_of(state, {"42S02", "42S22"}))
-    return lasting_fault(ec::schema_missing);
-  // Many drivers have this for any broken constraint, also for a lost race.
+    return permanent_fault(ec::schema_missing);
+  // Many drivers report 23000 for any violated constraint, including a lost
+  // race to insert a row.
   if (state == "23000")
-    return passing_conflict();
+    return transient_conflict();
   auto fault = classify_sqlstate(state);
   auto is_known = fault.why.code != ec::store_failed || fault.bad_row
                   || fault.why.also != ec::none || state == "42501";
@@ -142,9 +146,9 @@ std::string soci_message(const std::exception& error) {
   // The backend for ODBC quotes the whole statement.
   if (auto at = text.find("query \""); at != text.npos)
     text.erase(at + 5, text.find("\": ", at) - at - 4);
-  // What follows these marks may quote values.
-  for (const auto* mark : {"\nDETAIL", "\nLINE", " near '", "Problematic key"})
-    text.erase(std::min(text.find(mark), text.size()));
+  // The text after any of these may quote values, so it is cut off.
+  for (const auto* start : {"\nDETAIL", "\nLINE", " near '", "Problematic key"})
+    text.erase(std::min(text.find(start), text.size()));
   return std::string{trimmed(utf8_prefix(replace_all(text, "\n", " "), 300))};
 }
 
@@ -170,7 +174,7 @@ classify_soci_error(const std::exception& error) {
   }
   // Another session has inserted the row first.
   if (codes.postgres == "23505" || codes.odbc == "23505" || codes.mysql == 1062)
-    result = passing_conflict();
+    result = transient_conflict();
   if (result)
     result->why.detail = std::move(text);
   return result;
@@ -181,17 +185,19 @@ login_fault classify_soci_login(const std::exception& error) {
   if (is_refused_login(codes.mysql) || codes.odbc.starts_with("28")
       || codes.has_firebird({335544472}))
     return login_fault::refused;
-  // No such database; no such driver or data source.
+  // The codes for an unknown database, driver or data source.
   if (codes.mysql == 1049 || codes.odbc.starts_with("IM")
       || codes.has_firebird({335544734}) || codes.sqlite == 14)
     return login_fault::misconfigured;
   if (codes.mysql != 0 || codes.sqlite != 0 || !codes.firebird.empty())
     return login_fault::outage;
-  // SOCI's own errors have no code, and it drops those of libpq's logins.
+  // Only the text is left to go by: SOCI's own errors have no code, and it
+  // drops the code when libpq fails to log in.
   auto says = [text = soci_message(error)](auto... words) {
     return ((text.find(words) != text.npos) || ...);
   };
-  // libpq asks a full server again without TLS, which pg_hba.conf may reject.
+  // This comes first: after "too many connections", libpq tries again without
+  // TLS, and pg_hba.conf may reject that attempt.
   if (says("too many", "connection slots"))
     return login_fault::outage;
   if (says("Malformed", "invalid connection option", "Service name",

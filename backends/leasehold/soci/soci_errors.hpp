@@ -17,11 +17,11 @@ struct soci_failure : session_error {
   statement_fault fault;
 };
 
-/// One line, without values.
+/// The message of an error as one line, without the values that it may quote.
 std::string soci_message(const std::exception& error);
 
-/// What the database's code in the error of a statement means. The `detail` is
-/// the message. Nothing if the error has no code that we know.
+/// Classifies a failed statement by the database's error code, with the message
+/// as `detail`. Returns nothing if the error has no code that we know.
 std::optional<statement_fault> classify_soci_error(const std::exception& error);
 
 enum class login_fault : std::uint8_t { outage, refused, misconfigured };

@@ -18,18 +18,20 @@ firebird_no_wait::firebird_no_wait(soci::session& sql) {
   auto* own = sql.get_backend();
   handles_ = reinterpret_cast<handles*>(
     reinterpret_cast<char*>(own) + sizeof(soci::details::session_backend));
-  // The handle must come and go with SOCI's own transaction.
+  // Verifies the assumed layout: the handle must be set during a transaction of
+  // SOCI, and cleared after it.
   sql.begin();
   auto is_there = handles_->transaction != handle{};
   sql.rollback();
   if (!is_there || handles_->transaction != handle{})
     return;
-  // SOCI has loaded the client library for its backend alone.
+  // SOCI may have loaded Firebird's client library privately, so the function
+  // is also looked up through the backend's library.
   const auto* name = "isc_start_transaction";
-  Dl_info place{};
-  if (find_loaded(start_, name) || ::dladdr(&typeid(*own), &place) == 0)
+  Dl_info symbol{};
+  if (find_loaded(start_, name) || ::dladdr(&typeid(*own), &symbol) == 0)
     return;
-  if (auto* library = ::dlopen(place.dli_fname, RTLD_LAZY | RTLD_NOLOAD)) {
+  if (auto* library = ::dlopen(symbol.dli_fname, RTLD_LAZY | RTLD_NOLOAD)) {
     start_ = reinterpret_cast<decltype(start_)>(
       ::dlsym(library, (private_prefix() + name).c_str()));
     ::dlclose(library);
@@ -37,10 +39,11 @@ firebird_no_wait::firebird_no_wait(soci::session& sql) {
 }
 
 void firebird_no_wait::begin() const {
-  // Version 3 of the parameters: write, snapshot, no wait.
+  // Firebird's transaction parameters: version 3, write, snapshot, no wait.
   static constexpr std::array<char, 4> parameters{3, 9, 2, 7};
   std::array<std::intptr_t, 20> status{};
-  // After a failure, SOCI's own attempt reports the reason.
+  // An error is ignored here, because SOCI's own `begin` then fails and reports
+  // the reason.
   if (works() && handles_->transaction == handle{})
     start_(status.data(), &handles_->transaction, 1, &handles_->database,
            static_cast<int>(parameters.size()), parameters.data());

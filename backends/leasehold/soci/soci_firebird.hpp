@@ -8,21 +8,25 @@
 
 namespace leasehold::internal {
 
-/// Begins transactions of Firebird that fail at a lock. Those that SOCI begins
-/// wait for ever, and only an administrator could end them.
+/// Begins Firebird transactions that fail when they meet a lock. The
+/// transactions that SOCI begins wait for ever, and only an administrator could
+/// end them.
 class firebird_no_wait {
 public:
   firebird_no_wait() = default;
 
-  /// `sql` must outlive this. It ends the transaction that `sql` is in.
+  /// `sql` must outlive this object. The constructor ends any transaction that
+  /// `sql` is in.
   explicit firebird_no_wait(soci::session& sql);
 
-  /// False for another backend, or for a version of it that we do not know.
+  /// False if the session has another backend than Firebird, or a version of
+  /// SOCI whose layout we do not know.
   bool works() const noexcept {
     return start_ != nullptr;
   }
 
-  /// Call it before SOCI's `begin`, which then goes on in this transaction.
+  /// Call this before SOCI's `begin`, which then continues in the transaction
+  /// that this has begun.
   void begin() const;
 
 private:

@@ -20,7 +20,8 @@ public:
 
   soci_link& begin_call() {
     end_ = limit_clock::now() + timeout_;
-    // Nothing tells a session that only reads that its server was demoted.
+    // A session that only reads reconnects every 20 seconds, because it would
+    // not notice that its server is no longer the primary.
     if (session_ && !session_->has_written
         && limit_clock::now() > session_->began + std::chrono::seconds{20})
       session_.reset();
@@ -32,13 +33,14 @@ public:
     return limit_clock::now() < end_ - timeout_ * (1 - share);
   }
 
-  /// The next transaction connects anew, and may reach another server.
+  /// Closes the session. The next transaction reconnects, and may reach another
+  /// server.
   void drop() {
     session_.reset();
   }
 
-  /// Returns `body(table)`, or throws `soci_failure`. `body` may be repeated,
-  /// and may outlive this call.
+  /// Runs `body(table)` in a transaction and returns its result, or throws
+  /// `soci_failure`. `body` may be repeated, and may outlive this call.
   template <class Body>
   auto run(bool writes, Body body) {
     auto result = std::make_shared<std::invoke_result_t<Body, soci_table&>>();
@@ -46,7 +48,8 @@ public:
     auto is_old = session_ != nullptr;
     auto fault = attempt(writes, own);
     auto& why = fault.why;
-    // Only a call shows that an idle connection has ended.
+    // Tries once more after a denial, with a new login, or if an old connection
+    // failed: only a call reveals that an idle connection was closed.
     if (fault.is_denial()
           ? login_->renews_after_denial(denied_at_)
           : is_old && fault.reconnect && why.code == ec::unavailable) {
@@ -77,7 +80,7 @@ private:
         call_until(limit_clock::now() + std::chrono::milliseconds{100},
                    [last = std::move(table)] {});
       } catch (const std::exception&) {
-        // This thread has closed it.
+        // No thread could be started, so the session was closed on this one.
       }
     }
 
@@ -87,8 +90,8 @@ private:
       = std::make_shared<std::unique_ptr<soci_table>>();
   };
 
-  /// Repeats a transaction that has met a lock or a conflict, while there is
-  /// time for the server's next wait.
+  /// Runs `body` in a transaction, without the commit. Repeats it after a lock
+  /// or a conflict, as long as there is time for the server's next wait.
   static void prepare(soci_table& x, bool writes, const job& body) {
     auto start = limit_clock::now();
     for (int attempts = 1;; ++attempts) {
@@ -118,7 +121,8 @@ private:
         return {got};
     (*session_->table)->end = end_;
     session_->has_written |= writes;
-    // Whoever sets it first decides whether the commit is sent.
+    // The worker thread sets this flag to commit, and the caller sets it to
+    // give up. Whichever is first decides whether the commit is sent.
     auto is_decided = std::make_shared<std::atomic<bool>>(false);
     try {
       if (call_until(end_, [=, own = std::move(body), x = session_->table] {

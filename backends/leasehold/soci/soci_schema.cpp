@@ -8,7 +8,8 @@ namespace leasehold::internal {
 
 namespace {
 
-/// Of the first records. One that this misses is noticed when it is acquired.
+/// The highest token among the first records. A higher one elsewhere is noticed
+/// when its record is acquired.
 std::int64_t highest_sampled_token(soci_table& x) {
   constexpr std::size_t sample_records = 256;
   std::int64_t result = 0;
@@ -36,7 +37,8 @@ statement_fault rehearse(soci_table& x,
   return result;
 }
 
-/// No query covers all sources of privileges, so these statements match no row.
+/// The kinds of write that the user may not do. No query covers all sources of
+/// privileges, so this tries statements that match no row.
 std::vector<std::string> denied_actions(soci_table& x) {
   std::vector<std::string> result;
   for (std::string text :
@@ -44,7 +46,7 @@ std::vector<std::string> denied_actions(soci_table& x) {
         "update {table} set lease_size = 0 where 1 = 0",
         "delete from {table} where 1 = 0"}) {
     auto fault = rehearse(x, [&] { x.run(x.filled(text)); });
-    // A replica or a lock hides the answer.
+    // On a replica or behind a lock, the failure says nothing about privileges.
     if (is_outage(fault.why.code))
       break;
     if (fault.is_denial())
@@ -62,7 +64,8 @@ struct table_findings {
 
 table_findings examine_table(soci_table& x) {
   table_findings result;
-  // In this order, so that a grant in between does no harm.
+  // The records are read before the counter, so that a grant in between cannot
+  // make the counter seem to be behind.
   result.highest = highest_sampled_token(x);
   result.counter = x.counter(false).number;
   for (auto& [query, text] : x.server.flaws)
@@ -92,7 +95,8 @@ schema_report report_on(soci_link& link, const soci_options& options) {
   return report;
 }
 
-/// Adds a counter that is missing, and makes one jump that is behind.
+/// Inserts the counter if it is missing, and advances it if it is behind the
+/// records.
 bool repair_counter(soci_table& x) {
   if (!x.find_counter(true))
     x.run(soci_schema(x.dialect, x.options.table).back());
@@ -101,7 +105,8 @@ bool repair_counter(soci_table& x) {
 }
 
 bool create_table(soci_table& x) {
-  // Firebird locks its catalog only in the commit, which should wait for that.
+  // Firebird locks its catalog only at the commit. So this uses an ordinary
+  // transaction, which waits for that lock instead of failing.
   if (x.no_wait.works()) {
     x.sql->rollback();
     x.sql->begin();
@@ -118,7 +123,8 @@ failure change_schema(soci_link& link, bool (*step)(soci_table&)) try {
   return e.fault.why;
 }
 
-/// For a server that `soci_server_of` does not know, or an old version of one.
+/// Adds a warning for each safeguard that the session lacks. That concerns
+/// servers that `soci_server_of` does not know, and old versions of known ones.
 void add_missing_promises(const soci_table& x, std::vector<std::string>& to) {
   auto& server = x.server;
   if (x.dialect.backend == "sqlite3")
@@ -188,7 +194,8 @@ failure apply_soci_schema(soci_options options) {
     return found;
   auto why = change_schema(link, repair_counter);
   if (why.also == ec::schema_missing) {
-    // If that fails, another process may have done it.
+    // A failure to create the table is reported only if it is still missing,
+    // since another process may have created it.
     auto created = change_schema(link, create_table);
     why = change_schema(link, repair_counter);
     if (!why.ok() && !created.ok())

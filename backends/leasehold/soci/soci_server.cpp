@@ -9,8 +9,9 @@ const char* const frozen_process
   = "the server does not end the transaction of a process that freezes, which "
     "then holds up its leases, and during a grant all grants";
 
-// A pooler may give each transaction another session, so nothing is set for
-// longer. ODBC would take `::` for a parameter.
+// All settings are local to the transaction, because a pooler may give each
+// transaction another session. The SQL avoids `::`, which ODBC would take for a
+// parameter.
 soci_server postgres_through_soci() {
   return {
     .transaction_setup
@@ -42,7 +43,8 @@ soci_server mysql_through_soci() {
   std::string of_table = " where table_schema = coalesce(nullif('{schema}', "
                          "''), database()) and table_name = '{base}'";
   return {
-    // A client that reconnects by itself has lost the settings of its session.
+    // These are set for each transaction, because a client library that
+    // reconnects by itself loses the settings of its session.
     .transaction_setup
     = "set innodb_lock_wait_timeout = {lock_s}, lock_wait_timeout = {lock_s}, "
       "sql_select_limit = 18446744073709551615",

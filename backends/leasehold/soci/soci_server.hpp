@@ -6,7 +6,8 @@
 
 namespace leasehold::internal {
 
-/// A query that has a row if something is wrong, and what to say then.
+/// A query that returns a row if something is wrong, and the message for that
+/// case.
 struct soci_finding {
   std::string query;
   std::string text;
@@ -19,19 +20,20 @@ struct soci_finding {
 struct soci_server {
   /// The first statement of each transaction.
   std::string transaction_setup = {};
-  /// Has a row on a replica.
+  /// A query that returns a row on a replica.
   std::string is_replica = {};
-  /// Works if a query can leave locked rows out.
+  /// A query that succeeds if the server supports skipping locked rows.
   std::string skips_locked = {};
-  /// Has a row if a policy chooses the rows that this user sees.
+  /// A query that returns a row if row level security applies to this user.
   std::string has_row_security = {};
-  /// What makes a table unfit.
+  /// The checks for problems that make a table unusable.
   std::vector<soci_finding> flaws = {};
   /// What `schema check` warns of.
   std::vector<soci_finding> warnings = {};
 };
 
-/// For the name of a backend. Empty if it may stand for any server.
+/// What is known of the server behind a SOCI backend. Empty for a backend, such
+/// as ODBC, that may lead to any server.
 soci_server soci_server_of(const std::string& backend);
 
 } // namespace leasehold::internal

@@ -21,11 +21,12 @@ void soci_session::closer::operator()(soci::statement* x) const noexcept try {
 
 } catch (const std::exception&) {
 
-  // It is leaked.
+  // The statement is leaked, because its destructor could throw.
 }
 
 void soci_session::closer::operator()(soci::session* x) const noexcept try {
-  // With an open transaction, Firebird's would commit, and ODBC's would throw.
+  // Rolls back first. With an open transaction, Firebird's destructor would
+  // commit, and ODBC's would throw.
   if (x->get_backend() != nullptr
       && is_one_of(x->get_backend_name(), {"firebird", "odbc"}))
     x->rollback();
@@ -33,7 +34,7 @@ void soci_session::closer::operator()(soci::session* x) const noexcept try {
 
 } catch (const std::exception&) {
 
-  // It is leaked.
+  // The session is leaked, because its destructor could throw.
 }
 
 soci_session::soci_session(soci_options given) : options(std::move(given)) {
@@ -131,8 +132,9 @@ void soci_session::begin(bool writes) {
 
 void soci_session::commit() {
   sql->commit();
-  // A driver that has lost its connection while it freed a statement has no
-  // transaction left, and calls that a success.
+  // Checks the connection with a query. An ODBC driver that lost it while
+  // freeing a statement has no transaction left, and reports the commit as a
+  // success.
   if (dialect.backend == "odbc")
     now();
 }
@@ -142,7 +144,8 @@ void soci_session::roll_back() noexcept try {
 
 } catch (const std::exception&) {
 
-  // SQLite may have done it. A lost connection shows in the next statement.
+  // SQLite may have rolled back already. A lost connection shows in the next
+  // statement.
 }
 
 statement_fault soci_session::diagnose(const std::exception& error) {
@@ -151,7 +154,7 @@ statement_fault soci_session::diagnose(const std::exception& error) {
   now();
   sql->commit();
   auto fault = classify_soci_error(error);
-  // Without a code, only the table can tell whether it is there.
+  // The error has no known code, so a query must show whether the table exists.
   if (!fault) {
     fault = {.why = {ec::unavailable, ec::none, soci_message(error)},
              .retry = true};
@@ -191,7 +194,8 @@ std::int64_t soci_session::now() {
   // The backend for MySQL may return no row when the connection is lost.
   if (!run(dialect.now, {}, soci::into(result)))
     throw soci::soci_error{"the connection was lost"};
-  // Daylight saving time would end all leases at once.
+  // Refuses a server on local time, where a change to daylight saving time
+  // would end all leases at once.
   if (dialect.may_be_local
       && std::abs(result - system_store_clock()()) > 1'200'000'000)
     throw session_error{ec::store_failed, ec::config_invalid,

@@ -21,24 +21,24 @@ struct soci_options : table_options {
   /// The path of a SQLite file, if the URL has one.
   std::string file;
   bool creates_file = false;
-  /// What `schema check` says of the URL.
+  /// A warning about the URL, for `schema check` to show.
   std::string url_warning;
 };
 
-/// Throws `session_error` if there is none.
+/// The dialect of a SOCI backend. Throws `session_error` if it has none.
 backend::soci_dialect soci_dialect_of(const std::string& name);
 
 /// Fills in the placeholders of a dialect.
 std::string with_timeouts(std::string_view text, duration timeout);
 
-/// An open session, which knows what its server can do. Each member may block
-/// for ever, or throw.
+/// An open session, which knows what its server can do. Each member function
+/// may block for ever, or throw.
 class soci_session {
 public:
   explicit soci_session(soci_options given);
 
-  /// Binds `values`, which are soci::into, and calls `on_row` for each
-  /// row. Returns whether there was one.
+  /// Runs a statement with `values`, which are soci::into, and calls `on_row`
+  /// for each row. Returns whether there was a row.
   template <class... Values>
   bool run(const std::string& text, const std::function<void()>& on_row = {},
            const Values&... values) {
@@ -55,11 +55,11 @@ public:
     return has_row;
   }
 
-  /// Whether a query of `server` for one number has a row. An empty one has
-  /// none.
+  /// Runs a query that selects one number, such as those of `server`, and
+  /// returns whether it has a row. An empty query returns false.
   bool has_row(const std::string& query);
 
-  /// Fills in the placeholders of `server`.
+  /// Fills in the placeholders that the SQL of a `soci_server` may have.
   std::string filled(const std::string& text) const;
 
   void begin(bool writes);
@@ -91,7 +91,8 @@ public:
   /// The quoted name of the table.
   std::string name;
   firebird_no_wait no_wait;
-  /// After this nobody waits for the transaction, so it must free its locks.
+  /// The caller's deadline. After it, `run` throws, so that an abandoned
+  /// transaction frees its locks.
   limit_clock::time_point end = limit_clock::time_point::max();
 
 private:

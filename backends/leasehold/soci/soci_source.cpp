@@ -29,7 +29,8 @@ soci_options take_soci_options(url_reader& in, duration timeout) {
   return result;
 }
 
-/// Empty for a URI, which only SQLite can read.
+/// The path of the SQLite file in a connection string. Empty for a `file:` URI,
+/// which only SQLite can interpret.
 std::string file_in(const url& where) {
   std::string result;
   for (auto& [key, value] : where.query)
@@ -40,13 +41,14 @@ std::string file_in(const url& where) {
   return result.starts_with("file:") ? "" : result;
 }
 
-/// Never unloaded, because a call may outlive main.
+/// Loads a SOCI backend. It is never unloaded, because a call may outlive main.
 const soci::backend_factory& factory_of(const std::string& name) {
   const no_fork scope;
   static std::mutex mtx;
   static auto& all = *new std::map<std::string, soci::connection_parameters>;
   std::lock_guard guard{mtx};
-  // The tarball and the wheel bring backends, under names of their own.
+  // The tarball and the Python wheel bundle their backends, with a prefix in
+  // the names of files and functions.
   if (auto prefix = private_prefix(); !prefix.empty()) {
     auto file = prefix + "libsoci_" + name + ".so."
                 + std::to_string(SOCI_VERSION / 100000) + '.'
@@ -58,8 +60,8 @@ const soci::backend_factory& factory_of(const std::string& name) {
   return *all.try_emplace(name, name, "").first->second.get_factory();
 }
 
-/// SOCI 4.0 splits the string for PostgreSQL at each blank, also within quotes.
-/// A URI has none.
+/// Converts a connection string for PostgreSQL into a URI if a value contains a
+/// blank. SOCI 4.0 splits the string at each blank, even within quotes.
 std::string without_blanks(const std::string& backend, std::string text) {
   constexpr int first_with_quotes = 400100;
   std::string problem;
@@ -125,11 +127,13 @@ source_parts configure_soci(const std::string& text,
       && ::access(options.file.c_str(), F_OK) != 0)
     in.refuse("has a ? in the name of its file; write a blank before each "
               "parameter, as in \"db=leases.db table=jobs\"");
-  // The client would go on in a new session, without the locks of the old one.
+  // `reconnect` is dropped, because the client would continue a transaction in
+  // a new session, without the locks of the old one.
   if (std::erase_if(in.query, [](auto& x) { return x.first == "reconnect"; }))
     options.url_warning = "reconnect= has no effect, because the store "
                           "connects again by itself; remove it from the URL";
-  // The session of an import has more time than other calls.
+  // The client library gets the longer timeout of `schema apply`, because an
+  // import needs more time than other calls.
   for (auto& word : split_list(
          with_timeouts(of.defaults, apply_timeout(given.timeout)), ' '))
     if (auto at = word.find('='); !in.has(word.substr(0, at)))

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/session/replica_stay.hpp"
+#include "leasehold/session/replica_reconnect.hpp"
 #include "leasehold/soci/soci_batch.hpp"
 #include "leasehold/soci/soci_schema.hpp"
 
@@ -34,7 +34,7 @@ public:
         add_row(result, query, id, rec);
       return result;
     });
-    if (replica_stay_.ends_after(got))
+    if (reconnect_.is_due_after(got))
       link_.drop();
     return got;
 
@@ -68,7 +68,8 @@ public:
   }
 
   void freeze() override {
-    // A checkpoint that would revive a lease looks at the seal.
+    // Nothing to do: a checkpoint that would revive a lease checks the seal
+    // itself.
   }
 
   void remove_seal() override {
@@ -124,7 +125,8 @@ private:
     });
   }
 
-  /// Returns where the next page begins, if there is one, and the deletions.
+  /// Sweeps one page. Returns where the next page begins, if there is one, and
+  /// the number of deleted records.
   static std::pair<std::optional<std::string>, std::size_t>
   sweep_page(const sweep_query& query, const std::string& first,
              soci_table& x) {
@@ -144,7 +146,7 @@ private:
 
   const soci_options options_;
   soci_link link_;
-  replica_stay replica_stay_;
+  replica_reconnect reconnect_;
 };
 
 } // namespace

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Keys, records and states are hex, which no encoding or collation changes. The
-// row with the key "0" is the counter. A record goes on in parts 1, 2, ...,
-// and its state in parts -1, -2, ...
+// Keys, records and states are stored as hex, which no encoding or collation
+// changes. The row with the key "0" is the counter. A long record continues in
+// the rows with part 1, 2, ..., and a long state in those with part -1, -2, ...
 #include "leasehold/soci/soci_table.hpp"
 
 #include "leasehold/random.hpp"
@@ -12,7 +12,7 @@ namespace leasehold::internal {
 
 namespace {
 
-/// The condition of a query for these records.
+/// The WHERE condition, with its ORDER BY, that selects these records.
 std::string with_keys(const std::vector<std::string>& work_ids) {
   std::string keys;
   for (auto& id : work_ids)
@@ -20,7 +20,8 @@ std::string with_keys(const std::vector<std::string>& work_ids) {
   return "lease_key in (" + keys.substr(1) + ") order by lease_key ";
 }
 
-/// On Firebird the transaction goes on after a statement has failed.
+/// Runs a statement, and returns whether it failed at a lock. On Firebird the
+/// transaction stays usable after such a failure.
 bool meets_lock(const std::function<void()>& statement) try {
   statement();
   return false;
@@ -105,8 +106,8 @@ soci_table::read_pieces(const std::string& where, std::int64_t state_limit) {
         add, soci::into(at.first), soci::into(at.second), soci::into(x.size),
         soci::into(x.record, record_is), state...);
   };
-  // A join, because a driver knows the width of a column, but guesses that of
-  // an expression and cuts the rest off.
+  // A join selects the small states. For an expression, a driver would have to
+  // guess the width of the result, and might cut it off.
   if (state_limit == 0)
     query(" from " + name);
   else
@@ -128,7 +129,8 @@ soci_table::records soci_table::select(const std::string& rest,
     if (x.record.size() >= dialect.piece
         || std::cmp_greater(2 * x.size, dialect.piece)) {
       long_keys_.insert(at.first);
-      // One statement, so that all parts are of one write.
+      // All parts are read in one statement, so that they come from the same
+      // write.
       auto parts = read_pieces("lease_key = '" + at.first
                                  + "' and (lease_part >= 0 or lease_size <= "
                                  + std::to_string(state_limit) + ")",
@@ -205,7 +207,8 @@ void soci_table::put(const std::string& work_id, backend::record rec,
   auto keeps_state = rec.external_state_bytes != 0;
   if (!rec.exists())
     return void(run("delete from " + name + where));
-  // With a range of parts, MySQL would also lock the row after it.
+  // The "+ 0" prevents a range scan, with which MySQL would also lock the next
+  // row.
   if (long_keys_.contains(key))
     run("delete from " + name + where + " and lease_part + 0 "
         + (keeps_state ? "> 0" : "<> 0"));
@@ -240,7 +243,7 @@ void soci_table::touch(const std::string& work_id) {
 }
 
 bool soci_table::keeps_full_rows() {
-  // No record has a key of an odd length.
+  // The key has an odd length, so it cannot be the hex form of a work ID.
   auto key = '0' + hex_digits(system_random()->next()) + "00";
   std::string full(dialect.piece, 'f');
   run("insert into " + name + " values ('" + key + "', 1, 1, '" + full + "', '"

@@ -12,7 +12,8 @@ namespace leasehold::internal {
 std::vector<std::string> soci_schema(const backend::soci_dialect& of,
                                      const table_name& table);
 
-/// The records and the counter in the rows of the table.
+/// A session that reads and writes the records and the token counter in the
+/// rows of the table.
 class soci_table : public soci_session {
 public:
   using records = std::map<std::string, backend::record>;
@@ -24,10 +25,10 @@ public:
     soci_session::begin(writes);
   }
 
-  /// Nothing if the table has none.
+  /// Reads the token counter; returns nothing if the table has none.
   std::optional<sealable_counter> find_counter(bool locks);
 
-  /// Throws if the table has none.
+  /// Reads the token counter; throws if the table has none.
   sealable_counter counter(bool locks);
 
   /// Locks the counter. Returns false if that would have to wait.
@@ -51,14 +52,16 @@ public:
   records scan(const std::string& first, const std::string& prefix,
                std::size_t count, std::int64_t state_limit);
 
-  /// Deletes a record that does not exist, and keeps an external state.
+  /// Writes a record, or deletes it unless `rec.exists()`. If `rec` has
+  /// `external_state_bytes`, the stored state is kept.
   void put(const std::string& work_id, backend::record rec, bool is_new);
 
   /// Changes a record and changes it back, so that the commit waits for the
   /// replicas.
   void touch(const std::string& work_id);
 
-  /// Whether a full row comes back as it was written. Roll back after it.
+  /// Tests whether a row of the largest size is read back unchanged. The caller
+  /// must roll back afterwards.
   bool keeps_full_rows();
 
 private:
@@ -68,13 +71,15 @@ private:
     std::string state;
   };
 
-  /// By key and part. It leaves out larger states than `state_limit`.
+  /// Reads the matching rows, by key and part number. States larger than
+  /// `state_limit` are left out.
   std::map<std::pair<std::string, int>, piece>
   read_pieces(const std::string& where, std::int64_t state_limit);
 
   records select(const std::string& rest, std::int64_t state_limit);
 
-  /// The keys of this transaction that may have further parts.
+  /// The keys read in this transaction whose record or state may span several
+  /// rows.
   std::set<std::string> long_keys_;
 };
 

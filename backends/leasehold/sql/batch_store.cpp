@@ -93,8 +93,9 @@ void batch_store::run_chunk(op_kind kind, const indexes& chunk) {
   confirm_repeats();
 }
 
-// A commit can be visible before a synchronous replica has it. Only a later
-// write waits for that.
+// Rewrites the rows of repeated operations. Their first commit can be visible
+// before a synchronous replica has it, and only a new write waits for the
+// replica.
 void batch_store::confirm_repeats() {
   auto chunk = std::exchange(repeats_, {});
   std::erase_if(chunk, [this](auto i) { return !results_[i].ok(); });
@@ -121,7 +122,7 @@ void batch_store::isolate(op_kind kind, const indexes& chunk,
     return;
   }
   if (chunk.size() > 1 && fault.locked_row)
-    // If the lock has gone meanwhile, all of them run again.
+    // If no row is locked any more, the whole chunk runs again.
     if (auto locked = find_locked(chunk);
         locked && locked->size() < chunk.size()) {
       fail(*locked, fault.why);
@@ -141,7 +142,8 @@ void batch_store::acquire(const indexes& all) {
     if (!fault.why.ok())
       isolate(op_kind::acquire, std::exchange(chunk, {}), fault);
   }
-  // These lost every race, so someone holds them. A last read may tell who.
+  // The remaining acquires lost every race, so someone else holds their leases.
+  // A last read may tell who.
   for (auto i : without_held(std::move(chunk)))
     results_[i].code = ec::lease_held;
   for (auto [i, bytes] : incomplete)
@@ -160,7 +162,8 @@ statement_fault batch_store::refuse_undue(indexes& chunk) {
   if (format_.has_details)
     if (auto fault = read_past_runs(ruled); !fault.why.ok())
       return fault;
-  // That statement may have been the first to find out.
+  // `read_past_runs` may just have discovered that the table has format version
+  // 1.
   if (!format_.has_details) {
     std::erase_if(ruled, [this](auto i) { return !has_due_rule(ops_[i]); });
     fail(ruled, outdated());
@@ -276,7 +279,7 @@ listing batch_store::list(const list_query& query) try {
   auto result = mirror_.list(
     query, [&] { return list_whole(query); },
     [this](auto& x) { return list_changes(x); });
-  if (stay_.ends_after(result))
+  if (reconnect_.is_due_after(result))
     std::ignore = leave_replica();
   return result;
 

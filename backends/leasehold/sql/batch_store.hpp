@@ -3,7 +3,7 @@
 
 #include "leasehold/backend/chunks.hpp"
 #include "leasehold/backend/fleet_mirror.hpp"
-#include "leasehold/session/replica_stay.hpp"
+#include "leasehold/session/replica_reconnect.hpp"
 #include "leasehold/session/store_call.hpp"
 #include "leasehold/sql/columns.hpp"
 
@@ -35,11 +35,11 @@ public:
 protected:
   static constexpr std::int64_t sweep_page_rows = 500;
 
-  /// An `inline_limit` that no state meets.
+  /// An `inline_limit` with which no state is returned.
   static constexpr std::int64_t no_states = -1;
 
-  /// How long a lapsed lease is said to last while its holder's transaction
-  /// has the row locked, and so how soon waiters ask again.
+  /// The time left that is reported for a lapsed lease whose row is still
+  /// locked by its holder's transaction. Waiters ask again after this time.
   static constexpr std::int64_t open_transaction_us = 50'000;
 
   /// A record that matches the token of an operation.
@@ -47,11 +47,13 @@ protected:
     std::size_t index = 0;
     std::int64_t expires_us = 0;
     prior previous;
-    /// The size of a state that is over the inline limit.
+    /// The size of the state if it was left out for being over the inline
+    /// limit; otherwise 0.
     std::int64_t omitted_bytes = 0;
   };
 
-  /// Of each such state, the index of its operation and its size.
+  /// For each state that was left out: the index of its operation, and its
+  /// size.
   using omissions = std::vector<std::pair<std::size_t, std::int64_t>>;
 
   struct matches {
@@ -68,7 +70,7 @@ protected:
     bool is_done = false;
   };
 
-  /// `name` starts messages, and must be a literal.
+  /// `name` is the prefix of error messages, and must be a string literal.
   batch_store(std::string_view name, chunk_limits limits, duration timeout,
               std::size_t max_state_bytes);
 
@@ -79,16 +81,17 @@ protected:
     return {};
   }
 
-  /// Sets `format_` if a table of an older version has been upgraded.
+  /// Updates `format_`, in case a table of an older version has been upgraded.
   virtual void detect_format() = 0;
 
-  /// Why a table of version 1 takes no due rule.
+  /// The error for an acquire with a due rule on a table of format version 1.
   virtual failure outdated() const = 0;
 
   /// Calls `decide_due` for each operation, with or without a record.
   virtual statement_fault read_past_runs(const indexes& chunk) = 0;
 
-  /// May answer acquires of held leases by a cheap read. Returns the others.
+  /// May refuse the acquires of held leases by a cheap read. Returns the
+  /// acquires that are left.
   virtual indexes without_held(indexes all) {
     return all;
   }
@@ -107,21 +110,23 @@ protected:
   /// Answers renew, checkpoint, release, forget and fence.
   virtual statement_fault change(op_kind kind, const indexes& chunk) = 0;
 
-  /// Writes the matching records, unchanged, and counts them. One matches by
-  /// `token_of`, and by being released if that is what its operation does.
+  /// Rewrites the matching records unchanged, and counts them in `found`. A
+  /// record matches if it has the token `token_of`, and is released exactly if
+  /// its operation is a release.
   virtual statement_fault rewrite(const indexes& chunk, std::size_t& found) = 0;
 
   /// Stores the notes of `operation::annotate`.
   virtual statement_fault annotate(const indexes& chunk) = 0;
 
-  /// Reads the records that match, by `token_of`.
+  /// Reads the records whose token equals `token_of` their operation.
   virtual matches find(const indexes& chunk, std::int64_t inline_limit) = 0;
 
-  /// The rows that another transaction has locked; nothing after an error.
+  /// Returns the operations whose rows another transaction has locked, or
+  /// nothing after an error.
   virtual std::optional<indexes> find_locked(const indexes& chunk) = 0;
 
-  /// Drops the connection, so that the next one may reach the primary, and
-  /// says why.
+  /// Drops the connection to a replica, so that the next one may reach the
+  /// primary. Returns the error to report.
   virtual failure leave_replica() = 0;
 
   /// Runs after the last chunk of a call.
@@ -129,8 +134,8 @@ protected:
     // nop
   }
 
-  /// Up to `limit` rows in byte order, not far beyond those of `query`, with
-  /// states up to `inline_limit` bytes.
+  /// Lists up to `limit` rows in byte order, with states of up to
+  /// `inline_limit` bytes. It may return some rows beyond the range of `query`.
   virtual listing list_page(const list_query& query, const std::string& from,
                             bool inclusive, std::size_t limit,
                             std::int64_t inline_limit)
@@ -144,7 +149,7 @@ protected:
 
   // -- for the hooks ----------------------------------------------------------
 
-  /// Starts the time limit.
+  /// Starts the time limit of a call.
   void start_call();
 
   void fail(const indexes& chunk, const failure& why);
@@ -157,15 +162,16 @@ protected:
   void isolate(op_kind kind, const indexes& chunk,
                const statement_fault& fault);
 
-  /// Whether all have one holder and one ttl, as the fast path for renewals
-  /// needs.
+  /// Whether all operations of the chunk have the same holder and ttl, which
+  /// the fast path for renewals requires.
   bool are_alike(const indexes& chunk) const;
 
-  /// After that path has given all of them a whole ttl from `now_us` on.
+  /// Sets the results after the fast path has extended all leases of the chunk
+  /// by their ttl from `now_us`.
   void confirm_renewals(const indexes& chunk, std::int64_t now_us);
 
-  /// After it has renewed `found`, and the general statement has run with
-  /// `fault`.
+  /// Sets the results after the fast path has renewed only `found` leases, and
+  /// the general statement has then ended with `fault`.
   void finish_renewals(const indexes& chunk, std::size_t found,
                        const statement_fault& fault);
 
@@ -179,7 +185,8 @@ protected:
   std::optional<std::size_t> index_of(const indexes& sorted,
                                       std::string_view work_id) const;
 
-  /// Whether this call acquires the work ID of `op` right after it.
+  /// Whether the next operation on the work ID of `op` in this call is an
+  /// acquire.
   bool is_acquired_next(const operation& op) const;
 
   /// Refuses acquire `i`, or notes the version of the record that it may claim.
@@ -204,7 +211,8 @@ protected:
         result = std::move(*answer);
     } else if (!row.is_null("holder_id")
                && row.bytes("holder_id") != ops_[i].holder_id) {
-      // Its own holder may be repeating a request, which the claim finds out.
+      // Only other holders are refused here. The same holder may be repeating a
+      // request, which `claim` detects.
       result.code = ec::lease_held;
       result.number = version;
       result.expires_us = row.timestamp("expires_at");
@@ -228,8 +236,8 @@ protected:
   /// A conditional acquire claims an existing record only if it still has this
   /// version.
   std::vector<std::int64_t> versions_;
-  /// The hooks add operations that found the effect of their earlier attempt,
-  /// and so wrote nothing.
+  /// The operations that found the effect of their earlier attempt, and so
+  /// wrote nothing. The hooks add them, for `confirm_repeats`.
   indexes repeats_;
   /// Whether the current chunk has other rows to continue with if one is
   /// locked.
@@ -251,7 +259,7 @@ private:
   const duration timeout_;
   const std::size_t max_state_bytes_;
   fleet_mirror mirror_;
-  replica_stay stay_;
+  replica_reconnect reconnect_;
 
   /// The next operation on each work ID of the call in progress, if any.
   const indexes* next_part_ = nullptr;

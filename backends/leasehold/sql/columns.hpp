@@ -21,7 +21,7 @@ inline constexpr auto column_names = std::to_array<std::string_view>(
    "state_bytes", "state", "free_since", "version", "success_began_at",
    "success_ended_at", "attempted_at", "schedule", "contact", "reason",
    "history", "line_note", "digest", "last_failed_run", "is_recorded",
-   // The results of calls.
+   // Columns that statements compute.
    "ord", "answer", "now", "is_replica", "found", "deleted", "count", "sum",
    "owner", "connection_id", "is_overdue",
    // Counters, the catalog and the server.
@@ -30,14 +30,15 @@ inline constexpr auto column_names = std::to_array<std::string_view>(
    "always_grows", "cache_size", "is_logged", "is_outdated", "pid", "fsync",
    "durability", "Variable_name", "Value"});
 
-/// The size of `column_names` for an unknown name.
+/// The index of `name` in `column_names`, or the size of that array if the name
+/// is unknown.
 constexpr std::size_t column_index(std::string_view name) noexcept {
   return static_cast<std::size_t>(
     std::find(column_names.begin(), column_names.end(), name)
     - column_names.begin());
 }
 
-/// One of `column_names`, which the compiler looks up.
+/// A column name, which is looked up in `column_names` at compile time.
 struct column {
   consteval column(const char* name) : index(column_index(name)) {
     if (index == column_names.size())
@@ -78,8 +79,8 @@ private:
   std::array<std::uint8_t, column_names.size() + 1> from_one_{};
 };
 
-/// Reads the previous run of a grant. Returns the size of a state that was
-/// omitted, and else 0.
+/// Reads what the previous holder left for a grant. Returns the size of the
+/// state if the row omits it, and otherwise 0.
 template <class Row>
 std::int64_t read_prior(const Row& row, prior& out) {
   out.exit = exit_mode_from_store(row.bytes("prev_exit_mode"));
@@ -117,14 +118,14 @@ backend::row read_row(const Row& row, const list_query& query) {
     result.details = {
       std::string{row.bytes("contact")}, reason_from_store(row.bytes("reason")),
       row.timestamp("success_began_at"), row.timestamp("success_ended_at")};
-  // A table before format 3 has none.
+  // A table before format version 3 has no history.
   if (row.has("history") && !row.is_null("history"))
     result.history.emplace(row.bytes("history"));
   return result;
 }
 
-/// Reads the statement `changes`. If there are none, it has one row for the
-/// sums.
+/// Reads the result of the statement `changes`. If nothing has changed, the
+/// result still has one row, for the checksums.
 template <class Rows>
 void read_changes(Rows&& row, changes& out) {
   while (row.next()) {

@@ -45,7 +45,8 @@ std::string stored_reason(release_reason reason) {
 
 release_reason reason_from_store(std::string_view name) {
   auto result = release_reason::none;
-  // A reason of a later version must not look like a success.
+  // An unknown reason, from a later version, becomes `stop`. As `none` it would
+  // look like a success.
   return name.empty() || from_string(name, result) ? result
                                                    : release_reason::stop;
 }
@@ -115,7 +116,8 @@ sql_text lease_sql(dialect kind, const table_options& options,
   auto runs_without = [runs](std::uint32_t newest) {
     return runs > 0 && runs >= newest ? std::to_string(runs - newest) : "";
   };
-  // The row itself is the newest run, and a claim adds the line of the next.
+  // The row itself shows the newest run, and an acquire adds one more line, so
+  // the statements need the limit less one and less two.
   sql.set("runs", runs_without(0));
   sql.set("past_run_count", runs_without(1));
   sql.set("older_runs", runs_without(2));

@@ -29,13 +29,14 @@ inline std::size_t extras_of(const list_query& query) noexcept {
   return query.with_history ? 2 : query.with_details ? 1 : 0;
 }
 
-/// The call of the statement that lists them.
+/// The name and flags of the SQL template that lists the columns which `query`
+/// needs.
 inline std::string list_call(const list_query& query) {
   return std::array{"list", "list with_details",
                     "list with_details with_history"}[extras_of(query)];
 }
 
-/// Empty for `none`.
+/// A release reason as stores keep it; empty for `none`.
 std::string stored_reason(release_reason reason);
 
 release_reason reason_from_store(std::string_view name);
@@ -53,12 +54,12 @@ failure table_without_history(const table_options& options);
 /// The format version of a table, as far as a session knows it.
 struct table_format {
   bool has_details = true;
-  /// Only with details.
+  /// True only if `has_details` is true as well.
   bool has_history = true;
   limit_clock::time_point next_detection = {};
 
-  /// Whether to look for an upgrade before a call: always if the call needs
-  /// details that are missing, else once a second.
+  /// Whether to check before a call if the table has been upgraded: always if
+  /// the call needs details that are missing, and otherwise once a second.
   bool should_detect(bool is_needed);
   bool should_detect(std::span<const operation> ops);
 

@@ -10,10 +10,11 @@
 
 namespace leasehold::internal {
 
-/// An empty string is null.
+/// A number or a text. An empty string stands for null.
 using column_value = std::variant<std::optional<std::int64_t>, std::string>;
 
-/// In the order of the fragment `import_columns`, which ends with the state.
+/// The values of a record, in the order of the SQL fragment `import_columns`.
+/// The state comes last.
 inline auto columns_of_record(const named_record& x) {
   auto& rec = x.rec;
   auto unless_zero
@@ -62,7 +63,8 @@ named_record read_record(const Row& row) {
   rec.previous_reason = reason_from_store(row.bytes("prev_reason"));
   rec.schedule = row.integer("schedule");
   rec.details = std::move(listed.details);
-  // Format 1 has no columns for these.
+  // Derives the times of the last success, for which format version 1 has no
+  // columns.
   if (is_success(rec.exit, rec.details.reason)) {
     rec.details.success_began_us = rec.acquired_us;
     rec.details.success_ended_us = rec.updated_us;

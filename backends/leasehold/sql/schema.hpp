@@ -24,10 +24,10 @@ struct table_name {
 
   std::string base;
 
-  /// As it was given.
+  /// The name as it was given, without quotes.
   std::string plain() const;
 
-  /// Quoted: `"ops"."leases"`. MySQL wants backticks.
+  /// The name in quotes, as in `"ops"."leases"`. MySQL needs backticks.
   std::string quoted(char mark = '"') const;
 
   /// The quoted name of the sequence, or of the counter table.
@@ -51,8 +51,8 @@ struct table_options {
   /// The URL for messages.
   std::string display;
 
-  /// The highest token that this process knows the store to have issued. A
-  /// counter below it jumps before the next grant.
+  /// The highest token that this process knows the store to have issued. If the
+  /// store's counter is below it, the counter jumps before the next grant.
   highest_number issued;
 };
 
@@ -62,7 +62,7 @@ constexpr char quote_of(dialect kind) noexcept {
   return kind == dialect::mysql ? '`' : '"';
 }
 
-/// Whether `text` will do as the name of a table or column.
+/// Whether `text` is valid as the name of a table or column.
 bool is_sql_name(std::string_view text);
 
 /// The problem with a table name, or an empty string. Sets `out` if it is good.
@@ -73,21 +73,22 @@ std::string parse_table_name(std::string_view text, dialect kind,
 /// that has a password.
 std::string apply_command(const std::string& url);
 
-/// The advice for a table of that name that belongs to another program.
+/// The advice for the case that the table belongs to another program.
 std::string foreign_table(const table_name& table);
 
-/// Of a row that somebody else wrote without a column that says who has it, or
-/// until when.
+/// The error for a row that another program wrote without a holder or an
+/// expiry; `column` names the missing one.
 backend::failure incomplete_record(std::string_view store,
                                    const table_name& table,
                                    std::string_view work_id,
                                    std::string_view column);
 
-/// A time that somebody else may have written, `infinity` say, as one that
-/// calendars know and that can be reckoned with.
+/// Clamps a time that another program may have written, such as `infinity`, to
+/// a range that is safe for dates and arithmetic.
 std::int64_t within_calendar(std::int64_t micros) noexcept;
 
-/// The timeout for applying a schema, which may wait for others.
+/// The timeout for applying a schema, which may have to wait for other
+/// sessions.
 duration apply_timeout(duration store_timeout) noexcept;
 
 using substitutions

@@ -25,7 +25,7 @@ struct found_column {
   std::string_view flaw = {};
 };
 
-/// By name. Empty if the table does not exist.
+/// The columns of a table by name. Empty if the table does not exist.
 using found_columns = std::map<std::string, found_column, std::less<>>;
 
 /// Collects the differences between a database and the schema. Each SQL store
@@ -42,7 +42,8 @@ public:
                const found_columns& found);
 
   /// Notes which columns of later format versions the lease table lacks. That
-  /// is no error: the result has only the second code `schema_outdated`.
+  /// is not an error: the result only gets `schema_outdated` as its second
+  /// code.
   void compare_details(dialect kind, const found_columns& found,
                        bool is_shared = false);
 
@@ -52,24 +53,28 @@ public:
     return additions_;
   }
 
-  /// The result when adding them failed. A user who `is_denied` that could
-  /// apply the schema of version 1, and still can.
+  /// The result when the `additions` could not be made. With `is_denied` it is
+  /// only a warning, because that user could apply the schema of version 1, and
+  /// must still be able to.
   failure not_upgraded(const failure& why, bool is_denied) const;
 
-  /// `heals` if the store works anyway, and repairs it by itself.
+  /// Adds a problem. `heals` says that the store works anyway, and repairs the
+  /// problem by itself.
   void add_difference(std::string line, bool heals = false);
 
-  /// A missing privilege, which applying the schema would not grant.
+  /// Adds a missing privilege, which applying the schema would not grant.
   void add_denial(std::string line);
 
-  /// `counter` is "sequence NAME" or "table NAME". The next grant of this
-  /// process makes it jump.
+  /// Adds that the token counter is behind the token `highest`. `counter` is
+  /// "sequence NAME" or "table NAME". The next grant of this process advances
+  /// it.
   void add_counter_behind(const std::string& counter, std::string_view highest);
 
-  /// A record has a token of `implausible_token` or more.
+  /// Adds that a record has a token of `implausible_token` or more.
   void add_implausible_token(std::string_view number);
 
-  /// The check itself failed. The first such failure is the whole result.
+  /// Notes that the check itself failed. The first such failure is the whole
+  /// result.
   void abort(failure why);
 
   bool is_clean() const noexcept {
@@ -79,7 +84,8 @@ public:
   /// One line per problem, and the advice to apply the schema if that may help.
   failure result() const;
 
-  /// The same without that advice, for a schema that was just applied.
+  /// As `result`, but without the advice to apply the schema, which was just
+  /// done.
   failure result_after_apply() const;
 
 private:

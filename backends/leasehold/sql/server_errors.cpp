@@ -33,7 +33,7 @@ statement_fault classify_sqlstate(std::string_view sqlstate) {
   } else if (in_class("22") || in_class("23")) {
     fault.bad_row = true;
   } else if (is(unfit_state) || is("3D000")) {
-    // A server that loses leases, or does not have that database.
+    // The server's settings could lose leases, or the database does not exist.
     result.also = ec::config_invalid;
   } else if (is("XX001") || is("XX002")) {
     result.also = ec::not_a_store;

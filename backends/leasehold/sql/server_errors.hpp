@@ -10,7 +10,7 @@ namespace leasehold::internal {
 /// A pseudo SQLSTATE: the server's settings could lose leases.
 inline constexpr std::string_view unfit_state = "unfit";
 
-/// For the codes of PostgreSQL. The fault has no `detail`.
+/// Classifies an SQLSTATE of PostgreSQL. The result has no `detail`.
 statement_fault classify_sqlstate(std::string_view sqlstate);
 
 /// A pseudo error number: the server is too old, or its settings could lose
@@ -20,8 +20,9 @@ inline constexpr unsigned unfit_number = 1;
 /// Whether the error is a rejected login, which a retry cannot fix.
 bool is_refused_login(unsigned number) noexcept;
 
-/// The fault's `detail` is the advice, if any. Sets `shows_values` if the
-/// server's message may contain more than the names of tables and users.
+/// Classifies an error number of MySQL. The result's `detail` is the advice, if
+/// any. Sets `shows_values` if the server's message may contain more than the
+/// names of tables and users.
 statement_fault classify_mysql_error(unsigned number, bool& shows_values);
 
 } // namespace leasehold::internal

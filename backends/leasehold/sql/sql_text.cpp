@@ -19,14 +19,16 @@ extern const std::string_view mysql_templates, postgres_templates,
 
 namespace {
 
-/// Returns the text before `mark`, and removes both.
-std::string_view take_until(std::string_view& text, std::string_view mark) {
-  auto result = text.substr(0, text.find(mark));
-  text.remove_prefix(std::min(result.size() + mark.size(), text.size()));
+/// Returns the text before `delimiter`, and removes both.
+std::string_view take_until(std::string_view& text,
+                            std::string_view delimiter) {
+  auto result = text.substr(0, text.find(delimiter));
+  text.remove_prefix(std::min(result.size() + delimiter.size(), text.size()));
   return result;
 }
 
-/// Gives all lines of `text` the indentation of the last line of `out`.
+/// Appends `text`, and gives all its lines the indentation of the last line of
+/// `out`.
 void append_indented(std::string& out, std::string_view text) {
   auto line = out.rfind('\n') + 1;
   auto width = std::min(out.find_first_not_of(' ', line), out.size()) - line;
@@ -64,15 +66,16 @@ sql_text::sql_text(dialect kind, const table_name& table) {
     all->at(i) = parse(texts.at(i));
   });
   templates_ = &all->at(i);
-  auto mark = quote_of(kind);
-  set("table", table.quoted(mark));
+  auto quote_char = quote_of(kind);
+  set("table", table.quoted(quote_char));
   set("table_name", table.plain());
   set("table_base", table.base);
   set("schema", table.schema);
   set("schema_prefix",
-      table.schema.empty() ? "" : mark + table.schema + mark + '.');
-  set("counter", table.quoted_sequence(mark));
-  // MySQL and SQLite have one namespace for the seals of all tables.
+      table.schema.empty() ? "" : quote_char + table.schema + quote_char + '.');
+  set("counter", table.quoted_sequence(quote_char));
+  // The name of the seal includes a hash of the table's name, because MySQL and
+  // SQLite have one namespace for the seals of all tables.
   set("seal_name",
       "leasehold_sealed_"
         + hex_digits(digest_of(kind == dialect::sqlite ? to_lower(table.base)

@@ -20,18 +20,19 @@ public:
   /// Sets the names of the table, and the constants of all stores.
   sql_text(dialect kind, const table_name& table);
 
-  /// An empty value is false for `{{if name}}`.
+  /// Defines a template variable. An empty value is false for `{{if name}}`.
   void set(const std::string& name, std::string_view value);
 
   void set_flag(const std::string& name, bool is_on) {
     set(name, is_on ? "true" : "");
   }
 
-  /// `values` hold for this call only. Throws `std::logic_error` for a name
-  /// that is not defined.
+  /// Renders one statement, with `values` as additional variables. Throws
+  /// `std::logic_error` for a name that is not defined.
   std::string render(std::string_view call, substitutions values = {}) const;
 
-  /// For several statements with blank lines between them.
+  /// Renders a template that has several statements, and splits it at its blank
+  /// lines.
   std::vector<std::string> render_all(std::string_view call) const;
 
 private:

@@ -51,7 +51,8 @@ void prepare_sqlite_file(const std::string& path, bool create,
         ec::store_failed, ec::config_invalid,
         path + " is not a file"
           + (S_ISDIR(info.st_mode) ? " but a directory" : "")};
-    // A reader would create -wal and -shm files that the owner cannot write.
+    // A user who cannot write the file must not open it first: SQLite would
+    // create -wal and -shm files that the owner cannot write.
     auto error = ::access(path.c_str(), W_OK) == 0 ? 0 : errno;
     if (error == 0 || ::access((path + "-shm").c_str(), F_OK) == 0)
       return;

@@ -7,8 +7,9 @@ namespace leasehold::internal {
 
 std::string directory_of(const std::string& path);
 
-/// Call it before SQLite opens a file, which would create a missing one for
-/// everyone to read. `display` is the URL for messages.
+/// Checks the path, and creates a missing file if `create` is set. Call this
+/// before SQLite opens the file, because SQLite would create it readable for
+/// everyone. `display` is the URL for messages.
 /// @throws session_error
 void prepare_sqlite_file(const std::string& path, bool create,
                          const std::string& display);

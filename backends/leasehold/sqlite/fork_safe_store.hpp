@@ -10,10 +10,10 @@
 
 namespace leasehold::internal {
 
-/// A session that is closed before each fork, and opened by its next call.
-/// SQLite would take the parent's locks for the child's own, and the parent
-/// could then delete the log that the child writes to. Including this header
-/// installs the fork handlers.
+/// A session that is closed before each fork, and reopened by its next call.
+/// Otherwise SQLite in the child would take the parent's locks for its own, and
+/// the parent could delete the log that the child writes to. Including this
+/// header installs the fork handlers.
 class fork_safe_store : public backend::store {
 public:
   explicit fork_safe_store(backend::store_source source)
@@ -54,7 +54,8 @@ public:
 
 private:
   std::unique_lock<std::mutex> enter() {
-    // Queues behind a fork, which busy sessions would otherwise starve.
+    // Taking `all_mtx_` first lets a waiting fork go ahead. Busy sessions would
+    // otherwise starve it.
     std::lock_guard turn{all_mtx_};
     std::unique_lock guard{mtx_};
     if (!session_)

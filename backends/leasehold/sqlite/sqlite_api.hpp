@@ -6,7 +6,8 @@
 
 #include <soci/sqlite3/soci-sqlite3.h>
 
-// SOCI 4.0 has done this already; 4.1 only declares the handles there.
+// SOCI 4.0 includes sqlite3.h in this namespace itself; 4.1 only declares the
+// handles there.
 namespace sqlite_api {
 #include <sqlite3.h>
 } // namespace sqlite_api

@@ -9,7 +9,7 @@ namespace leasehold::internal {
 
 namespace {
 
-/// The wall clock was set while the machine ran.
+/// Shifts the stored times after the wall clock was set while the machine ran.
 void move_with_clock(soci::session& session, const sql_text& sql,
                      long long old_start, const machine_time& now) {
   constexpr long long hour_us = 3'600'000'000;
@@ -46,7 +46,8 @@ std::int64_t sqlite_clock::now() {
   if (!uses_uptime_)
     return options_.clock();
   auto time = options_.machine();
-  // The base may belong to another machine, or to an earlier boot.
+  // Falls back on the wall clock if the stored time base belongs to another
+  // machine, or to an earlier boot.
   if (time.run.empty() || !select_ || !select_->run()
       || selected_.run != time.run)
     return time.wall_us;

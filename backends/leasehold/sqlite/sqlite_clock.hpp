@@ -21,7 +21,8 @@ public:
     // nop
   }
 
-  /// Call this inside a transaction.
+  /// The table's time in microseconds since 1970. Call this inside a
+  /// transaction.
   std::int64_t now();
 
   /// Calls `rebase` in a new transaction if the wall clock was set. If that
@@ -46,7 +47,8 @@ private:
 
   sqlite_statement select_base(soci::session& session, time_base& out) const;
 
-  /// Returns whether the stored base fits the wall clock.
+  /// Reads the stored time base. Returns whether it still agrees with the wall
+  /// clock.
   bool read_base(soci::session& session);
 
   const sqlite_options& options_;

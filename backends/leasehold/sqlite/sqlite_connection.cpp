@@ -21,8 +21,8 @@ namespace {
 
 std::string_view last_part(std::string_view text) {
   // SOCI prefixes the name of its function.
-  constexpr std::string_view mark = "::";
-  if (auto pos = text.find(mark); pos != std::string_view::npos)
+  constexpr std::string_view separator = "::";
+  if (auto pos = text.find(separator); pos != std::string_view::npos)
     if (auto end = text.find(": ", pos); end != std::string_view::npos)
       text = text.substr(end + 2);
   return text.substr(0, text.find('\n'));
@@ -43,7 +43,7 @@ failure classify(int code, std::string_view message, bool in_commit,
       return result;
     case SQLITE_INTERRUPT:
     case SQLITE_NOMEM:
-      // Both can happen to a commit that has already written everything.
+      // Both errors can also hit a commit that has already written everything.
       result.code = in_commit ? ec::unknown_outcome : ec::unavailable;
       return result;
     case SQLITE_IOERR:
@@ -103,7 +103,8 @@ failure classify(int code, std::string_view message, bool in_commit,
   }
 }
 
-/// The SQL function first_lines(TEXT, COUNT), which SQLite has no match for.
+/// Implements the SQL function first_lines(TEXT, COUNT), for which SQLite has
+/// nothing built in.
 void first_lines_in_sql(sqlite_api::sqlite3_context* call, int,
                         sqlite_api::sqlite3_value** args) {
   using namespace sqlite_api;
@@ -144,7 +145,8 @@ sqlite_connection::sqlite_connection(const sqlite_options& options, bool create,
                                      limit_clock::time_point end)
   : random_(std::random_device{}()), end_(end) {
   prepare_sqlite_file(options.path, create, options.display);
-  // SOCI's parser of KEY=VALUE never ends if one of its allocations fails.
+  // Passes the plain path where possible. SOCI's parser of KEY=VALUE loops for
+  // ever if one of its allocations fails.
   auto& path = options.path;
   sql_.emplace(soci::sqlite3,
                path.find('=') == path.npos ? path : "db=\"" + path + "\"");
@@ -154,8 +156,9 @@ sqlite_connection::sqlite_connection(const sqlite_options& options, bool create,
                                       nullptr, first_lines_in_sql, nullptr,
                                       nullptr);
   *sql_ << "pragma synchronous = full";
-  // Each check of an exit mode builds a temporary table. One that could go to a
-  // file allocates 20 pages first, which costs more than the whole claim.
+  // The CHECK constraint on an exit mode builds a temporary table each time. If
+  // that table may go to a file, SQLite first allocates 20 pages, which costs
+  // more than the whole acquire.
   *sql_ << "pragma temp_store = memory";
   std::string mode;
   *sql_ << "pragma journal_mode", soci::into(mode);

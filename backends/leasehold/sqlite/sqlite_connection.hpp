@@ -19,7 +19,8 @@ namespace leasehold::internal {
 failure explain_fault(const std::exception& e, const sqlite_options& options,
                       bool in_commit = false);
 
-/// Whether a smaller write might have succeeded.
+/// Whether the error says that the disk is full or a value too large, so that a
+/// smaller write might have succeeded.
 bool is_out_of_space(const std::exception& e);
 
 /// Notes which columns of later format versions the lease table has.

@@ -33,7 +33,8 @@ void check_start_of_path(std::string_view text) {
       || text.starts_with("//?") || text.size() == 2)
     return;
   auto path = std::string{text.substr(2, text.find('?') - 2)};
-  // Someone who has a server in mind may have written a password.
+  // The path is not shown if it looks like the URL of a server, which may
+  // contain a password.
   if (path.find_first_of("@:#") != std::string::npos
       || printable(path).size() != path.size() + 2)
     path = "leases.db";

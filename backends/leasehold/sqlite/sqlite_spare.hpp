@@ -15,32 +15,33 @@ class sqlite_spare {
 public:
   using connection_ptr = std::unique_ptr<sqlite_connection>;
 
-  /// Held by a session until it connects.
+  /// A session holds this until it connects. A connection is kept only while
+  /// some session does.
   using claim = std::shared_ptr<connection_ptr>;
 
   claim make_claim() {
     std::lock_guard guard{mtx_};
-    auto result = place_.lock();
+    auto result = shared_.lock();
     if (!result)
-      place_ = result = std::make_shared<connection_ptr>();
+      shared_ = result = std::make_shared<connection_ptr>();
     return result;
   }
 
   void offer(connection_ptr connection) {
     std::lock_guard guard{mtx_};
-    if (auto place = place_.lock())
-      place->swap(connection);
+    if (auto shared = shared_.lock())
+      shared->swap(connection);
   }
 
-  /// Null if none was offered.
-  connection_ptr take(const claim& place) {
+  /// Takes the offered connection; null if none was offered.
+  connection_ptr take(const claim& shared) {
     std::lock_guard guard{mtx_};
-    return std::move(*place);
+    return std::move(*shared);
   }
 
 private:
   std::mutex mtx_;
-  claim::weak_type place_;
+  claim::weak_type shared_;
 };
 
 } // namespace leasehold::internal

@@ -18,11 +18,12 @@ namespace leasehold::internal {
 /// A prepared statement. Must be destroyed before its session and variables.
 class sqlite_statement {
 public:
-  /// By the name of a result column, or of a parameter with its colon.
+  /// The variables to bind, by the name of a result column, or by that of a
+  /// parameter including its colon.
   using variables
     = std::map<std::string_view, std::variant<std::string*, long long*>>;
 
-  /// Binds those of `all` that the statement names.
+  /// Prepares `text`, and binds the variables in `all` that it names.
   sqlite_statement(soci::session& session, const std::string& text,
                    const variables& all);
 
@@ -35,8 +36,9 @@ public:
     return stmt_.fetch();
   }
 
-  /// For at most one row. Reads to the end, because an unfinished statement
-  /// blocks the commit.
+  /// Executes a statement with at most one row, and returns whether there was
+  /// one. It reads to the end, because an unfinished statement blocks the
+  /// commit.
   bool run();
 
   /// Executes the statement. Returns how many rows it has changed.
@@ -49,7 +51,8 @@ private:
   soci::statement stmt_;
 };
 
-/// The result columns of the lease store. A statement sets only its own.
+/// The variables for all result columns of the lease store. A statement sets
+/// only those that it selects.
 struct sqlite_row {
   std::string work_id, holder_id, exit, reason, contact, state, history;
   std::string previous_exit, previous_holder_id, previous_reason;
@@ -70,7 +73,8 @@ struct sqlite_row {
 /// The statements of the lease store. Set the parameters of one, run it, and
 /// read `row`.
 struct sqlite_statements {
-  /// Prepared at its first use, since a short command needs only a few.
+  /// A statement that is prepared at its first use, since a short command needs
+  /// only a few statements.
   struct on_demand {
     bool run() {
       return get().run();
@@ -108,7 +112,8 @@ struct sqlite_statements {
 
   on_demand select_row{*this, "select_row"};
   on_demand select_state{*this, "select_state"};
-  /// Sets the parameter `number`.
+  /// This statement stores its result in `number`, which later statements take
+  /// as their token.
   on_demand next_token{*this, "next_token"};
   on_demand draw_token{*this, "draw_token"};
   on_demand select_next{*this, "select_next"};

@@ -132,7 +132,8 @@ private:
     auto why = guarded([&] {
       if (only_reads(ops, chunk, results) || !lock(ops, chunk, results))
         return;
-      // Read under the lock, so that all earlier writes are in the past.
+      // The time is read under the lock, so that all earlier writes are in the
+      // past.
       auto now = clock_.now();
       for (auto i : chunk)
         results[i] = apply(ops[i], now);
@@ -156,9 +157,10 @@ private:
       results[i] = result_of(why);
   }
 
-  /// Takes the write lock, or answers without it and returns false. Work that
-  /// runs transactions back to back leaves no gap for a renewal, but their
-  /// checkpoints extend its lease just as well.
+  /// Takes the write lock, or sets the results without it and returns false. If
+  /// the holder's own transactions run back to back, a renewal may never get
+  /// the lock. It then succeeds anyway once their checkpoints have extended the
+  /// lease.
   bool lock(std::span<const operation> ops, std::span<const std::size_t> chunk,
             std::vector<outcome>& results) {
     auto renews = std::ranges::any_of(
@@ -174,7 +176,8 @@ private:
         results[i] = answer_while_locked(ops[i], began);
         extended += results[i].ok() ? 1u : 0u;
       }
-      // The others get half the time.
+      // If only some are answered, the rest may wait for the lock for half of
+      // the timeout.
       if (extended == chunk.size()
           || (extended > 0 && end_ - until < options_.timeout / 2))
         return false;
@@ -203,8 +206,9 @@ private:
           || ops[i].is_annotation())
         return false;
     sql_->begin.run();
-    // The snapshot starts at the first statement. An earlier time can make a
-    // lapsed lease look held, which is harmless, but never the reverse.
+    // The time is taken before the snapshot, which starts at the first
+    // statement. An earlier time can make a lapsed lease look held, which is
+    // harmless, but never the reverse.
     auto now = clock_.now();
     auto complete = true;
     for (auto i : chunk) {
@@ -224,7 +228,8 @@ private:
     return complete;
   }
 
-  /// Selects the record and the time for the statements that follow.
+  /// Sets the parameters that identify the record, and the time, for the
+  /// statements that follow.
   void bind(const operation& op, std::int64_t now) {
     sql_->work_id = op.work_id;
     sql_->holder_id = op.holder_id;
@@ -331,7 +336,8 @@ private:
                           + apply_command(options_.display)};
   }
 
-  /// Not an exception: operations that need no token continue.
+  /// The outcome when no token can be drawn. It is not thrown, so that the
+  /// operations that need no token continue.
   outcome exhausted() {
     if (sql_->prepare("has_seal").run() && sql_->row.count != 0)
       return result_of({ec::store_failed, ec::none, sealed_text});
@@ -351,7 +357,7 @@ private:
       sql_->sequence = std::max<long long>(row.sequence, op.sequence);
       sql_->state = op.state.value_or(std::string{});
       sql_->checkpoint.run();
-      // Frees its memory.
+      // Frees the memory of the state, which may be large.
       std::string{}.swap(sql_->state);
     } else {
       sql_->extend.run();
@@ -392,7 +398,8 @@ private:
         sql_->annotate.run();
       return {};
     }
-    // A renewal reads its record only if it has changed nothing.
+    // A renewal tries its update first, and reads the record only if the update
+    // matched no row.
     if (op.kind == op_kind::renew) {
       sql_->expires_us = now + op.ttl.count();
       if (sql_->renew.get().change() > 0)
@@ -425,7 +432,8 @@ private:
   const sqlite_options options_;
   sqlite_spare::claim claim_;
 
-  // In this order: statements must not outlive their connection.
+  // The order of these members matters: statements must not outlive their
+  // connection.
   std::unique_ptr<sqlite_connection> connection_;
   std::optional<sqlite_statements> sql_;
   sqlite_clock clock_;
@@ -442,7 +450,7 @@ void sqlite_store::read_rows(const list_query& query, listing& result) {
   auto& start = start_of(query);
   auto is_after = !query.after.empty() && query.after >= start;
   sql_->start = is_after ? query.after : start;
-  // No byte of UTF-8 is that high.
+  // No byte of UTF-8 is 0xFF, so this is above all work IDs with the prefix.
   sql_->end = start + "\xFF\xFF";
   sql_->limit = !query.with_state ? 0
                 : query.only_small_states
@@ -478,7 +486,7 @@ void sqlite_store::read_rows(const list_query& query, listing& result) {
     if (query.with_history && format_.has_history)
       row.history = found.history;
   }
-  // Frees its memory.
+  // Frees the memory of the last state, which may be large.
   std::string{}.swap(found.state);
 }
 
@@ -505,7 +513,8 @@ sweep_result sqlite_store::sweep(const sweep_query& query) {
   for (auto more = true; more;) {
     std::uint64_t deleted = 0;
     auto why = guarded([&] {
-      // The journal of the statement may hold all states that it deletes.
+      // Lets temporary data go to a file, because the statement's journal may
+      // hold all states that it deletes.
       connection_->sql() << "pragma temp_store = default";
       sql_->begin_write.run();
       sql_->now_us = clock_.now();

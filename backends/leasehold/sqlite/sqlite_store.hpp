@@ -17,17 +17,18 @@ namespace leasehold::internal {
 class sqlite_spare;
 
 struct sqlite_options : table_options {
-  /// Absolute; contains no double quote.
+  /// The absolute path of the file, which contains no double quote.
   std::string path;
 
   duration timeout{0};
   store_clock clock;
 
-  /// Replaces `clock` if that is the system's, so that setting the wall clock
-  /// does not change the time that a lease has left.
+  /// The machine's uptime and boot. If `clock` is the system's, this is used
+  /// instead, so that setting the wall clock does not change the time that a
+  /// lease has left.
   std::function<machine_time()> machine = read_machine_time;
 
-  /// May be null.
+  /// Passes the connection of a schema check on to a session. May be null.
   std::shared_ptr<sqlite_spare> spare;
 };
 

@@ -6,8 +6,8 @@ namespace leasehold::internal {
 
 namespace {
 
-/// The rows of a statement with one parameter. It reads them in place, where
-/// SOCI would copy each value twice.
+/// A cursor on the rows of a statement with one parameter. It uses SQLite's own
+/// functions, because SOCI would copy each value twice.
 class exported_rows {
 public:
   exported_rows(soci::session& session, const std::string& text,
@@ -120,7 +120,8 @@ public:
   void write(std::span<const named_record> all, bool) override {
     in_transaction("begin immediate", [&](soci::session& sql) {
       require_seal(seal_in(sql) == known_seal_);
-      // A column's type turns the digits of a number back.
+      // All values are bound as text. SQLite converts digits back into numbers
+      // for the integer columns.
       std::vector<std::string> values(columns_of_record({}).size());
       std::vector nulls(values.size(), soci::i_ok);
       soci::statement stmt{sql};
@@ -198,7 +199,8 @@ private:
   const sqlite_options options_;
   sql_text text_{dialect::sqlite, options_.table};
   table_format format_;
-  // In this order: the clock has a statement.
+  // The order of these members matters: the clock has a statement, which must
+  // not outlive the connection.
   std::unique_ptr<sqlite_connection> connection_;
   sqlite_clock clock_{options_};
 };

@@ -23,7 +23,8 @@ inline std::string default_holder() {
          + hex_digits(system_random()->next()).substr(0, 4);
 }
 
-/// The host in such a holder ID; any other stays as it is.
+/// The host in a holder ID that `default_holder` made. Any other ID is returned
+/// whole.
 inline std::string_view machine_of(std::string_view holder_id) {
   auto parts = split(holder_id, ':');
   auto is_default = parts.size() == 3 && parts[2].size() == 4

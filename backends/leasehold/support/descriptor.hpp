@@ -32,7 +32,7 @@ public:
     reset();
   }
 
-  /// The number, or -1 while nothing is owned.
+  /// The descriptor, or -1 if none is owned.
   int get() const noexcept {
     return fd_;
   }
@@ -49,7 +49,8 @@ public:
   void reset(int fd = -1) noexcept {
     if (auto old = std::exchange(fd_, fd); old >= 0) {
       auto saved = errno;
-      // Never repeated after EINTR: Linux has freed the number by then.
+      // close is never retried after EINTR, because Linux has already freed the
+      // descriptor.
       ::close(old);
       errno = saved;
     }

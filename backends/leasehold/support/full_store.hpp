@@ -5,8 +5,8 @@
 
 namespace leasehold::internal {
 
-/// Whether the text of an outage says that the store has no room left. That
-/// will not pass by itself, so work should hear of it at once.
+/// Whether an error message says that the store has no room left. Such an
+/// outage does not end by itself, so the work should hear of it at once.
 inline bool says_store_is_full(std::string_view detail) noexcept {
   for (auto* text : {" is full", "No space left", "OOM "})
     if (detail.find(text) != detail.npos)

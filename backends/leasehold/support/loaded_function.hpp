@@ -7,8 +7,8 @@
 
 namespace leasehold::internal {
 
-/// In the tarball, this precedes the names of libraries and of their functions
-/// (ADR 72). Elsewhere it is empty.
+/// The prefix that the tarball adds to the names of its bundled libraries and
+/// of their functions (ADR 72). It is empty in other builds.
 inline std::string private_prefix() {
   auto* found = ::dlsym(RTLD_DEFAULT, "leasehold_private_prefix");
   return found != nullptr ? static_cast<const char*>(found) : "";

@@ -5,9 +5,9 @@
 
 namespace leasehold::internal {
 
-/// Marks short code that takes a lock of the whole process, in CAF or OpenSSL
-/// for example. A child that was forked meanwhile would find it taken for ever.
-/// Scopes may nest, and must not wait for the network.
+/// Keeps forks out of a short section that takes a process-wide lock, in CAF or
+/// OpenSSL for example. A child that was forked meanwhile would find the lock
+/// taken for ever. Scopes may nest, and must not wait for the network.
 class no_fork {
 public:
   no_fork() noexcept {
@@ -21,8 +21,8 @@ public:
     ::pthread_rwlock_unlock(&gate_);
   }
 
-  /// Makes forks wait for all such scopes. Only for processes whose children go
-  /// on without an exec.
+  /// Makes forks wait for all `no_fork` scopes. Only processes whose children
+  /// go on without an exec need this.
   static void enforce() noexcept {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     ::pthread_once(&once, [] {

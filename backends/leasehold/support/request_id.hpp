@@ -7,8 +7,8 @@
 
 namespace leasehold::internal {
 
-/// By this a store recognizes the repeat of an acquire. It is never 0, which
-/// means that there is none.
+/// A random ID by which a store recognizes a repeated acquire. It is never 0,
+/// which means "no ID".
 inline std::int64_t new_request_id(random_source& random) {
   return static_cast<std::int64_t>(random.next() >> 1) | 1;
 }

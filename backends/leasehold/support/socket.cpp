@@ -47,7 +47,7 @@ std::string socket_address::host() {
 }
 
 std::uint16_t socket_address::port() const noexcept {
-  // The port is at the same place in both families.
+  // The port has the same offset in IPv4 and IPv6 addresses.
   sockaddr_in start{};
   std::memcpy(&start, &storage, sizeof start);
   return ntohs(start.sin_port);
@@ -86,7 +86,7 @@ resolved_host server_addresses(const std::string& host, std::uint16_t port,
     return result;
   const no_fork scope;
   static std::mutex mtx;
-  // Also for threads that outlive the end of main.
+  // Never destroyed, because threads that outlive main may still use it.
   static auto& orders = *new std::map<std::string, std::vector<std::string>>;
   std::lock_guard guard{mtx};
   auto& order = orders[host];
@@ -146,7 +146,7 @@ descriptor listen_at(socket_address& where, bool is_dual_stack) noexcept {
     ::setsockopt(fd.get(), level, option, &value, sizeof value);
   };
   set(SOL_SOCKET, SO_REUSEADDR, 1);
-  // Accepted sockets inherit it.
+  // Accepted sockets inherit TCP_NODELAY.
   set(IPPROTO_TCP, TCP_NODELAY, 1);
   if (is_dual_stack)
     set(IPPROTO_IPV6, IPV6_V6ONLY, 0);

@@ -40,14 +40,15 @@ struct socket_address {
   sockaddr_storage storage{};
   socklen_t size = sizeof storage;
 
-  /// Nothing with errno set if the path is too long for a Unix socket.
+  /// The address of a Unix socket. Returns nothing, with errno set, if the path
+  /// is too long.
   static std::optional<socket_address> of_file(const std::string& path);
 
   sockaddr* get() noexcept {
     return reinterpret_cast<sockaddr*>(&storage);
   }
 
-  /// In numeric form.
+  /// The host in numeric form.
   std::string host();
 
   std::uint16_t port() const noexcept;
@@ -67,9 +68,9 @@ struct resolved_host {
 resolved_host resolve_host(const std::string& host, std::uint16_t port,
                            int flags = 0);
 
-/// The addresses of a server in the order in which all stores try them: that of
-/// the first lookup, whatever DNS shuffles later. They are rotated by `turn`,
-/// so that each further attempt begins at another one.
+/// Resolves a server's addresses for a store. They keep the order of the first
+/// lookup, even if DNS shuffles them later. The list is rotated by `turn`, so
+/// that each further attempt begins at another address.
 resolved_host server_addresses(const std::string& host, std::uint16_t port,
                                std::size_t turn = 0);
 
@@ -82,13 +83,14 @@ enum class readiness : std::uint8_t { ready, late, stopped, broken };
 readiness wait_for_socket(int fd, short events, socket_deadline end,
                           int stop = -1) noexcept;
 
-/// Empty with errno set on failure. `end` and `stop` are as above.
+/// Connects, unless the deadline `end` passes or `stop` becomes readable. On
+/// failure the result is empty, and errno is set.
 descriptor connect_to(socket_address to, socket_deadline end,
                       int stop = -1) noexcept;
 
-/// Listens at `where`, and writes the port that it got into that. Without
-/// `is_dual_stack`, the system decides whether "::" serves IPv4 too. Empty with
-/// errno set on failure.
+/// Listens at `where`, and stores the actual port in `where`. Without
+/// `is_dual_stack`, the system decides whether "::" serves IPv4 too. On failure
+/// the result is empty, and errno is set.
 descriptor listen_at(socket_address& where,
                      bool is_dual_stack = false) noexcept;
 

@@ -140,7 +140,8 @@ std::string replace_all(std::string_view text, std::string_view from,
 std::string without_secret(std::string text, std::string_view secret) {
   if (secret.empty())
     return text;
-  // What could be a word, or a number, is one where it stands alone.
+  // A secret of only letters or only digits is not replaced where it stands
+  // alone, because there it is probably an ordinary part of the message.
   auto is_word
     = std::all_of(secret.begin(), secret.end(), is_letter) || is_digits(secret);
   auto is_part = [](char c) { return is_alphanumeric(c) || c == '_'; };

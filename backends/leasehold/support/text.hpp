@@ -92,15 +92,16 @@ std::string unicode_escape(char32_t value);
 std::string replace_all(std::string_view text, std::string_view from,
                         std::string_view to);
 
-/// Replaces a password in a message by ***: wherever it is a part of a URL or
-/// the value of a parameter, and where it stands alone, unless it could be a
-/// word of the message then. Names that contain its letters stay.
+/// Replaces a password in a message by *** where it is part of a URL or the
+/// value of a parameter. It is also replaced where it stands alone, unless it
+/// could be an ordinary word or number of the message. Longer names that merely
+/// contain it are kept.
 std::string without_secret(std::string text, std::string_view secret);
 
 struct utf8_character {
   char32_t value = 0;
-  /// In bytes. 0 if the text is empty or malformed, which includes overlong
-  /// forms, surrogates and values beyond U+10FFFF.
+  /// The length in bytes. 0 if the text is empty or malformed, which includes
+  /// overlong forms, surrogates and values beyond U+10FFFF.
   std::size_t size = 0;
 };
 

@@ -11,7 +11,7 @@
 
 namespace leasehold::internal {
 
-/// Set by a library that uses stores only on such threads.
+/// Set by a library that uses stores only on threads that block all signals.
 inline std::atomic<bool> stores_block_signals{false};
 
 /// Blocks all signals while it lives. A thread that is created meanwhile

@@ -26,7 +26,8 @@ std::time_t seconds_of(const ASN1_TIME* x) {
 }
 
 std::vector<dated> read_dates(const std::string& path) {
-  // A pipe would block, or lose what its real reader needs.
+  // Only regular files are read. A pipe would block, or lose the data that its
+  // real reader needs.
   if (std::error_code why; !std::filesystem::is_regular_file(path, why))
     return {};
   std::unique_ptr<FILE, int (*)(FILE*)> file{std::fopen(path.c_str(), "re"),
@@ -115,8 +116,8 @@ certificate_dates::certificate_dates(tls_files files)
   // nop
 }
 
-// As a verifier does, it prefers the CA file, and ignores a root or a spare
-// certificate in the chain.
+// Follows the chain as a verifier does: it prefers issuers in the CA file, and
+// ignores a root or an unused certificate in the chain.
 const dated& certificate_dates::worst_link(std::time_t now) const {
   auto* link = &chain_.front();
   auto* worst = link;

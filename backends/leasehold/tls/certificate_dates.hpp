@@ -12,16 +12,16 @@
 
 namespace leasehold::internal {
 
-/// From good to bad.
+/// The values are ordered from good to bad.
 enum class validity : std::uint8_t { valid, expiring, early, expired };
 
-/// The certificate that limits the use of one file.
+/// The period of validity of the certificate that limits the use of one file.
 struct certificate_term {
   bool is_ca = false;
   std::time_t from = 0;
   std::time_t until = 0;
   validity state = validity::valid;
-  /// Names the file, the date and the next step.
+  /// A message that names the file, the date and the next step.
   std::string text;
 
   bool is_usable() const noexcept {
@@ -29,25 +29,27 @@ struct certificate_term {
   }
 };
 
-/// Differs after one of the files was changed or replaced.
+/// A text that changes whenever one of the files is changed or replaced.
 std::string stamp_of(const tls_files& files);
 
 class certificate_dates {
 public:
   struct entry {
-    /// Hashes of the names.
+    /// Hashes of the names of the subject and the issuer.
     unsigned long subject = 0;
     unsigned long issuer = 0;
     std::time_t from = 0;
     std::time_t until = 0;
   };
 
-  /// Leaves out what it cannot read. Calls OpenSSL only if there is a file.
+  /// Reads the dates, and skips files that it cannot read. Calls OpenSSL only
+  /// if there is a file.
   explicit certificate_dates(tls_files files = {});
 
-  /// The CA file is as good as its best certificate, and ours as good as the
-  /// worst link of its chain. One is `expiring` in the last fifth of its life,
-  /// but for 30 days at most.
+  /// The validity of the CA file, which is that of its best certificate, and of
+  /// our certificate, which is that of the worst link of its chain. A
+  /// certificate is `expiring` in the last fifth of its life, but for 30 days
+  /// at most.
   std::vector<certificate_term> terms() const;
 
 private:

@@ -13,8 +13,8 @@ namespace leasehold::internal {
 inline void prepare_for_foreign_host() {
   stores_block_signals = true;
   no_fork::enforce();
-  // Or `exit` frees what our threads still use. This has no effect once the
-  // process has used OpenSSL.
+  // Without this flag, `exit` frees parts of OpenSSL that our threads still
+  // use. It has no effect once the process has used OpenSSL.
   OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
 }
 

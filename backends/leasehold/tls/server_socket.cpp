@@ -60,7 +60,8 @@ void server_socket::write(std::string_view bytes, socket_deadline end) {
   if (send_all(fd_.get(), bytes, end))
     return;
   auto error = errno;
-  // A server that refuses our certificate says so before it closes.
+  // A server that refuses our certificate sends an alert before it closes.
+  // Reading that throws a more useful error.
   if (tls_)
     read_some();
   errno = error;
@@ -97,7 +98,8 @@ bool server_socket::read_some() {
     else
       unread_ += bytes;
   } catch (const std::runtime_error&) {
-    // The last words of a server come together with the end of the session.
+    // A server's last message may arrive together with the end of the TLS
+    // session, and must still be delivered.
     if (unread_.empty())
       throw;
   }

@@ -11,7 +11,8 @@
 namespace leasehold::internal {
 
 /// A connection to the server of a store, with or without TLS. Every wait ends
-/// at a deadline. Errors are std::runtime_error, and end its use.
+/// at a deadline. Errors are thrown as std::runtime_error, after which the
+/// socket must be discarded.
 class server_socket {
 public:
   /// Connects, and completes the handshake of `tls`, unless `stop` is readable.

@@ -17,15 +17,17 @@ class store_tls {
 public:
   store_tls(tls_files files, std::string server_name);
 
-  /// Takes `ssl-ca`, `ssl-cert`, `ssl-key` and `ssl-name`. Null if the URL has
-  /// none of them, unless its scheme `is_secure`. Touches no file.
+  /// Takes `ssl-ca`, `ssl-cert`, `ssl-key` and `ssl-name` from a URL. Returns
+  /// null if the URL has none of them and its scheme is not `is_secure`. Reads
+  /// no file.
   static std::shared_ptr<store_tls> take(url_reader& in, bool is_secure);
 
-  /// With the files as they are now.
+  /// Starts a TLS session with the current contents of the files.
   /// @throws certificate_error
   tls_session start(const std::string& host, std::string_view protocol = {});
 
-  /// Adds the URL parameter that may mend a `certificate_error`.
+  /// Extends the message of a `certificate_error` by the URL parameter that may
+  /// fix it.
   std::string explain(std::string problem) const;
 
 private:

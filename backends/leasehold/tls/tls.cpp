@@ -3,7 +3,7 @@
 
 #include "leasehold/support/descriptor.hpp"
 #include "leasehold/support/no_fork.hpp"
-#include "leasehold/support/passing_error.hpp"
+#include "leasehold/support/transient_error.hpp"
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
@@ -49,13 +49,15 @@ void check_readable(const std::string& role, const std::string& path) {
              "cannot be read: " + std::generic_category().message(errno));
   if (!S_ISREG(info.st_mode))
     bad_file(role, path, "is not a regular file");
-  // OpenSSL would report this like a file without a certificate.
+  // Detects a shortage of descriptors or memory, which OpenSSL would report
+  // like a file without a certificate.
   if (!descriptor{::open(path.c_str(), O_RDONLY | O_CLOEXEC)}
-      && may_pass(errno))
+      && is_transient_error(errno))
     throw std::system_error{errno, std::generic_category(), path};
 }
 
-/// What is not valid yet serves only where there is nothing to replace.
+/// Throws for an expired certificate. One that is not valid yet is accepted
+/// only if there are no usable old ones to keep.
 void check_dates(const certificate_dates& fresh, const certificate_dates& old) {
   auto before = old.terms();
   auto can_wait = !before.empty()
@@ -83,7 +85,8 @@ void load_identity(SSL_CTX* ctx, const tls_files& files, bool is_server) {
                        : "is not for clients; it needs the usage clientAuth");
 }
 
-/// OpenSSL knows only the places of the system that it was built for.
+/// Loads the system's CA certificates. OpenSSL knows only the paths of the
+/// system that it was built for, so the usual others are tried too.
 void trust_the_system(SSL_CTX* ctx) {
   SSL_CTX_set_default_verify_paths(ctx);
   if (::secure_getenv("SSL_CERT_FILE") != nullptr
@@ -101,8 +104,8 @@ void trust_the_system(SSL_CTX* ctx) {
   ERR_clear_error();
 }
 
-/// An issuer needs no revocation list, and one that is out of date still
-/// counts.
+/// A verification callback that accepts an issuer without a revocation list. A
+/// list that is out of date is still applied.
 int forgive_missing_lists(int is_ok, X509_STORE_CTX* check) {
   auto error = X509_STORE_CTX_get_error(check);
   if (is_ok != 0
@@ -131,14 +134,16 @@ std::shared_ptr<SSL_CTX> load_files(const tls_files& files, tls_role role) {
     ctx, role == tls_role::store_client ? TLS1_2_VERSION : TLS1_3_VERSION);
   SSL_CTX_set_verify(ctx, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
                      nullptr);
-  // Every connection has to show a certificate that is valid now.
+  // Sessions are never resumed, so that every connection has to show a
+  // certificate that is valid now.
   SSL_CTX_set_num_tickets(ctx, 0);
   SSL_CTX_set_session_cache_mode(ctx, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_mode(ctx, SSL_MODE_RELEASE_BUFFERS);
-  // A group may have an intermediate CA, without trusting all of its root's.
+  // Lets the CA file hold an intermediate CA alone, so that not everything
+  // under its root must be trusted.
   X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(ctx),
                               X509_V_FLAG_PARTIAL_CHAIN);
-  // OpenSSL would ask for a passphrase on the terminal.
+  // Without this callback, OpenSSL would ask for a passphrase on the terminal.
   SSL_CTX_set_default_passwd_cb(ctx, [](char*, int, int, void*) { return -1; });
   if (files.ca.empty())
     trust_the_system(ctx);
@@ -186,7 +191,8 @@ const tls_context& tls_context::current() {
   try {
     refresh();
   } catch (const std::runtime_error&) {
-    // The next connection tries again.
+    // The old files stay in use, and the next connection tries to load the new
+    // ones again.
   }
   return *this;
 }
@@ -240,7 +246,7 @@ bool tls_session::is_established() const {
 
 void tls_session::encrypt(std::string_view plain, std::string& out) {
   no_fork scope;
-  // Record by record, so that OpenSSL's buffer stays small.
+  // Encrypts one TLS record at a time, so that OpenSSL's buffer stays small.
   while (!plain.empty()) {
     auto part = plain.substr(0, record_bytes);
     if (SSL_write(native_.get(), part.data(), static_cast<int>(part.size()))

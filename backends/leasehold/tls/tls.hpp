@@ -26,8 +26,8 @@ enum class tls_role : std::uint8_t {
   /// Between our own processes: mutual TLS 1.3, with all three files.
   server,
   client,
-  /// To the server of a store: TLS 1.2 or later. Without a CA those of the
-  /// system count, and a certificate is optional.
+  /// To the server of a store: TLS 1.2 or later. Without a CA file the system's
+  /// authorities are trusted, and a client certificate is optional.
   store_client,
 };
 
@@ -37,16 +37,16 @@ public:
   /// @throws certificate_error
   tls_context(tls_files files, tls_role role);
 
-  /// Loads the files again if they have changed.
-  /// @throws certificate_error, or std::system_error in a shortage, and then
-  /// keeps the old ones.
+  /// Loads the files again if they have changed. After an error, the old ones
+  /// stay in use.
+  /// @throws certificate_error, or std::system_error if resources are short.
   void refresh();
 
-  /// As `refresh`, but the old files silently stay in use: the new ones may be
-  /// half written.
+  /// As `refresh`, but ignores errors and keeps the old files, because the new
+  /// ones may be half written.
   const tls_context& current();
 
-  /// Of the files in use.
+  /// The dates of the certificates in use.
   const certificate_dates& dates() const noexcept {
     return dates_;
   }
@@ -64,8 +64,8 @@ private:
 /// One side of one connection. Errors are std::runtime_error.
 class tls_session {
 public:
-  /// A client names the server that it expects; a server names nothing.
-  /// A client may offer a `protocol`, such as "h2".
+  /// A client passes the `server_name` that it expects, and a server passes an
+  /// empty one. A client may offer a `protocol`, such as "h2".
   tls_session(const tls_context& context, const std::string& server_name,
               std::string_view protocol = {});
 
@@ -77,7 +77,8 @@ public:
   /// @pre is_established()
   void encrypt(std::string_view plain, std::string& out);
 
-  /// Appends what the handshake or an alert has to send.
+  /// Appends the pending output, such as handshake messages or an alert, to
+  /// `out`.
   void drain(std::string& out);
 
 private:

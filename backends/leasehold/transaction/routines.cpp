@@ -54,7 +54,8 @@ sql_text schema_sql(dialect kind, const table_name& table) {
 std::vector<std::string> routine_statements(const sql_text& sql, bool replace) {
   auto result
     = sql.render_all(replace ? "create_routines replace" : "create_routines");
-  // Scripts split the printed schema where a semicolon ends a line.
+  // Adds a space after the semicolons inside a routine, because scripts split
+  // the printed schema where a semicolon ends a line.
   for (auto& stmt : result)
     stmt = replace_all(stmt, ";\n", "; \n");
   return result;
@@ -95,17 +96,17 @@ sql_text guard_sql(dialect kind, const table_name& table,
                    const std::string& work_column,
                    const std::string& token_column, bool keeps_token) {
   auto sql = schema_sql(kind, table);
-  auto mark = quote_of(kind);
-  sql.set("work", mark + work_column + mark);
+  auto quote_char = quote_of(kind);
+  sql.set("work", quote_char + work_column + quote_char);
   sql.set("work_name", work_column);
-  sql.set("token", mark + token_column + mark);
+  sql.set("token", quote_char + token_column + quote_char);
   sql.set("token_name", token_column);
   sql.set_flag("clears_token", !keeps_token);
-  sql.set("fence", named_after(table, "fence").quoted(mark));
+  sql.set("fence", named_after(table, "fence").quoted(quote_char));
   for (const auto* name :
        {"fence_check", "fence_write", "fence_insert", "fence_update",
         "fence_clear_insert", "fence_clear_update", "fence_index"})
-    sql.set(name, mark + named_after(table, name).base + mark);
+    sql.set(name, quote_char + named_after(table, name).base + quote_char);
   return sql;
 }
 

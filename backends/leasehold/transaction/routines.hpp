@@ -12,19 +12,22 @@
 
 namespace leasehold::internal {
 
-/// Stored in databases, and `checkpoint_in` recognizes it: never reword it.
+/// Never reword this text: it is stored in the routines of existing databases,
+/// and `checkpoint_in` recognizes it.
 inline constexpr std::string_view fenced_text
   = "the lease token is superseded or released; roll back and stop this work";
 
-/// A warning. Routines on a server that lack it are outdated.
+/// The warning that the routines raise under autocommit. Installed routines
+/// without this text count as outdated.
 inline constexpr std::string_view autocommit_warning
   = "the lease token protects no earlier write; turn autocommit off, and call "
     "this last in the transaction";
 
-/// By URL scheme or SOCI backend.
+/// The dialect for a URL scheme or for the name of a SOCI backend.
 std::optional<dialect> dialect_named(std::string_view name);
 
-/// TABLE_suffix. A name that would be too long is shortened, and stays unique.
+/// Returns the name TABLE_suffix. A name that would be too long is shortened,
+/// and stays unique.
 table_name named_after(const table_name& table, std::string_view suffix);
 
 /// The statements that create and check the schema, with its routines.
@@ -36,16 +39,18 @@ sql_text schema_sql(dialect kind, const table_name& table);
 std::vector<std::string> routine_statements(const sql_text& sql,
                                             bool replace = false);
 
-/// The tables, the statements that are called `extras`, and the routines.
+/// All statements of the schema: those for the tables, the templates named in
+/// `extras`, and those for the routines.
 std::vector<std::string>
 schema_statements(dialect kind, const table_name& table,
                   const std::vector<std::string_view>& extras = {});
 
-/// A warning, not an error: leases work without them.
+/// The result when the routines could not be created. It is only a warning,
+/// because leases work without them.
 backend::failure routines_missing(const table_name& table,
                                   const std::string& why);
 
-/// `routine` is "checkpoint" or "verify".
+/// The statement that calls a routine. `routine` is "checkpoint" or "verify".
 std::string routine_call(dialect kind, const table_name& table,
                          std::string_view routine, std::string_view arguments);
 
@@ -53,13 +58,13 @@ std::string routine_call(dialect kind, const table_name& table,
 /// token: `create_guard`, and `check_token` with its `arguments`. The column
 /// names must have been checked.
 ///
-/// A guard is a table with the highest token of each work ID, which refuses to
-/// go back, and triggers that copy the token of each written row into it. Its
-/// row lock orders the transactions of two holders.
+/// A guard has two parts. A table keeps the highest token of each work ID, and
+/// refuses a lower one. Triggers copy the token of each written row into that
+/// table, whose row lock orders the transactions of two holders.
 ///
-/// Unless the guard `keeps_token`, a row is stored with token 0. Otherwise an
-/// UPDATE that omits the token, as those of ORMs do if it seems unchanged,
-/// would pass with that of the row's last writer.
+/// Unless `keeps_token` is set, rows are stored with token 0. Otherwise an
+/// UPDATE that omits the token, as ORMs do if it seems unchanged, would pass
+/// with the token of the row's last writer.
 sql_text guard_sql(dialect kind, const table_name& table,
                    const std::string& work_column,
                    const std::string& token_column, bool keeps_token);

@@ -16,11 +16,11 @@ namespace {
 
 using internal::dialect;
 
-/// Absent for a call that only verifies.
+/// The state to store; absent for a call that only verifies.
 using new_state = std::optional<std::string_view>;
 
-/// With SOCI's placeholders. Bytes travel in hex where NUL, the character set
-/// or the SQL mode could change them.
+/// Builds the call of a routine, with SOCI's placeholders. Bytes are sent as
+/// hex where NUL, the character set or the SQL mode could change them.
 sql_statement make_call(dialect kind, const token& tok, new_state state,
                         std::string_view name) {
   internal::table_name table;
@@ -78,7 +78,8 @@ void run_call(soci::session& sql, const token& tok, new_state state,
     stmt.define_and_bind();
     stmt.execute(true);
   } catch (const soci::soci_error& e) {
-    // Further lines may show the row.
+    // Only the first line is kept, because further lines may show the row and
+    // its state.
     auto message = e.get_error_message();
     message = message.substr(0, message.find('\n'));
     auto is_fenced = message.find(internal::fenced_text) != std::string::npos;

@@ -8,8 +8,8 @@ namespace leasehold::internal {
 
 namespace {
 
-/// Up to the first blank that is outside of quotes. Those of ODBC are braces,
-/// in which "}}" stands for one.
+/// The length of the first word, which ends at a blank outside of quotes. ODBC
+/// quotes with braces, inside which "}}" stands for "}".
 std::size_t size_of_word(std::string_view text, bool is_odbc) {
   auto quote = '\0';
   for (std::size_t i = 0; i < text.size(); ++i) {
@@ -33,7 +33,8 @@ std::string quotes_of(std::string_view backend) {
                                                        : "single quotes";
 }
 
-/// ODBC has semicolons between its keys, and other names for these two.
+/// Appends the login in ODBC's syntax, which separates keys by semicolons and
+/// calls them UID and PWD.
 std::string with_odbc_login(std::string text, const backend::credentials& who) {
   for (auto [key, value] :
        {std::pair{"UID", &who.user}, {"PWD", &who.password}})
@@ -90,7 +91,7 @@ std::optional<url> parse_connection_string(std::string_view text,
       result.query.emplace_back("", word);
   }
   problem = "names no file; write soci:sqlite3://db=/absolute/path";
-  // SQLite would make a database for each session.
+  // Without a file, SQLite would give each session a database of its own.
   auto names_file = [](auto& x) {
     return is_one_of(x.first, {"", "db", "dbname"})
            && !is_one_of(x.second, {"", ":memory:"});

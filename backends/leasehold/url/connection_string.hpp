@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// URLs of the form soci:BACKEND://KEY=VALUE KEY='VALUE'. The backend stands in
-// `hosts`, and the words in `query`, where a word without a key has an empty
-// one.
+// Parses URLs of the form soci:BACKEND://KEY=VALUE KEY='VALUE'. The backend is
+// stored in `url::hosts`, and the pairs in `url::query`. A word without a key
+// gets an empty key.
 #pragma once
 
 #include "leasehold/backend/open.hpp"
@@ -14,7 +14,8 @@ namespace leasehold::internal {
 std::optional<url> parse_connection_string(std::string_view text,
                                            std::string& problem);
 
-/// The words for the backend, with `who` in place of the URL's own login.
+/// The connection string to pass to the backend, with `who` instead of the
+/// URL's own login.
 std::string connection_string(url x, const backend::credentials& who);
 
 /// The URL for messages. It shows only values that are known to be no secrets.

@@ -13,7 +13,8 @@
 
 namespace leasehold::internal {
 
-/// The code of a store, which a program has only if it links its library.
+/// The entry points of a store. A program has them only if it links that
+/// store's library.
 struct store_client {
   /// Reads a URL that has been through `tidy_url`. Connects to nothing. Throws
   /// `invalid_url`.
@@ -23,8 +24,9 @@ struct store_client {
   std::string_view library = {};
   std::string (*library_version)() = nullptr;
 
-  /// The URL of the database that a session of this kind is on. It ends with
-  /// `?` or `&`. Throws `invalid_url`, or as SOCI does.
+  /// Returns the store URL for the database that a SOCI session is connected
+  /// to. The URL ends with `?` or `&`. Throws `invalid_url`, or SOCI's
+  /// exceptions.
   std::string (*url_of)(soci::session&) = nullptr;
 };
 
@@ -37,7 +39,7 @@ struct store_driver {
   /// The server's default port. Empty if its URL has no hosts.
   std::string_view port;
 
-  /// How a program gets the client.
+  /// Tells the user how to enable this store in a program that lacks it.
   std::string advice;
 
   mutable std::atomic<const store_client*> client{nullptr};
@@ -46,9 +48,10 @@ struct store_driver {
 /// Makes URLs of `scheme` usable.
 void link_client(std::string_view scheme, const store_client& client);
 
-/// Heads the function in which a store's library calls `link_client`. It runs
-/// before the constructors of a program's global objects, which may open a
-/// store. The empty function is what a linker is told to keep (ADR 44).
+/// Begins the definition of the function in which a store's library calls
+/// `link_client`. It runs before the constructors of a program's global
+/// objects, which may open a store. The linker is told to keep the empty
+/// function, which pulls in this file (ADR 44).
 #define LEASEHOLD_STORE_LINK(name)                                             \
   extern "C" void leasehold_link_##name() {                                    \
   }                                                                            \
@@ -56,10 +59,10 @@ void link_client(std::string_view scheme, const store_client& client);
 
 std::span<const store_driver> store_drivers();
 
-/// By scheme or alias; null if there is none.
+/// Finds a driver by scheme or alias; null if there is none.
 const store_driver* find_driver(std::string_view scheme);
 
-/// Throws `invalid_url` if this program lacks it.
+/// Throws `invalid_url` if this program has not linked the driver's store.
 const store_client& client_of(const store_driver& driver);
 
 } // namespace leasehold::internal

@@ -99,7 +99,8 @@ store_source::of(soci::session& sql, store_options options,
     if (parameters.starts_with('?'))
       parameters.remove_prefix(1);
     auto url = internal::client_of(*driver).url_of(sql);
-    // First, or a mistake in them would be taken for a part of the password.
+    // The parameters go before the password. After it, a mistake in them would
+    // be reported as a part of the password.
     if (!parameters.empty())
       url.insert(url.find('?') + 1, std::string{parameters} + "&");
     url.pop_back();

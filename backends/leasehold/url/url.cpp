@@ -14,7 +14,7 @@ namespace leasehold::internal {
 
 namespace {
 
-/// Fails for a malformed escape and for %00.
+/// Percent-decodes `text`. Returns false for a malformed escape and for %00.
 bool decode(std::string_view text, std::string& out) {
   out = percent_decode(text);
   auto escapes = static_cast<std::size_t>(std::ranges::count(text, '%'));
@@ -35,8 +35,8 @@ bool take_suffix(std::string_view& text, std::string_view end) {
   return true;
 }
 
-/// Without what files and other programs leave around a value: blanks, line
-/// ends, a byte order mark, quotes.
+/// Strips what files and other programs leave around a value: blanks, line
+/// ends, a byte order mark and quotes.
 std::string_view bare(std::string_view text) {
   constexpr std::array<std::string_view, 7> blanks{
     " ", "\t", "\r", "\n", "\u00A0", "\u200B", "\uFEFF"};
@@ -51,7 +51,7 @@ std::string_view bare(std::string_view text) {
   };
   auto begins = [&](auto quote) { return take_prefix(text, quote); };
   trim();
-  // No URL begins with one.
+  // No URL begins with a quote, so any leading quote can be removed.
   while (std::any_of(quotes.begin(), quotes.end(), begins)) {
     for (auto quote : quotes)
       if (take_suffix(text, quote))
@@ -61,10 +61,10 @@ std::string_view bare(std::string_view text) {
   return text;
 }
 
-/// The path of a file with its home folder, as a shell would put it there.
+/// Cleans up the path of a sqlite: URL, and expands ~ as a shell would.
 std::string tidy_path(std::string_view text) {
-  // Stray characters would hide that a path is absolute, or join its folder
-  // name.
+  // Stray characters before a path would hide that it is absolute, or become
+  // part of its first folder's name.
   auto path = bare(text.substr(0, text.find('?')));
   auto is_hidden
     = !path.empty() && path[0] != text[0]
@@ -83,7 +83,7 @@ std::string tidy_path(std::string_view text) {
          + percent_encode(home, "/").append(text.substr(text.find('~') + 1));
 }
 
-/// Without the key that it was copied with, as in `url: sqlite:x.db`.
+/// Strips a key that was copied along with the URL, as in `url: sqlite:x.db`.
 std::string_view without_key(std::string_view text) {
   auto is_url = [](std::string_view x) {
     auto scheme = url_scheme(x);
@@ -112,7 +112,7 @@ std::string_view without_stray_end(std::string_view path) {
     again = false;
     for (auto stray : strays)
       again = take_suffix(path, stray) || again;
-    // One that was opened in the name belongs to it.
+    // A closing bracket is kept if the name has the opening one.
     for (auto pair : brackets)
       if (path.find(pair[0]) == std::string_view::npos)
         again = take_suffix(path, pair.substr(1)) || again;
@@ -120,14 +120,16 @@ std::string_view without_stray_end(std::string_view path) {
   return path;
 }
 
-/// An s after another name of the store asks for TLS, and stays.
+/// The main scheme for an alias of a store. A final s that asks for TLS is
+/// kept, so "valkeys" becomes "rediss".
 std::string usual_name(const store_driver& driver, std::string_view scheme) {
   auto is_secure = take_suffix(scheme, "s") && find_driver(scheme) == &driver;
   return std::string{driver.scheme} + (is_secure ? "s" : "");
 }
 
-/// Our form of the URLs that other Redis clients have, such as redis+sentinel.
-/// They disagree on what the path and the password mean, so none is guessed.
+/// Our spelling of a scheme that other Redis clients have, such as
+/// redis+sentinel, for an error message. Such URLs are not converted, because
+/// those clients disagree on what the path and the password mean.
 std::string redis_form_of(std::string_view scheme) {
   auto has = [&](auto part) { return scheme.find(part) != scheme.npos; };
   if (!has("redis") && !has("valkey") && scheme != "sentinel")
@@ -147,7 +149,7 @@ std::string redis_form_of(std::string_view scheme) {
 
 std::string tidy_url(std::string_view text) {
   text = bare(text);
-  // A whole line of an environment file.
+  // The user may have pasted a whole line of an environment file.
   if (take_prefix(text, "LEASEHOLD_STORE="))
     text = bare(text);
   text = without_key(text);
@@ -156,8 +158,9 @@ std::string tidy_url(std::string_view text) {
   if (scheme.empty())
     return std::string{text};
   text.remove_prefix(scheme.size() + 1);
-  // SQLAlchemy names a client library after a plus. For other stores than the
-  // SQL servers, such a suffix changes the meaning.
+  // Drops the client library that SQLAlchemy names after a plus, as in
+  // postgresql+psycopg2. For other stores than the SQL servers, such a suffix
+  // changes the meaning, and stays.
   if (auto* driver = find_driver(scheme.substr(0, scheme.find('+'))))
     if (scheme.find('+') == std::string::npos
         || driver->scheme.ends_with("sql"))
@@ -169,14 +172,16 @@ std::string tidy_url(std::string_view text) {
 corrected_url strip_typos(std::string_view url) {
   constexpr auto none = std::string_view::npos;
   constexpr std::string_view scheme = "sqlite:";
-  // A comment, or the options that follow. Folders may have names like those.
+  // Cuts off a pasted comment or command-line options. " --" counts only after
+  // the last slash, because a folder's name may contain it.
   auto last = url.rfind('/') + 1;
   auto text = url.substr(0, std::min(url.find(" #"), url.find(" --", last)));
   auto path = text.substr(0, text.find('?'));
   std::string query{text.substr(path.size())};
   auto whole = path.substr(0, path.find_last_not_of('/') + 1);
   auto start = std::max(whole.rfind('/') + 1, scheme.size());
-  // Others that end with a slash are folders.
+  // A final slash is dropped after a name with a dot, which is probably a file.
+  // Other paths that end with a slash are folders.
   if (whole.find('.', start) != none)
     path = whole;
   else
@@ -184,7 +189,7 @@ corrected_url strip_typos(std::string_view url) {
   std::string folder{path.substr(0, start)};
   auto name = bare(path.substr(start));
   auto certain = folder + std::string{name} + query;
-  // Parameters behind something else than a question mark.
+  // Finds parameters that follow another separator than a question mark.
   for (std::string_view key : {"table=", "layout="})
     if (auto pos = name.find(key);
         pos != none && pos != 0
@@ -229,24 +234,26 @@ std::string explain_scheme(std::string_view text) {
     = scheme.empty() || !text.substr(scheme.size() + 1).starts_with("//");
   std::string line;
   if (is_missing) {
-    // In front of an @, and behind a ?, there may be a password.
+    // The message omits the text before an @ and after a ?, which may contain a
+    // password.
     auto at = text.rfind('@');
-    auto place = text.substr(at == std::string_view::npos ? 0 : at + 1);
-    place = place.substr(0, place.find('?'));
+    auto location = text.substr(at == std::string_view::npos ? 0 : at + 1);
+    location = location.substr(0, location.find('?'));
     auto is_typo = !nearest(std::vector<std::string>{"sqlite"}, scheme).empty();
-    line = place.starts_with('/') ? "sqlite://"
-           : is_file || place.starts_with('.')
-               || (place.ends_with(".db") && !is_typo)
+    line = location.starts_with('/') ? "sqlite://"
+           : is_file || location.starts_with('.')
+               || (location.ends_with(".db") && !is_typo)
              ? "sqlite:"
              : "";
     for (auto& driver : store_drivers())
       if (!driver.port.empty()
-          && place.find(std::string{":"}.append(driver.port)) != place.npos)
+          && location.find(std::string{":"}.append(driver.port))
+               != location.npos)
         line = std::string{driver.scheme} + "://";
-    if (!line.empty() && printable(place).size() == place.size() + 2)
+    if (!line.empty() && printable(location).size() == location.size() + 2)
       return "the store URL does not start with a scheme; write " + line
              + (at == std::string_view::npos ? "" : "USER:PASSWORD@")
-             + std::string{place};
+             + std::string{location};
   }
   std::string known;
   std::vector<std::string> candidates;
@@ -298,9 +305,10 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
   if (auto hash = text.find('#'); hash != std::string_view::npos)
     return fail("contains a #; write %23");
   std::string_view query;
-  if (auto mark = text.find('?'); mark != std::string_view::npos) {
-    query = text.substr(mark + 1);
-    text = text.substr(0, mark);
+  if (auto question_mark = text.find('?');
+      question_mark != std::string_view::npos) {
+    query = text.substr(question_mark + 1);
+    text = text.substr(0, question_mark);
   }
   if (text.starts_with("//")) {
     result.has_authority = true;

@@ -29,8 +29,8 @@ url_reader::url_reader(std::string_view text,
   if (!parts)
     refuse(problem);
   url::operator=(std::move(*parts));
-  // Comes first: an & in a password turns the rest of it into parameters, which
-  // other errors would show.
+  // This check comes first: an unescaped & in a password turns the rest of it
+  // into parameters, which other errors would show.
   for (auto& item : query)
     if (is_secret_parameter(item.first) && !allows_secret_parameters)
       refuse("has a parameter " + printable(item.first)
@@ -185,7 +185,8 @@ std::string url_reader::database(const std::string& example) const {
     refuse("needs two slashes, as in " + example);
   for (auto& each : split(hosts, ','))
     if (auto [host, port] = split_address(each); port)
-      // After a second colon, the port is no number.
+      // An address with a second colon is refused like a port that is not a
+      // number.
       check_port(split_address(host).port ? "" : *port);
   auto name = path.substr(path.empty() ? 0 : 1);
   if (name.ends_with('/'))
@@ -201,8 +202,8 @@ url_reader::address url_reader::single_host() const {
   if (hosts.find('%') != std::string::npos)
     refuse(
       "has a % in its host; for a Unix socket write ?socket=/path/to/socket");
-  auto place = split_address(hosts);
-  return {place.bare_host(), std::string{place.port.value_or("")}};
+  auto parts = split_address(hosts);
+  return {parts.bare_host(), std::string{parts.port.value_or("")}};
 }
 
 void url_reader::show(const std::string& key, std::string_view value) {

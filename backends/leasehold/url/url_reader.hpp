@@ -13,7 +13,8 @@
 
 namespace leasehold::internal {
 
-/// Becomes `config_invalid` in `store_source::parse`. Contains no secret.
+/// An error in a URL, which `store_source::parse` reports as `config_invalid`.
+/// The message contains no secret.
 struct invalid_url : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
@@ -34,14 +35,15 @@ public:
   url_reader(std::string_view text, const backend::store_options& options,
              bool allows_secret_parameters = false);
 
-  /// The text continues "store URL SCHEME: ".
+  /// Throws `invalid_url` with the message "store URL SCHEME: " followed by
+  /// `what`.
   [[noreturn]] void refuse(const std::string& what) const;
 
   bool has(std::string_view key) const;
 
   std::string take(std::string_view key, std::string_view fallback);
 
-  /// A parameter with two possible values. Returns whether it is `other`.
+  /// Takes a parameter with two possible values. Returns whether it is `other`.
   bool take_switch(const std::string& key, const std::string& fallback,
                    const std::string& other);
 
@@ -51,7 +53,8 @@ public:
   /// Takes `layout`, and for plain locks the prefix of the keys.
   std::optional<lock_layout> take_lock_prefix();
 
-  /// Takes `table`, `tokens` and `history`. Call it after one of the two above.
+  /// Takes `table`, `tokens` and `history`. Call it after `take_lock_columns`
+  /// or `take_lock_prefix`.
   void take_table(dialect kind, table_options& out);
 
   /// Takes `password-file`. Returns where the user and the password come from.
@@ -63,7 +66,8 @@ public:
   /// database.
   std::string database(const std::string& example) const;
 
-  /// For drivers that connect to one host, or to a `socket`.
+  /// The URL's only host, for drivers that connect to one host or to a
+  /// `socket`.
   address single_host() const;
 
   /// Adds a parameter to the URL for messages.
@@ -83,7 +87,8 @@ private:
   const backend::store_options& options_;
   std::string default_table_;
 
-  // Each parameter starts with "&". Those of the layout come last.
+  // The parameters of the URL for messages, each starting with "&". Those of
+  // the layout are shown last.
   std::string shown_;
   std::string shown_layout_;
 };

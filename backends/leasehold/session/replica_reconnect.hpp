@@ -5,12 +5,13 @@
 
 namespace leasehold::internal {
 
-/// After a switchover, the old primary goes on answering lists from its old
-/// data. So a session that only reads connects anew while it is on a replica.
-class replica_stay {
+/// Makes a session that only lists reconnect every two seconds while it is on a
+/// replica. After a switchover, the old primary would go on answering lists
+/// from its old data.
+class replica_reconnect {
 public:
-  /// Call it with each listing. Returns whether to drop the connection.
-  bool ends_after(const listing& got) {
+  /// Call this with each listing. Returns whether to drop the connection.
+  bool is_due_after(const listing& got) {
     if (!got.is_replica || limit_clock::now() < until_)
       return false;
     until_ = limit_clock::now() + std::chrono::seconds{2};
