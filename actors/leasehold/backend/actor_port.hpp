@@ -12,10 +12,10 @@
 
 namespace leasehold::fleet {
 
-/// The settings of a LEASE that its pools and runners need. Constant, so that
-/// any thread may read it.
+/// The settings of a LEASE that its pools and runners need. They never change,
+/// so any thread may read them.
 struct lease_facts {
-  /// Weak, since the LEASE lets go of its store when it ends.
+  /// A weak reference, because the LEASE drops its store when it ends.
   caf::actor_addr store_address;
   duration store_timeout;
   duration ttl;
@@ -24,10 +24,11 @@ struct lease_facts {
   peers_ptr peers;
 };
 
-/// Null for a user's own implementation of the interface.
+/// The settings of `lease`; null if a user has implemented that interface.
 const lease_facts* facts_of(const lease_actor& lease);
 
-/// The port of an actor whose interface `Handle` accepts `wake`.
+/// Implements `port` (the store and the clock) for an actor whose interface
+/// `Handle` accepts `wake`.
 template <class Handle>
 class actor_port final : public port {
 public:
@@ -42,7 +43,8 @@ public:
     // nop
   }
 
-  /// Called after each callback. May be null.
+  /// Called after each callback that delivers an answer of the store. May be
+  /// null.
   std::function<void()> after_answer;
 
   const backend_actor& store() const {
@@ -79,22 +81,23 @@ public:
                    });
   }
 
-  void get_look(internal::look_request terms, on_look then) override {
+  void get_snapshot(internal::look_request terms, on_snapshot then) override {
     post(self_, terms)
-      .request(looks().actor, caf::infinite)
+      .request(reader().actor, caf::infinite)
       .then([this,
              then](const internal::look_reply& reply) { pass_on(then, reply); },
             [this, then](const caf::error& why) {
-              pass_on(then, failed_look(why, now()));
+              pass_on(then, failed_snapshot(why, now()));
             });
   }
 
   moment next_poll(duration interval) override {
-    auto start = looks().first_poll;
+    auto start = reader().first_poll;
     return start + ((now() - start) / interval + 1) * interval;
   }
 
-  /// Call it on each `wake`. Returns whether a tick is due.
+  /// The actor calls this on each `wake` message. Returns whether the time that
+  /// `wake_at` has asked for has come.
   bool on_wake() {
     auto is_due = false;
     requests_.look(self_, Handle{self_});
@@ -121,7 +124,7 @@ private:
       after_answer();
   }
 
-  const snapshot_reader& looks() {
+  const snapshot_reader& reader() {
     if (!snapshot_reader_)
       snapshot_reader_ = snapshot_reader_for(self_->system(), store(), limit_);
     return *snapshot_reader_;

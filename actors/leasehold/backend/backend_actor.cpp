@@ -30,7 +30,8 @@ std::vector<backend::outcome> all_failed(std::size_t n, ec code,
     n, failed_with<backend::outcome>(code, detail));
 }
 
-/// Moves `count` items from `next` on, all at once if these are all there are.
+/// Moves `count` items out of `all`, starting at index `next`. If that is all
+/// of them, the whole vector is moved.
 template <class T>
 std::vector<T> take(std::vector<T>& all, std::size_t& next, std::size_t count) {
   if (count == all.size())
@@ -50,8 +51,9 @@ std::size_t count_of(const std::vector<backend::operation>& ops,
 
 constexpr const char* threw_text = "the store threw an exception";
 
-/// Stores promise not to throw; one that breaks that promise must not take the
-/// actor, and with it every lease of the process, down.
+/// Turns an exception into a failed result. Stores promise not to throw, but
+/// one that does must not end the actor, and with it every lease of the
+/// process.
 template <class Result, class Call>
 Result guarded(Call call) {
   try {
@@ -83,7 +85,8 @@ public:
       post_anon(whom, freed{{work_ids.begin(), work_ids.end()}});
       return false;
     });
-    // The thread may outlive the actor system, but its logger must not.
+    // The listener's thread may outlive the actor system, so it must not keep
+    // that system's logger.
     forget_system();
   }
 
@@ -108,11 +111,13 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
     [this](store_request& request) -> caf::result<store_reply> {
       plan_flush();
       request.not_after = limit_here(this, request.not_after);
-      // A request without a sender may be the last before an exit message.
+      // A request without a sender must not wait for a batch to fill: an exit
+      // message may follow right behind it.
       auto is_urgent = !current_sender()
                        || count_of(request.ops, backend::op_kind::renew) > 0;
       auto remote_sender = is_remote(this, current_sender());
-      // Last, because a promise takes the sender out of the message.
+      // The promise is made last, because it takes the sender out of the
+      // current message.
       auto promise = make_response_promise<store_reply>();
       queue_.push_back({std::move(request), promise, remote_sender, is_urgent});
       return promise;
@@ -158,7 +163,8 @@ void backend_serializer::subscribe(const watch_freed& request) {
       listener_ = store_->listen(
         [hub = hub_](std::span<const std::string> ids) { hub->tell(ids); });
     } catch (const std::exception&) {
-      // For example, out of threads. Waiters still poll.
+      // The listener cannot start, for example for lack of threads. Waiters
+      // then find free leases by polling.
     }
   }
   hub_->add(request.whom);
@@ -182,7 +188,8 @@ std::size_t backend_serializer::put_acquires_last() {
   if (std::ranges::all_of(queue_, goes_first)
       || std::ranges::none_of(queue_, releases))
     return 0;
-  // Operations on one work ID keep their order.
+  // Operations on the same work ID must keep their order, so nothing is moved
+  // if a work ID occurs twice.
   std::unordered_set<std::string_view> work_ids;
   for (auto& x : queue_)
     for (auto& op : x.request.ops)
@@ -245,7 +252,8 @@ void backend_serializer::run_batch(std::size_t spared) {
   auto batch = take_batch(spared);
   if (batch.empty())
     return;
-  // Mostly it is one request, and nothing moves.
+  // Join the operations of all requests. Most batches have only one request,
+  // and the loop then does nothing.
   std::vector<std::size_t> counts;
   auto ops = std::move(batch.front().request.ops);
   counts.push_back(ops.size());
@@ -260,7 +268,8 @@ void backend_serializer::run_batch(std::size_t spared) {
   auto began = clock().now();
   auto outcomes = execute(ops);
   auto now = clock().now();
-  // Before the answers, so that this flush comes ahead of the next calls.
+  // The flush is planned before the replies go out, so that it is in the
+  // mailbox ahead of the callers' next requests.
   if (store_->may_wait()
       && wait_.begin(ops.size() - count_of(ops, backend::op_kind::renew),
                      now - began, now.time_since_epoch()))

@@ -14,7 +14,8 @@
 namespace leasehold::internal {
 
 using backend_impl = backend_actor::extend_with<typed_actor<
-  // To itself: send the queued requests to the store; a wait is over.
+  // To itself: `flush` sends the queued requests to the store, and `wake` ends
+  // the wait for a batch to fill.
   caf::result<void>(flush), caf::result<void>(wake)>>;
 
 class freed_hub;
@@ -47,19 +48,20 @@ private:
     store_request request;
     caf::typed_response_promise<store_reply> promise;
     bool remote_sender = false;
-    /// It ends a batch_wait.
+    /// The request must not wait for a batch to fill: see batch_wait.
     bool is_urgent = false;
     bool was_put_last = false;
   };
 
   bool is_late(actor_time not_after);
 
-  /// Moves acquires behind queued releases, once, and returns the number of
-  /// requests moved. Those who release will acquire next, and join them.
+  /// Moves queued acquires behind queued releases, each at most once, and
+  /// returns the number of requests moved. The callers that release will
+  /// acquire next, and can then share a batch with the moved acquires.
   std::size_t put_acquires_last();
 
-  /// Refuses the requests whose time is up, and leaves them out. The last
-  /// `spared` ones stay in the queue.
+  /// Takes the next batch from the queue, and fails the requests whose deadline
+  /// has passed. The last `spared` requests stay in the queue.
   std::vector<waiting> take_batch(std::size_t spared);
 
   void plan_flush();
@@ -77,14 +79,15 @@ private:
 
   backend::store_ptr store_;
   std::shared_ptr<freed_hub> hub_;
-  /// Ends before the store does.
+  /// Declared after `store_`, so that it is destroyed before the store.
   std::unique_ptr<backend::listener> listener_;
   std::deque<waiting> queue_;
   bool expects_flush_ = false;
   batch_wait wait_;
   alarms<int> alarm_;
-  /// The request IDs of grants whose undo got no answer. The release may still
-  /// take effect, so a retry must not recover such a grant.
+  /// The request IDs of late grants whose release was not confirmed. That
+  /// release may still take effect, so a repeated acquire must not get the same
+  /// grant back.
   std::set<std::int64_t> spent_requests_;
 };
 

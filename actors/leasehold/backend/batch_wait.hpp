@@ -11,21 +11,23 @@
 
 namespace leasehold::internal {
 
-/// The rule by which batches fill: a session that has answered several calls
-/// waits for as many new ones, but no longer than those took. See ADR 74.
+/// Decides how long a BACKEND waits for a batch to fill. After it has answered
+/// a batch of several calls, it waits for as many new calls, but no longer than
+/// that batch took. See ADR 74.
 class batch_wait {
 public:
-  /// A span, or a point on the actor clock.
+  /// A duration, or a point in time on the actor clock.
   using time = std::chrono::nanoseconds;
 
-  /// Smaller batches gain nothing from a wait.
+  /// After a batch with fewer calls than this, a wait gains nothing.
   static constexpr std::size_t least_calls = 4;
   static constexpr time longest = std::chrono::milliseconds{5};
 
   enum class verdict : std::uint8_t { go, wait, filled };
 
-  /// Returns whether a wait begins. The next `judge` must then count only what
-  /// had arrived before these calls were answered.
+  /// Call it after a batch of `calls` that `took` so long. Returns whether a
+  /// wait begins. The next `judge` must then count only the operations that had
+  /// arrived before this batch was answered.
   bool begin(std::size_t calls, time took, time now) {
     answered_ = wanted_ = 0;
     if (calls < least_calls || calls >= statement_rows || took <= time::zero())
@@ -39,7 +41,7 @@ public:
     return true;
   }
 
-  /// What to do with so many queued operations.
+  /// Decides whether to send the `queued` operations now, or to wait for more.
   verdict judge(std::size_t queued, time now) {
     if (answered_ > 0)
       wanted_ = std::min(queued + std::exchange(answered_, 0), statement_rows);
@@ -51,8 +53,8 @@ public:
       misses_ = std::max(misses_ - 1, 0);
       return verdict::filled;
     }
-    // Callers that arrive by chance gain nothing, so each wait in vain doubles
-    // the number of batches that go without one, up to 64.
+    // Callers that arrive at random gain nothing from a wait. So each wait that
+    // times out doubles the number of batches that skip the wait, up to 64.
     misses_ = std::min(misses_ + 1, 8);
     skips_ = (1 << misses_) / 4;
     return verdict::go;

@@ -14,12 +14,14 @@ namespace leasehold::internal {
 inline constexpr std::size_t statement_rows = 256;
 
 /// Limits the load that an actor has in flight to what the store has recently
-/// answered in an eighth of its timeout. The rest of a burst queues in the
-/// actor, where no timeout runs. After a failure it admits a quarter of what
-/// has failed. One operation always passes, whatever its size.
+/// answered within an eighth of its timeout. The rest of a burst queues in the
+/// actor, where no timeout runs. After a failure, the limit drops to a quarter
+/// of the load that was in flight. One operation always passes, whatever its
+/// size.
 class flow_limit {
 public:
-  /// Only failures take the limit below this, since a store may be far away.
+  /// The lower and upper bound of the limit. Only failures take the limit below
+  /// `least`, since slow answers may just mean that the store is far away.
   static constexpr std::size_t least = 1024;
   static constexpr std::size_t most = 16 * least;
 
@@ -31,7 +33,8 @@ public:
   /// A request in flight.
   struct ticket {
     std::size_t load = 0;
-    /// Including the requests before it.
+    /// The load of this request plus that of the requests which were in flight
+    /// when it was sent.
     std::size_t total = 0;
   };
 
@@ -43,15 +46,16 @@ public:
     // nop
   }
 
-  /// Starts lower, since even a few large states may fill a narrow link.
+  /// A limit for operations that carry states. It starts lower, since even a
+  /// few large states may saturate a slow network link.
   static flow_limit for_states(duration store_timeout) {
     flow_limit result{store_timeout};
     result.limit_ = result.least_ = least / 8;
     return result;
   }
 
-  /// Whether an operation of `load` may follow those in flight, and others of
-  /// the load `taken`.
+  /// Whether an operation of `load` fits under the limit, beside the load in
+  /// flight and the load `taken` for the request that is being built.
   bool admits(std::size_t taken, std::size_t load = 1) const noexcept {
     return used_ + taken == 0 || used_ + taken + load <= limit_;
   }
@@ -65,7 +69,8 @@ public:
     return {load, used_};
   }
 
-  /// `has_failed`: the store did not answer all of the request.
+  /// Adjusts the limit to how long a request `took`. `has_failed` means that
+  /// the store did not answer all of its operations.
   void end(const ticket& sent, std::chrono::duration<double> took,
            bool has_failed) noexcept {
     used_ -= sent.load;
@@ -81,11 +86,13 @@ public:
                  / std::max(took.count(), 1e-9),
                static_cast<double>(most)));
     if (limit_ < least_) {
-      // It feels its way up as long as answers come well within the timeout.
+      // After a failure, the limit grows step by step as long as answers come
+      // well within the timeout.
       auto step = took < 4 * target_ ? limit_ / 16 : 0;
       limit_ = std::min(std::max(2 * fits, limit_ + step), least_);
     } else if (sent.total >= least_ / 2 || took >= target_) {
-      // A small request measures latency, not throughput.
+      // Only a large or slow request changes the limit. A small, fast one
+      // measures the store's latency, not its throughput.
       limit_ = std::max(fits, least_);
     }
   }

@@ -14,7 +14,7 @@ namespace leasehold::internal {
 
 namespace {
 
-// A request that was split over several BACKENDs.
+// Collects the replies to a request that was split over several BACKENDs.
 struct gathering {
   caf::typed_response_promise<store_reply> promise;
   store_reply reply;
@@ -47,7 +47,8 @@ router::behavior_type router::make_behavior() {
       return post(this, std::move(request)).delegate(to);
     },
     [this](list_request& request) -> caf::result<backend::listing> {
-      // Work waits for the wishes, so they must not queue behind a sweep.
+      // Work cannot start until the wishes (operators' requests) have been
+      // listed, so that list must not queue behind a sweep in `bulk_`.
       auto& to = request.query.prefix.starts_with(reserved_prefix)
                    ? workers_.front()
                    : bulk_;
@@ -61,8 +62,8 @@ router::behavior_type router::make_behavior() {
 }
 
 void router::on_exit() {
-  // Anonymous: an actor that ends because nobody refers to it any more has no
-  // execution context left to send from.
+  // The exit messages have no sender: an actor that ends because nobody refers
+  // to it any more has no execution context left to send from.
   for (auto& worker : workers_)
     caf::anon_send_exit(worker, caf::exit_reason::user_shutdown);
   caf::anon_send_exit(renewals_, caf::exit_reason::user_shutdown);
@@ -90,7 +91,8 @@ session_map::parts_of(const std::vector<backend::operation>& ops) const {
                     return destination(op) == first;
                   }))
     return parts;
-  // Operations on one work ID keep their order, so a renewal joins the others.
+  // Operations on one work ID must keep their order. So a renewal goes to the
+  // BACKEND of the other operations on its work ID, if there are any.
   std::unordered_map<std::string_view, std::size_t> chosen;
   if (std::ranges::count(ops, backend::op_kind::renew,
                          &backend::operation::kind)
@@ -110,7 +112,8 @@ caf::result<store_reply> router::split(store_request& request,
   auto whole = std::make_shared<gathering>();
   whole->reply.outcomes.resize(request.ops.size());
   whole->missing = parts.size();
-  // The parts come from here.
+  // This actor is the sender of the parts, so their deadline must be on the
+  // clock of this process.
   auto not_after = limit_here(this, request.not_after);
   auto finish_part
     = [whole, remote_sender = is_remote(this, current_sender())] {
@@ -120,7 +123,8 @@ caf::result<store_reply> router::split(store_request& request,
           drop_reasons(whole->reply);
         whole->promise.deliver(std::move(whole->reply));
       };
-  // Only now, because a promise takes the sender out of the message.
+  // The promise is made only now, because it takes the sender out of the
+  // current message.
   whole->promise = make_response_promise<store_reply>();
   for (auto& [index, indexes] : parts) {
     store_request part;

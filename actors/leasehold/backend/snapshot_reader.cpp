@@ -19,7 +19,8 @@ using internal::look_reply;
 using internal::look_request;
 
 using snapshot_reader_impl = snapshot_reader_actor::extend_with<typed_actor<
-  // To itself: begin a look; the store has answered; an alarm is due.
+  // To itself: `flush` begins a read, `look_reply` brings the store's answer,
+  // and `wake` checks the timeout.
   caf::result<void>(internal::flush), caf::result<void>(look_reply),
   caf::result<void>(internal::wake)>>;
 
@@ -27,8 +28,8 @@ moment time_in(caf::actor_system& sys) {
   return std::chrono::floor<moment>(sys.clock().now().time_since_epoch());
 }
 
-look_reply completed_look(look x, caf::expected<backend::listing> got,
-                          moment now) {
+look_reply completed_snapshot(snapshot x, caf::expected<backend::listing> got,
+                              moment now) {
   x.ended = now;
   x.records = got ? std::move(*got)
                   : internal::failed_with<backend::listing>(
@@ -36,7 +37,7 @@ look_reply completed_look(look x, caf::expected<backend::listing> got,
   x.all = to_view_by_group(x.records);
   if (x.has_members)
     x.stale = leftovers(x.records);
-  return {std::make_shared<look>(std::move(x))};
+  return {std::make_shared<snapshot>(std::move(x))};
 }
 
 class fleet_reader : public snapshot_reader_impl::base {
@@ -58,7 +59,8 @@ protected:
             meets(last.get(), terms))
           return look_reply{last};
         auto promise = make_response_promise<look_reply>();
-        // The requests that are in the mailbox share the look.
+        // The read begins with a message to itself, so that the requests which
+        // are already in the mailbox share its snapshot.
         if (!open_ && for_next_.empty())
           post(this, internal::flush{}).send(snapshot_reader_impl{this});
         (meets(open_.get(), terms) ? for_open_ : for_next_)
@@ -83,14 +85,14 @@ private:
     bool needs_members;
   };
 
-  static bool meets(const look* x, const look_request& terms) {
+  static bool meets(const snapshot* x, const look_request& terms) {
     return x != nullptr && (x->has_members || !terms.needs_members)
            && x->serial > terms.after_serial && x->began >= terms.not_before;
   }
 
   void begin() {
     for_open_ = std::exchange(for_next_, {});
-    open_ = std::make_unique<look>();
+    open_ = std::make_unique<snapshot>();
     open_->serial = ++serial_;
     open_->began = time_in(system());
     open_->has_members = std::ranges::any_of(for_open_, &reader::needs_members);
@@ -100,30 +102,30 @@ private:
     // A fallback: the store normally reports its own timeout first.
     alarm_.set(0, clock().now() + limit_ + std::chrono::seconds{1});
     alarm_.arm(this, snapshot_reader_impl{this});
-    // Readers reckon the store's clock from the time of the answer, so that
-    // time must be taken without a wait for the scheduler.
+    // Pollers estimate the store's clock from the time of the answer. So a
+    // callback takes that time at once, without waiting for the scheduler.
     internal::ask_then<backend::listing>(
       store_,
       list_request{std::move(query), internal::limit_for(this, store_, limit_)},
       [self = snapshot_reader_impl{this}, x = *open_](auto got) {
-        post_anon(self, completed_look(x, std::move(got),
-                                       time_in(self->home_system())));
+        post_anon(self, completed_snapshot(x, std::move(got),
+                                           time_in(self->home_system())));
       });
   }
 
   void give_up_if_overdue() {
     if (alarm_.pop_due(clock().now()))
       conclude(
-        completed_look(*open_,
-                       internal::failed_with<backend::listing>(
-                         ec::unavailable, "the store did not answer within "
-                                            + format_duration(limit_)),
-                       time_in(system()))
+        completed_snapshot(*open_,
+                           internal::failed_with<backend::listing>(
+                             ec::unavailable, "the store did not answer within "
+                                                + format_duration(limit_)),
+                           time_in(system()))
           .got);
     alarm_.arm(this, snapshot_reader_impl{this});
   }
 
-  void conclude(const std::shared_ptr<const look>& x) {
+  void conclude(const std::shared_ptr<const snapshot>& x) {
     if (!open_ || open_->serial != x->serial)
       return;
     open_.reset();
@@ -150,10 +152,11 @@ private:
   duration limit_;
   internal::alarms<int> alarm_;
   std::uint64_t serial_ = 0;
-  /// The look in flight, the last one, and the last one with members.
-  std::unique_ptr<look> open_;
-  std::shared_ptr<const look> last_;
-  std::shared_ptr<const look> last_whole_;
+  /// The snapshot that is being read, the last one, and the last one that
+  /// includes the members.
+  std::unique_ptr<snapshot> open_;
+  std::shared_ptr<const snapshot> last_;
+  std::shared_ptr<const snapshot> last_whole_;
   std::vector<reader> for_open_;
   std::vector<reader> for_next_;
 };
@@ -188,10 +191,10 @@ snapshot_reader_for(caf::actor_system& sys, const backend_actor& store,
   return result;
 }
 
-look_reply failed_look(const caf::error& why, moment now) {
-  look x;
+look_reply failed_snapshot(const caf::error& why, moment now) {
+  snapshot x;
   x.began = now;
-  return completed_look(std::move(x), why, now);
+  return completed_snapshot(std::move(x), why, now);
 }
 
 } // namespace leasehold::fleet

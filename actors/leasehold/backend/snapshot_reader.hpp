@@ -1,29 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/fleet/look.hpp"
+#include "leasehold/fleet/snapshot.hpp"
 #include "leasehold/messages.hpp"
 
 namespace leasehold::fleet {
 
-/// Reads the fleet with at most one list in flight, and hands the same
-/// immutable look to all who ask. A failure of the store is inside the look.
+/// Reads the fleet's records with at most one list in flight, and hands the
+/// same immutable snapshot to all who ask. If the store fails, the snapshot
+/// holds the error.
 using snapshot_reader_actor
   = typed_actor<caf::result<internal::look_reply>(internal::look_request)>;
 
 struct snapshot_reader {
   snapshot_reader_actor actor;
-  /// Readers count their intervals from here, and so ask at the same moments.
+  /// All pollers count their intervals from this moment. So they ask at the
+  /// same times, and share one snapshot.
   moment first_poll;
 };
 
-/// Finds or spawns the SNAPSHOT_READER of all who use `store` with this time
-/// limit. It ends with the last of them.
+/// Finds or spawns the SNAPSHOT_READER that all users of `store` with this time
+/// limit share. It ends when the last pointer to it is dropped.
 std::shared_ptr<const snapshot_reader>
 snapshot_reader_for(caf::actor_system& sys, const backend_actor& store,
                     duration limit);
 
-/// Stands for the reply of a SNAPSHOT_READER that has failed.
-internal::look_reply failed_look(const caf::error& why, moment now);
+/// A reply whose snapshot holds the error `why`, for use when the request to a
+/// SNAPSHOT_READER has failed.
+internal::look_reply failed_snapshot(const caf::error& why, moment now);
 
 } // namespace leasehold::fleet

@@ -29,8 +29,8 @@ constexpr retry_policy entity_retries{50ms, 500ms, 0.2};
 // How long a worker has to end after stop_mode::now.
 constexpr duration hurried_grace = 500ms;
 
-// Workers that are stopped at the same time. The scheduler of CAF 0.17 walks
-// its whole queue for each job that it steals.
+// The most workers that are stopped at the same time. More would be slow, as
+// the scheduler of CAF 0.17 walks its whole queue for each job that it steals.
 constexpr std::size_t max_stopping = 1024;
 
 std::size_t index_of_phase(entity_phase x) {
@@ -120,17 +120,18 @@ entity_effect activation::advance(host_time now) {
   }
 }
 
-host_time activation::next_look(host_time now) const {
+host_time activation::next_advance(host_time now) const {
   auto result = queue_.first_deadline();
-  // What a time in the past has not moved waits for some message.
+  // Times in the past need no timer: if they have not moved the entity on, it
+  // is waiting for a message.
   for (auto when : {due_, quiet_at_})
     if (when > now)
       result = std::min(result, when);
   return result;
 }
 
-entity_events::look activation::circumstances(host_time now,
-                                              bool is_open) const {
+entity_events::recheck activation::circumstances(host_time now,
+                                                 bool is_open) const {
   auto is_due = now >= due_;
   return {
     .head = head(),
@@ -244,7 +245,8 @@ void activation::acquire() {
   what.ticket = shared_.first_ticket + serial;
   what.repeats = acquire_repeats::in_doubt;
   due_ = host_time::max();
-  // ENTITY_ROUTERs of earlier versions pass on any ID.
+  // ENTITY_ROUTERs of earlier versions do not validate IDs, and an invalid ID
+  // must stay out of the roster.
   if (identifier_problem(what.work_id).empty())
     rostered_ = shared_.roster.add(id);
   shared_.requests.ask<grant>(host.options.lease, next_key(), std::move(what),
@@ -263,7 +265,8 @@ void activation::on_acquired(caf::message& got, host_time now) {
   if (code == ec::unknown_outcome || is_loss(code))
     leave_to_lapse();
   shared_.roster.remove(std::exchange(rostered_, {}));
-  // `cancelled` is the HOST's own doing, or the end of the LEASE.
+  // `cancelled` is no problem to report: the HOST has cancelled the acquire
+  // itself, or the LEASE has ended.
   if (code != ec::cancelled)
     problem_ = std::make_unique<std::string>(render(why));
   if (!is_outage(code) && !is_loss(code) && code != ec::cancelled)

@@ -26,13 +26,15 @@ struct activation_context {
   lapsed_scan& lapsed;
   std::span<marker_scan> scans;
 
-  /// Plus a serial number, it names an acquire.
+  /// The ticket of an entity's acquire is this number plus the entity's serial
+  /// number.
   std::uint64_t first_ticket = 0;
-  /// For the releases of all entities.
+  /// Controls the retries of the releases of all entities.
   repeats_ptr repeats = make_repeats();
-  /// The serial number of the entity of each worker.
+  /// Maps the actor ID of each worker to the serial number of its entity.
   std::unordered_map<caf::actor_id, std::uint64_t> workers{};
-  /// The entities that must look again before the HOST's turn ends.
+  /// The serial numbers of the entities that must be advanced before the HOST's
+  /// turn ends.
   std::vector<std::uint64_t> touched{};
   std::array<std::size_t, entity_phase_count> in_phase{};
 
@@ -45,8 +47,8 @@ struct activation_context {
 };
 
 /// An entity that has a lease, a request, or both. It turns messages into the
-/// events of entity_state, and carries out the effects. Its owner calls
-/// `advance` after any other member that is not const.
+/// events of entity_state, and carries out the effects. Its owner must call
+/// `advance` after each other member function that is not const.
 class activation {
 public:
   activation(activation_context& shared, std::uint64_t number,
@@ -55,7 +57,8 @@ public:
   activation(const activation&) = delete;
   activation& operator=(const activation&) = delete;
 
-  /// Kills the worker that a failure of the HOST has left. Its lease lapses.
+  /// Kills the worker if one is left, as after a failure of the HOST. The
+  /// entity's lease then lapses.
   ~activation();
 
   const std::uint64_t serial;
@@ -70,15 +73,15 @@ public:
     return queue_.size();
   }
 
-  /// Whether its handler began a call before `when`, and has neither answered
-  /// it nor passed it on to `store_then`.
+  /// Whether the entity's handler began a request by `when`, and has neither
+  /// answered it nor passed it on to `store_then`.
   bool waits_since(host_time when) const;
 
   /// Takes all steps that are possible now, and returns the last effect.
   entity_effect advance(host_time now);
 
-  /// When `advance` is due again.
-  host_time next_look(host_time now) const;
+  /// When `advance` must be called next, unless a message comes first.
+  host_time next_advance(host_time now) const;
 
   void enqueue(queued_request x, host_time now);
 
@@ -88,7 +91,7 @@ public:
 
   void on_granted(assignment job);
 
-  /// An answer of its worker or of the LEASE.
+  /// Takes an answer of the entity's worker or of the LEASE.
   void on_answer(relayed_answer& got, host_time now);
 
   void on_alarm_asked();
@@ -100,13 +103,14 @@ public:
 
   void on_worker_down(const caf::error& reason);
 
-  /// Hands the end of a singleton to its SLOT.
+  /// Reports the end of a singleton's run to its SLOT.
   void end_session();
 
   void on_released(const run_report& got);
 
 private:
-  /// An answer that may have to wait for the alarm.
+  /// An answer to a request, which may have to wait until the entity's alarm is
+  /// stored.
   struct answered_call {
     queued_request request;
     caf::message content;
@@ -114,7 +118,8 @@ private:
     caf::error failure;
   };
 
-  /// From the first sign that a run ends until its release is over.
+  /// What is known about the end of a run, from its first sign until the
+  /// release is over.
   struct ending {
     std::optional<work_result> reported;
     caf::error exit_reason;
@@ -125,7 +130,7 @@ private:
     std::optional<std::uint64_t> state;
     bool awaits_state = false;
     bool has_failed = false;
-    /// Its record is deleted instead of released.
+    /// The entity's record is deleted instead of released.
     bool forgets = false;
     /// As in the run_report of the release.
     exit_mode recorded = exit_mode::none;
@@ -136,7 +141,7 @@ private:
 
   entity_effect step(const entity_events::any& event);
 
-  entity_events::look circumstances(host_time now, bool is_open) const;
+  entity_events::recheck circumstances(host_time now, bool is_open) const;
 
   queue_head head() const;
 
@@ -147,15 +152,16 @@ private:
 
   void on_acquired(caf::message& got, host_time now);
 
-  /// 0 without a state. Only the state of a retired entity is compared, so all
-  /// others have the digest 1.
+  /// A digest for comparing states; 0 if there is no state. Only the state of a
+  /// retired entity is ever compared, so all other states have the digest 1.
   std::uint64_t digest_of_state(const std::optional<std::string>& state) const;
 
   void start_worker(host_time now);
 
   std::string name() const;
 
-  /// Names its latest request, to its worker or to the LEASE.
+  /// Identifies the latest request that this activation has sent to its worker
+  /// or to the LEASE.
   relay_key key() const {
     return {serial, calls_};
   }
@@ -170,12 +176,14 @@ private:
 
   void expire_waiting(host_time now);
 
-  /// How long a patient request waits in a queue that does not move.
+  /// How long a message whose sender awaits no answer may wait in a queue that
+  /// does not move.
   duration patience() const;
 
   void dispatch(host_time now);
 
-  /// True unless it is certain that the worker has not begun its request.
+  /// True unless it is certain that the worker has not begun the current
+  /// request.
   bool may_have_begun() const;
 
   bool is_promised() const;
@@ -184,16 +192,17 @@ private:
 
   void time_out();
 
-  /// Answers the first request with unknown_outcome.
+  /// Answers the current request with unknown_outcome.
   void fail_call(const std::string& why, ec also = ec::none);
 
-  /// Settles the alarm that the request has set or was, and then answers.
+  /// Answers a request. If the request has set an alarm or was itself an alarm,
+  /// the alarm's record is updated first.
   void finish_call(answered_call call);
 
   /// Whether the worker has asked for an alarm that is not confirmed yet.
   bool has_new_alarm();
 
-  /// Makes the keeper of this run, if there is none yet.
+  /// The alarm_keeper of this run, which is created on first use.
   alarm_keeper& alarm();
 
   // -- the end of a run: activation_end.cpp -----------------------------------
@@ -210,10 +219,12 @@ private:
 
   void return_grant();
 
-  /// Reads the state and the alarm, if the release depends on them.
+  /// Reads the entity's state and alarm from the store, if the release depends
+  /// on them.
   void inspect();
 
-  /// Whether its type and ID leave room for the records of an alarm.
+  /// Whether the entity's type and ID are short enough for the work IDs of an
+  /// alarm's records.
   bool has_short_name() const;
 
   bool may_have_alarm() const;
@@ -222,17 +233,20 @@ private:
 
   bool is_written() const;
 
-  /// Whether nothing is left that its record would be needed for.
+  /// Whether the entity's record can be deleted, because no state, alarm or
+  /// failure is left to remember.
   bool is_record_needless() const;
 
   void release();
 
   void rest();
 
-  /// Confirms what the worker has done to its alarm, if the run has ended well.
+  /// Sends the answer that has waited for the release. The worker's last change
+  /// of its alarm is confirmed only if the run has ended well.
   void finish_last_call();
 
-  /// The lease may lapse, and must then be released.
+  /// Hands a lease that may still be held to the lapsed_scan, which releases it
+  /// once it has lapsed.
   void leave_to_lapse();
 
   activation_context& shared_;
@@ -242,13 +256,14 @@ private:
   int attempts_ = 0;
   std::unique_ptr<std::string> problem_;
   request_queue queue_;
-  /// When the phase is over.
+  /// When the time limit or the pause of the current phase is over.
   host_time due_;
   host_time dispatched_at_;
-  /// When the keeper may let go of the alarm's record.
+  /// When the alarm_keeper may release the alarm's record, which has not
+  /// changed for a while by then.
   host_time quiet_at_ = host_time::max();
   entity_roster::entry rostered_;
-  /// From the grant until the worker takes it.
+  /// Set from the grant until the worker starts and takes the assignment.
   std::unique_ptr<assignment> job_;
   token tok_;
   lease_window_ptr window_;
@@ -256,7 +271,7 @@ private:
   mutable std::int64_t safe_tick_ = 0;
   std::shared_ptr<work_control> control_;
   exit_mode found_exit_ = exit_mode::none;
-  /// See `digest_of_state`.
+  /// The digest of the state that came with the grant: see `digest_of_state`.
   std::uint64_t found_state_ = 0;
   caf::actor worker_;
   detail::gate* gate_ = nullptr;

@@ -14,7 +14,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Requests that expire within this time of each other cost one look at a queue.
+// Requests that expire within this time of each other are failed in one pass
+// over the queue.
 constexpr duration expiry_step = 10ms;
 
 // The record of an alarm is released when it has not changed for this long.
@@ -25,13 +26,14 @@ constexpr duration alarm_quiet = 1s;
 // -- its queue ----------------------------------------------------------------
 
 duration activation::patience() const {
-  // A worker that hangs is replaced by then, and a dead holder's lease is free.
+  // Within this time, a worker that hangs is replaced and the lease of a dead
+  // holder lapses.
   return std::min(3 * shared_.host.options.timeout + shared_.store.how.ttl,
                   max_duration);
 }
 
 void activation::enqueue(queued_request x, host_time now) {
-  if (x.is_patient)
+  if (x.is_one_way)
     x.deadline = now + patience();
   queue_.push(std::move(x));
 }
@@ -47,7 +49,7 @@ void activation::refuse_waiting(const std::string& why, ec also,
                                 host_time until) {
   caf::message error;
   queue_.remove_if(state_.has_call, [&](queued_request& x) {
-    if (x.is_patient)
+    if (x.is_one_way)
       x.deadline = std::max<host_time>(x.deadline, dispatched_at_ + patience());
     if (x.deadline > until)
       return false;
@@ -75,11 +77,11 @@ void activation::dispatch(host_time now) {
   dispatched_at_ = now;
   control_->link->has_written.store(false, std::memory_order_relaxed);
   due_ = now + shared_.host.options.timeout;
-  // A singleton has no timeout of its own.
-  if (state_.is_singleton && !x.is_patient)
+  // A singleton has no timeout of its own, so the caller's deadline applies.
+  if (state_.is_singleton && !x.is_one_way)
     due_ = std::max(due_, x.deadline);
   if (gate_ != nullptr)
-    gate_->caller_deadline.store(x.is_patient ? due_
+    gate_->caller_deadline.store(x.is_one_way ? due_
                                               : std::min(due_, x.deadline),
                                  std::memory_order_relaxed);
   shared_.requests.pass(worker_, next_key(),
@@ -105,12 +107,14 @@ void activation::on_reply(caf::message content, host_time now) {
   auto& link = *control_->link;
   if (auto why = error_in(call.content)) {
     auto closed = is_promised() ? gate_->why_closed() : caf::error{};
-    // Whatever it has reported beside store_then, its state is not stored.
+    // store_then has failed and closed the gate. So the run ends with that
+    // error, whatever result the worker has reported.
     if (closed) {
       end().reported = result_of_exit(closed, true);
       step(entity_events::leaving{});
     }
-    // The entity's own request was not delivered, but this one was.
+    // The entity has passed on not_delivered from a request of its own. The
+    // caller's request was delivered, so the caller must get another error.
     if (matches(why, ec::not_delivered))
       why = perhaps_handled(name(), "it failed because " + detail_of(why));
     else if (why == caf::sec::runtime_error)
@@ -137,7 +141,8 @@ void activation::on_reply(caf::message content, host_time now) {
   if (link.is_deleted || is_quitting(worker_)
       || (gate_ != nullptr && gate_->why_closed()))
     step(entity_events::leaving{});
-  // The worker may yet end with an error, or with a final state.
+  // Hold the answer back while the worker is quitting: it may yet end with an
+  // error, or with a final state.
   if (state_.is_leaving && !call.failure)
     end().last_call = std::move(call);
   else
@@ -200,7 +205,7 @@ void activation::on_alarm_asked() {
 bool activation::has_new_alarm() {
   if (!alarm_ && !control_->link->has_asked_alarm)
     return false;
-  return (alarm_ ? *alarm_ : alarm()).has_ask();
+  return (alarm_ ? *alarm_ : alarm()).has_new_time();
 }
 
 alarm_keeper& activation::alarm() {

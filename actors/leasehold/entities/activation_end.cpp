@@ -48,7 +48,8 @@ void activation::forget_worker() {
   if (worker_)
     shared_.workers.erase(std::exchange(worker_, nullptr).id());
   gate_ = nullptr;
-  // A late answer of the worker must not pass for one of the LEASE.
+  // Change the key, so that a late answer of the worker is not taken for an
+  // answer of the LEASE.
   next_key();
 }
 
@@ -65,7 +66,8 @@ void activation::conclude(const entity_state& before) {
   auto& x = end();
   auto& link = *control_->link;
   auto lost = window_->why_lost();
-  // An entity has no work to complete, so it ends well when it is asked to.
+  // An entity has no work to complete, so an exit on request counts as a
+  // success.
   auto obeyed
     = before.stops > 0 && x.exit_reason == caf::exit_reason::user_shutdown;
   auto result = x.reported;
@@ -96,14 +98,16 @@ void activation::conclude(const entity_state& before) {
   if (x.has_failed)
     shared_.host.options.observer->on_entity_failed(tok_.work_id(), code,
                                                     detail);
-  // It would do the same again for each of them.
+  // The worker has ended before it took any request. It would do so again for
+  // each waiting request, so all of them fail now.
   if (!link.has_served && before.stops == 0 && lost == ec::none) {
     why += ", before it took a request";
     if (head() == queue_head::ready && queue_.front().marker)
       finish_call({queue_.pop(), {}, fail(ec::work_failed, why)});
     refuse_waiting(why, code);
   }
-  // Its worker is gone, so the next request need not wait for a lapse.
+  // After work_threw, the lease would be left to lapse. But the worker is gone,
+  // so release the lease and spare the next request that wait.
   if (x.result.code == ec::work_threw)
     x.result.code = ec::work_failed;
   inspect();
@@ -132,7 +136,8 @@ void activation::inspect() {
   auto& host = shared_.host;
   auto& x = *end_;
   auto& link = *control_->link;
-  // During an outage, the release would have to wait as well.
+  // Wait for these reads as long as for a release, which an outage would delay
+  // just as much.
   due_ = host.now() + longest_release_wait;
   if (host.is_hurried || !window_->held())
     return;
@@ -147,14 +152,17 @@ void activation::inspect() {
     = x.state ? *x.state == 0
               : link.last_write == write::cleared
                   || (link.last_write == write::none && found_state_ == 0);
-  // The worker may have stored its state in a transaction of its own.
+  // Read the state from the store, since the worker may have stored it in a
+  // transaction of its own.
   x.awaits_state = !x.state && !is_for_good
                    && (seems_empty || (was_retired && !is_written()));
   if (x.awaits_state)
     shared_.requests.ask<prior>(host.options.lease, next_key(),
                                 read_request{tok_, {}, shared_.repeats},
                                 host.self->context());
-  // A void alarm must go before a retired entity is back in use.
+  // Acquire the alarm's record if the release may change it. For example, the
+  // stale alarm of a retired entity must be deleted before the entity is back
+  // in use.
   if (has_new_alarm() || (was_retired && is_written() && has_short_name())
       || ((is_for_good || seems_empty || x.last_call) && may_have_alarm()))
     alarm().hold();
@@ -174,8 +182,9 @@ bool activation::may_have_alarm() const {
 bool activation::may_release(bool is_due) const {
   if (!alarm_ || alarm_->is_settled())
     return is_due || !end_->awaits_state;
-  // A final state or an answer may depend on the alarm.
-  return is_due && !alarm_->plan().has_ask() && !alarm_->is_awaited();
+  // Even after the time limit, wait for a new alarm to be stored, since a final
+  // state or an answer may depend on it.
+  return is_due && !alarm_->plan().has_new_time() && !alarm_->is_awaited();
 }
 
 bool activation::is_written() const {
@@ -185,7 +194,8 @@ bool activation::is_written() const {
 
 bool activation::is_record_needless() const {
   auto& x = *end_;
-  // The next run is told of a failure, unless the entity has never existed.
+  // Keep the record if it has a state, or to tell the next run of a failure.
+  // The failure of an entity that has never existed needs no record.
   if (x.state != 0u
       || (x.has_failed
           && (found_exit_ != exit_mode::none || control_->link->has_served)))
@@ -224,7 +234,8 @@ void activation::release() {
   facts.lost = lost;
   auto verdict = verdict_on(facts);
   post(host.self, stop_request{tok_}).send(host.options.lease);
-  // After that the LEASE goes on alone.
+  // The entity waits this long for its release. After that, the LEASE goes on
+  // with the release alone.
   due_ = host.now() + slot_timing{}.cleanup;
   next_key();
   if (verdict.release == exit_mode::none)
@@ -273,7 +284,8 @@ void activation::rest() {
       tok_.work_id(), code_of(keeper->failure()),
       "its alarm could not be read or stored: "
         + describe_error(keeper->failure()));
-    // They come again after a pause.
+    // Drop the queued alarm markers. The marker_scan hands them over again
+    // after a pause.
     queue_.remove_if(false, [](auto& each) { return each.marker != nullptr; });
   }
   due_ = {};
@@ -295,8 +307,8 @@ void activation::finish_last_call() {
     auto code = x.release_code != ec::none ? x.release_code : ec::work_failed;
     call.failure = perhaps_handled(
       name(), "it ended with " + render(code, ec::none, x.result.detail), code);
-    // Its caller must not rely on a deletion, or on the end of an earlier
-    // alarm.
+    // Turn a successful answer into the error: the caller must not rely on the
+    // entity's deletion, or on the removal of an earlier alarm.
     if (!error_in(call.content))
       call.content = any_message(call.failure);
   }

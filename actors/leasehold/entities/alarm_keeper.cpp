@@ -14,8 +14,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The lease on a record only fences, and a checkpoint revives it. So it is
-// short, and the next run hardly waits for it after a crash.
+// The lease on an alarm's record serves only for fencing, and a checkpoint
+// revives it after a lapse. So its ttl is short, and the next run hardly waits
+// for it after a crash.
 constexpr duration alarm_record_ttl = 2s;
 
 constexpr retry_policy alarm_call_retries{10ms, 500ms, 0.2};
@@ -32,7 +33,7 @@ duration alarm_keeper::record_ttl() const {
   return std::min(store_.how.ttl, alarm_record_ttl);
 }
 
-void alarm_keeper::take_ask() {
+void alarm_keeper::take_new_time() {
   if (auto at_us = how_.link->take_alarm(); at_us && !is_sealed_) {
     plan_.ask(*at_us, store_.how.ttl);
     if (intent_ == intent::let_go)
@@ -43,8 +44,8 @@ void alarm_keeper::take_ask() {
 void alarm_keeper::proceed() {
   is_settled_ = false;
   while (!is_settled_) {
-    take_ask();
-    if (auto& times = plan_.exact().times; !plan_.has_ask())
+    take_new_time();
+    if (auto& times = plan_.exact().times; !plan_.has_new_time())
       how_.link->show_alarm(times.empty() ? detail::entity_link::no_alarm
                                           : times.front());
     if (failure_ || is_busy_ || call_store())
@@ -69,7 +70,7 @@ void alarm_keeper::check(const due_marker_ptr& marker) {
   checked_ = marker;
   verdict_ = queue_head::blocked;
   intent_ = intent::none;
-  take_ask();
+  take_new_time();
   plan_.set_begun(false);
   plan_.drop_slack();
   if (!is_loaded_ && !is_busy_ && marker->is_of_backlog && how_.follows_success)
@@ -83,19 +84,19 @@ queue_head alarm_keeper::verdict_on(const due_marker_ptr& marker) const {
 }
 
 void alarm_keeper::confirm(due_marker_ptr marker) {
-  take_ask();
+  take_new_time();
   plan_.confirm(marker ? checked_us_ : 0);
   drop(std::move(marker));
 }
 
 void alarm_keeper::confirm_without_state() {
-  take_ask();
+  take_new_time();
   plan_.confirm_without_state();
   proceed();
 }
 
 void alarm_keeper::fail(due_marker_ptr marker, const std::string& why) {
-  take_ask();
+  take_new_time();
   plan_.doubt();
   if (marker)
     count_failure(store_.now_us(), why);
@@ -127,7 +128,7 @@ void alarm_keeper::when_stored(on_stored then) {
 }
 
 void alarm_keeper::hold() {
-  take_ask();
+  take_new_time();
   if (!is_loaded_ || !plan_.exact().times.empty())
     intent_ = intent::hold;
   proceed();
@@ -143,8 +144,9 @@ void alarm_keeper::cancel() {
 }
 
 void alarm_keeper::let_go() {
-  take_ask();
-  // Its marker was returned before the handler was called.
+  take_new_time();
+  // The record says that the handler has begun, but its marker was handed back
+  // before the handler was called.
   if (plan_.exact().has_begun) {
     plan_.set_begun(false);
     checked_.reset();
@@ -165,7 +167,8 @@ void alarm_keeper::call(backend::operation op, F then) {
                                 then](const backend::outcome& got) {
     auto is_last
       = kind == backend::op_kind::forget || kind == backend::op_kind::release;
-    // A deletion in doubt may still arrive, so its token must write no more.
+    // Drop the token after a deletion or release even if that has failed. It
+    // may still reach the store, so the token must not write anything more.
     if (is_last || (!got.ok() && !is_outage(got.code)))
       self->tok_ = {};
     if (got.ok())
@@ -215,8 +218,8 @@ void alarm_keeper::peek(const token& marker) {
   store_.submit(
     backend::operation::read(tok),
     [this, self = shared_from_this(), tok](const backend::outcome& got) {
-      // Any change of such a record needs a new token, which fences the
-      // deletion.
+      // The record is final, so any change needs a new token. That would fence
+      // the later deletion with this token.
       if (auto found = fleet::decode_alarm(got.previous.state);
           got.ok() && found.is_final && !found.has_begun && found.failures == 0
           && found.times.size() == 1 && found.times.front() <= got.now_us
@@ -262,10 +265,11 @@ void alarm_keeper::on_read(const backend::outcome& got) {
     if (!how_.ignores_stored)
       plan_.load(*stored_);
     if (stored_->has_begun && !how_.ignores_stored && !plan_.was_set()
-        && !plan_.has_ask() && !plan_.exact().times.empty())
+        && !plan_.has_new_time() && !plan_.exact().times.empty())
       count_failure(now_us,
                     "its process or its lease ended during the handler");
-    // Somebody may have deleted a marker that should have come long ago.
+    // Replace a marker that is long overdue, since somebody may have deleted
+    // it.
     if (checked_.expired()
         && fleet::marker_in(marker_.work_id()).at_us
              < now_us - fleet::alarm_lateness.count())
@@ -302,7 +306,8 @@ void alarm_keeper::add_marker() {
                                       const backend::outcome& got) {
       if (got.ok()) {
         marker_ = tok;
-        // No sweep of any version deletes a finished record.
+        // Release the marker as finished, since no sweep of any version deletes
+        // a finished record.
         store_.submit(backend::operation::release(tok, exit_mode::finished));
         for (auto& scan : scans_)
           scan.add(tok);
@@ -326,7 +331,8 @@ void alarm_keeper::write(const fleet::alarm_record& wanted) {
 }
 
 void alarm_keeper::release() {
-  // The checkpoint revives the lease, which may have lapsed.
+  // Write a checkpoint before the release: it revives the lease, which may have
+  // lapsed.
   auto wanted = plan_.record();
   wanted.marker = marker_;
   wanted.is_final = true;
@@ -359,7 +365,8 @@ void alarm_keeper::on_answer(const backend::outcome& got) {
   auto is_contended = is_released(got.code) || got.code == ec::lease_held;
   if (!is_contended && !is_outage(got.code))
     return give_up(to_error(got));
-  // To the worker, these codes would seem to be about its own lease.
+  // Report contention as `unavailable`. The worker would take the original
+  // codes to be about its own lease.
   if (!how_.window->held()
       || now - failing_since_ > store_.how.ttl + 2 * alarm_record_ttl)
     return give_up(

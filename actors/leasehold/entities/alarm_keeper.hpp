@@ -15,15 +15,17 @@
 
 namespace leasehold::internal {
 
-/// Brings the alarm of one run of an entity into the store, one call at a time.
-/// It lives on after the run until its last call is answered.
+/// Stores the alarm of one run of an entity, with one call to the store at a
+/// time. It lives on after the run until its last call is answered.
 ///
-/// A marker is stored before the record names it, and deleted after the record
-/// has stopped naming it. The record is acquired only within the entity's
-/// window, so the next run's acquire fences all that this one may still write.
+/// An alarm has a record, and a marker by which a marker_scan finds it when it
+/// is due. A marker is stored before the record names it, and deleted after the
+/// record has stopped naming it. The record is acquired only within the
+/// entity's window, so the next run's acquire fences all that this run may
+/// still write.
 ///
-/// The record says that the handler is called before it is, so the next run can
-/// count a crash as an attempt.
+/// Before the alarm's handler is called, the record notes that call. So the
+/// next run can count a crash as an attempt.
 class alarm_keeper : public std::enable_shared_from_this<alarm_keeper> {
 public:
   struct settings {
@@ -37,10 +39,10 @@ public:
     /// The last run of the entity has ended well.
     bool follows_success = false;
 
-    /// Told of each attempt that has failed.
+    /// Called for each failed attempt of the alarm's handler.
     std::function<void(const std::string& detail)> on_failure;
 
-    /// Called when it has settled, or has given up.
+    /// Called when the keeper may have stored everything, or has given up.
     std::function<void()> on_change;
   };
 
@@ -52,23 +54,23 @@ public:
   void proceed();
 
   /// Whether the worker has asked for a time that is not confirmed yet. If so,
-  /// call a member that goes on with it.
-  bool has_ask() {
-    take_ask();
-    return plan_.has_ask();
+  /// the caller must go on with `proceed`, or with a function that calls it.
+  bool has_new_time() {
+    take_new_time();
+    return plan_.has_new_time();
   }
 
-  /// Whether the store has all that it should have.
+  /// Whether the store is up to date with the alarm.
   bool is_settled() const {
     return is_settled_;
   }
 
-  /// Whether it knows what earlier runs have stored.
+  /// Whether the alarm that earlier runs have stored has been read.
   bool is_loaded() const {
     return is_loaded_;
   }
 
-  /// Why it has given up; no error before that.
+  /// Why the keeper has given up; no error unless it has.
   const caf::error& failure() const {
     return failure_;
   }
@@ -89,7 +91,7 @@ public:
 
   queue_head verdict_on(const due_marker_ptr& marker) const;
 
-  /// The request for an alarm whose verdict is `ready`.
+  /// The message to send to the worker, once `verdict_on` returns `ready`.
   const entity_alarm& message() const {
     return message_;
   }
@@ -115,10 +117,12 @@ public:
 
   // -- the record -------------------------------------------------------------
 
-  /// Acquires the record now, so that it can be changed after `seal`.
+  /// Acquires the alarm's record now, so that it can still be changed after
+  /// `seal`.
   void hold();
 
-  /// The entity's lease is being given up.
+  /// Call it when the entity's lease is being given up. From then on the keeper
+  /// acquires nothing, and ignores new times from the worker.
   void seal();
 
   /// Makes the next `confirm` remove the alarm.
@@ -128,14 +132,15 @@ public:
   void let_go();
 
 private:
-  void take_ask();
+  void take_new_time();
 
   /// Begins the next call that the store needs. Returns false if there is none.
   bool call_store();
 
-  /// Reads the record with the token that its marker names. Most alarms of a
-  /// backlog are then only deleted, and never acquired. So only a second crash
-  /// counts there.
+  /// Reads the alarm's record without an acquire, using the token that is a
+  /// part of the marker's name. Most alarms of a backlog are then only read and
+  /// deleted. Nothing notes that their handler was called, so only a second
+  /// crash counts as an attempt.
   void peek(const token& marker);
 
   void acquire();
@@ -164,7 +169,7 @@ private:
 
   void notify();
 
-  /// Whether the entity has its lease.
+  /// Whether the entity still holds its own lease.
   bool is_held() const;
 
   duration record_ttl() const;
@@ -173,14 +178,17 @@ private:
   std::span<marker_scan> scans_;
   settings how_;
   alarm_plan plan_;
-  /// Empty unless it holds the record.
+  /// The token of the alarm's record; empty unless the keeper holds that
+  /// record.
   token tok_;
-  /// The token of a record that was only read. It may only delete that.
+  /// The token with which `peek` has read the record. It may be used only to
+  /// delete the record.
   token peeked_;
-  /// The last token that has named a marker.
+  /// The last token of the record that was put into the name of a marker.
   std::int64_t named_by_ = 0;
   std::int64_t sequence_ = 0;
-  /// Absent before the first read, and while a write is in doubt.
+  /// What the store has. Absent before the first read, and while the outcome of
+  /// a write is unknown.
   std::optional<fleet::alarm_record> stored_;
   /// The marker that the record names, or is about to.
   token marker_;
@@ -198,8 +206,11 @@ private:
   bool is_busy_ = false;
   bool is_settled_ = false;
   bool is_sealed_ = false;
-  /// What is to become of the lease on the record, beyond what writes need.
-  enum class intent : std::uint8_t { none, hold, let_go } intent_ = intent::none;
+  enum class intent : std::uint8_t { none, hold, let_go };
+
+  /// Whether to acquire the alarm's record or to release it, even if no write
+  /// needs that.
+  intent intent_ = intent::none;
 };
 
 } // namespace leasehold::internal

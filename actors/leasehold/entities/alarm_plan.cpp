@@ -15,19 +15,22 @@ using namespace std::chrono_literals;
 
 constexpr retry_policy alarm_retries{1s, 10min, 0.2};
 
-// By then the alarm is overdue.
+// After this many failures an alarm is overdue, and its marker moves to the
+// list `retry`.
 constexpr std::uint32_t failures_until_retry_list = 4;
 
-// Each request that fails leaves a time behind. Later ones serve those beyond
-// this number.
+// Each failed request leaves one more time in the alarm's record. Beyond this
+// number, times are dropped, and the latest time stands in for them.
 constexpr std::size_t max_alarm_times = 16;
 
 constexpr std::size_t max_alarm_error_bytes = 400;
 
-// So many moves in a row are stored exactly.
+// This many moves of an alarm in a row are stored exactly. Further ones get
+// slack.
 constexpr int exact_moves = 2;
 
-// The slack lasts for this many moves like the last one.
+// The slack is chosen to cover this many moves of the same size as the last
+// one.
 constexpr int moves_per_slack = 64;
 constexpr duration least_slack = 1s;
 

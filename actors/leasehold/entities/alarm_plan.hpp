@@ -8,47 +8,54 @@
 
 namespace leasehold::internal {
 
-/// The alarm of one entity as it should be stored. No actors, clocks or stores.
+/// The alarm of one entity as it should be stored. This class uses no actors,
+/// clocks or stores.
 ///
-/// A new time is added at once, and replaces the others only when the request
-/// that asked for it is confirmed. So whether or not the state of that request
-/// was stored, the time that goes with the stored state is among them.
+/// A new time is added at once, and replaces the other times only when the
+/// request that asked for it is confirmed. So whether or not the state of that
+/// request was stored, the time that goes with the stored state is among the
+/// stored times.
 class alarm_plan {
 public:
   /// Adds what the store had, unless a confirmed request has replaced that.
   void load(const fleet::alarm_record& found);
 
-  /// `at_us` is 0 to cancel. If the alarm keeps moving later, the record gets a
-  /// time up to `max_slack` later still, which also serves the next moves.
+  /// The worker asks for an alarm at `at_us`, or cancels it with 0. If the
+  /// alarm keeps moving later, the stored time gets up to `max_slack` added, so
+  /// that the next moves need no write.
   void ask(std::int64_t at_us, duration max_slack);
 
-  /// The request has succeeded. If it was the alarm, that has served all times
-  /// up to `served_us`.
+  /// The request has succeeded, so the time that it asked for replaces the
+  /// others. If the request was the alarm itself, all times up to `served_us`
+  /// are done.
   void confirm(std::int64_t served_us = 0);
 
-  /// The request has ended with an error of the entity, and has stored nothing.
-  /// So a time that it has moved stays beside the new one.
+  /// The entity has answered the request with an error, and has stored no
+  /// state. So if the request has moved the alarm, the old time stays beside
+  /// the new one.
   void confirm_without_state();
 
-  /// Whether the handler of the alarm is being called.
+  /// Records whether the handler of the alarm is being called.
   void set_begun(bool value) {
     exact_.has_begun = value;
   }
 
-  /// The request has failed, and its state may or may not be stored.
+  /// The request has failed, and its state may or may not be stored. So both
+  /// the old and the new times stay.
   void doubt();
 
   /// The handler of the alarm has failed. Returns the pause before the next
-  /// attempt. `fraction` is random.
+  /// attempt. `fraction` is a random number for the jitter.
   duration fail(std::int64_t now_us, double fraction, std::string_view why);
 
   /// Ends the pause after a failure, if there is one.
   void retry_now(std::int64_t now_us);
 
-  /// From now on the record has the exact time.
+  /// From now on, the record gets the exact time, without the slack that `ask`
+  /// adds.
   void drop_slack();
 
-  bool has_ask() const {
+  bool has_new_time() const {
     return asked_.has_value();
   }
 
@@ -60,15 +67,17 @@ public:
   /// Whether an alarm would be left after `confirm`.
   bool outlasts(std::int64_t served_us) const;
 
-  /// The exact times and the failures, without a marker.
+  /// The alarm with its exact times and its failures, without a marker.
   const fleet::alarm_record& exact() const {
     return exact_;
   }
 
-  /// What to store, without a marker.
+  /// The alarm to store, with any slack added to its times, and without a
+  /// marker.
   fleet::alarm_record record() const;
 
-  /// The first and the last time for which `record` is right as it is.
+  /// The range of times to which the alarm can move without a change of
+  /// `record`.
   std::pair<std::int64_t, std::int64_t> served_times() const;
 
   fleet::marker_list list() const;
@@ -84,7 +93,7 @@ private:
   std::optional<std::int64_t> asked_;
   std::int64_t slack_from_us_ = 0;
   std::int64_t slack_to_us_ = 0;
-  /// Moves to a later time since the last drop_slack.
+  /// How often the alarm has moved to a later time since the last drop_slack.
   int moves_ = 0;
   bool was_set_ = false;
   bool is_replaced_ = false;

@@ -12,8 +12,8 @@
 
 namespace leasehold::internal {
 
-/// Observes the pool of a HOST for triggers that name markers, and passes all
-/// events on to the application's observer. Thread-safe.
+/// Observes the pool of a HOST for operators' triggers that name the markers of
+/// alarms. It passes all events on to the application's observer. Thread-safe.
 class alarm_triggers : public fleet::observer {
 public:
   /// `next` may be null.

@@ -12,14 +12,15 @@
 namespace leasehold::internal {
 
 /// Passes items from any thread to the actor that owns this queue, in order.
-/// All that come before its turn share one batch_ready. If the actor has ended,
-/// they are destroyed with that message.
+/// All items that arrive before the actor's turn share one batch_ready message.
+/// If the actor has ended, they are destroyed with that message.
 template <class T>
 class batch_queue {
 public:
   template <class Handle>
   void push(const Handle& owner, T item, executor* from) {
-    // Before the guard: the destructor of an item may push another.
+    // Declared before the guard, so that it is destroyed outside the lock: the
+    // destructor of an item may push another item.
     std::shared_ptr<std::vector<T>> batch;
     // The batch is sent under the lock, so that no later message of another
     // sender overtakes its item.

@@ -23,7 +23,8 @@ inline std::string overload(std::size_t of_shard, std::size_t of_entity,
          + " are unanswered; send fewer at once, or raise max_pending";
 }
 
-/// A second code must not make one of the two failures match the other.
+/// The second code for not_delivered or unknown_outcome. It must be neither of
+/// these two, or one error would match both.
 inline ec as_second_code(ec code) {
   return code == ec::not_delivered || code == ec::unknown_outcome ? ec::none
                                                                   : code;
@@ -43,17 +44,19 @@ inline caf::error perhaps_handled(std::string_view name, const std::string& why,
               as_second_code(also));
 }
 
-/// The detail of one of our errors, or the name of another.
+/// The detail text of a leasehold error, or CAF's text for any other error.
 inline std::string describe_error(const caf::error& x) {
   return error_as<ec>(x) ? detail_of(x) : caf::to_string(x);
 }
 
-/// What a LEASE answered. One that has ended will not come back.
+/// The code of an error from a request to a LEASE. An error of CAF means that
+/// the LEASE has ended for good, and becomes `cancelled`.
 inline ec lease_code(const caf::error& why) {
   return why && !error_as<ec>(why) ? ec::cancelled : code_of(why);
 }
 
-/// With 0 shards, the type is the work ID of a singleton.
+/// The work ID of the entity `id`. With 0 shards, the type itself is the work
+/// ID of a singleton.
 inline std::string work_id_of(const entity_options& options,
                               std::string_view id) {
   return options.shards == 0 ? options.type

@@ -11,7 +11,7 @@ void add(caf::actor_system& sys, const token& tok, caf::actor_addr host);
 
 void remove(caf::actor_system& sys, const token& tok);
 
-/// Null if there is none.
+/// The HOST that serves this grant; null if there is none.
 caf::strong_actor_ptr find(caf::actor_system& sys, const find_host& grant);
 
 } // namespace leasehold::internal::directory

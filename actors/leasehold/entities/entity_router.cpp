@@ -14,22 +14,24 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A HOST that owes replies is asked for a sign of life after the first of
-// these, and gets no more requests after the second.
+// A HOST that owes replies and is silent for `probe_interval` is asked for a
+// sign of life. After `silence_limit`, it gets no more requests.
 constexpr duration probe_interval = 250ms;
 constexpr duration silence_limit = 1s;
 
-// The most of a request's time that is kept for the way back of its refusal.
+// The HOST's deadline for a request is up to this much earlier than the
+// sender's, so that a refusal has time to travel back.
 constexpr duration refusal_time = 250ms;
 
 constexpr const char* region_is_ending = "the sender's entities were stopped";
 
-// The most of its own time that an entity keeps for an answer to its caller.
+// When an entity makes a request on behalf of its caller, it keeps up to this
+// much of the caller's time for its own answer.
 constexpr duration fallback_time = 1s;
 
-// A holder that has served an ENTITY_ROUTER no route for this long is in
-// trouble.
-constexpr duration complaint_delay = 2s;
+// If the holder of a shard has been asked for a route in vain for this long,
+// the router reports trouble with that shard.
+constexpr duration trouble_report_delay = 2s;
 
 /// Shortens the timeout of a request that an entity makes for its caller.
 duration within_caller(duration timeout, const envelope& what,
@@ -73,8 +75,9 @@ entity_router::entity_router(caf::actor_config& cfg, entity_options options,
   : entity_router_impl::base(cfg), lease_(options.lease.address()),
     timeout_(options.timeout), prefix_bytes_(work_id_of(options, "").size()),
     learns_shards_(learns_shards), options_(std::move(options)), watches_(this),
-    // A restarted container may have the IDs of its predecessor, whose replies
-    // must not be taken for its own.
+    // Serial numbers start at random. A restarted container may have the same
+    // node and actor IDs as before, and replies to the former process must not
+    // match new requests.
     last_serial_(options_.random->next() >> 2) {
   port_ = inbox::make(
     system(), [owner = address()](inbox&, envelope& what, executor* from) {
@@ -86,7 +89,7 @@ entity_router::entity_router(caf::actor_config& cfg, entity_options options,
   auto& facts = *fleet::facts_of(options_.lease);
   routes_.emplace(io_.emplace(this, facts), facts, options_.type,
                   options_.shards, address(), port_);
-  complaints_.emplace(*io_, options_, facts.holder_id);
+  trouble_reporter_.emplace(*io_, options_, facts.holder_id);
   ttl_ = facts.ttl;
   shards_.resize(routes_->size());
   options_.lease = nullptr;
@@ -112,7 +115,8 @@ caf::actor entity_router::make_handle(caf::actor_system& sys,
     [self, timeout, to = caf::actor_cast<entity_router_impl>(std::move(owner)),
      id = std::move(id),
      kept = std::move(kept)](inbox& handle, envelope& what, executor* from) {
-      // A handle outlives its entity, so nothing ends with it.
+      // Ignore responses and exit messages: a handle outlives its entity, and
+      // does not end with any other actor.
       if (what.id.is_response() || what.content.match_elements<caf::exit_msg>())
         return;
       auto x = std::make_unique<call>(handle.handle(), id, std::move(what));
@@ -162,7 +166,7 @@ void entity_router::on_exit() {
   shards_.clear();
   links_.clear();
   inbox::close(std::exchange(port_, nullptr));
-  complaints_.reset();
+  trouble_reporter_.reset();
   routes_.reset();
   io_.reset();
   options_ = {};
@@ -186,7 +190,7 @@ void entity_router::accept(std::unique_ptr<call> fresh) {
     return answer(
       x, failure(x, "its ID " + std::string{problem}, ec::invalid_argument));
   auto now = io_->now();
-  line_up(x);
+  add_to_lane(x);
   x.deadline = now + x.timeout;
   x.entry = calls_.emplace_hint(calls_.end(), ++last_serial_, std::move(fresh));
   if (auto why = overload(shards_[x.shard].pending - 1,
@@ -197,7 +201,7 @@ void entity_router::accept(std::unique_ptr<call> fresh) {
   advance(x.shard, *x.home, now);
 }
 
-void entity_router::line_up(call& x) {
+void entity_router::add_to_lane(call& x) {
   x.shard = fleet::shard_of(x.entity, routes_->size());
   auto& shard = shards_[x.shard];
   x.home = &shard.lanes[x.entity];
@@ -231,7 +235,8 @@ void entity_router::advance(std::uint32_t shard, lane& x, fleet::moment now) {
     ++x.in_flight;
     if (to.in_flight++ == 0)
       to.heard_at = now;
-    // The HOST gives up first, because it can tell that it has not delivered.
+    // The HOST gets an earlier deadline, because only it can tell the caller
+    // for certain that the request was not delivered.
     auto left = each.deadline - now;
     left -= std::min(left / 10, refusal_time);
     to.outbox.push_back({each.entry->first,
@@ -312,14 +317,15 @@ void entity_router::on_found(const host_found& what) {
   auto host = caf::actor_cast<caf::actor>(current_sender());
   if (!host && what.session != 0)
     return;
-  // While any HOST is known, the processes of the type disagree.
+  // Adopt the holder's number of shards only while no HOST is known. Otherwise
+  // the processes of this type disagree about that number.
   if (learns_shards_ && what.session != 0 && what.shards != routes_->size()
       && links_.empty())
     return change_shards(std::clamp(what.shards, 1u, max_shards));
   auto shard = routes_->on_found(what, host);
   if (!shard)
     return;
-  complaints_->withdraw(*shard);
+  trouble_reporter_->withdraw(*shard);
   auto& to = links_[host.address()];
   if (!std::exchange(to.host, host))
     watch_host(host);
@@ -333,7 +339,7 @@ void entity_router::change_shards(std::uint32_t count) {
   routes_->resize(count);
   shards_.assign(count, {});
   for (auto& [serial, x] : calls_) {
-    line_up(*x);
+    add_to_lane(*x);
     seek_route(x->shard);
   }
 }
@@ -430,14 +436,15 @@ void entity_router::tick() {
 void entity_router::expire(call& x, fleet::moment now) {
   auto shard = x.shard;
   auto& way = (*routes_)[shard];
-  // Nobody waits for a message that is no request, and nobody would repeat it.
+  // A message that is not a request gets more time: no caller waits for it, and
+  // none would send it again.
   if (!x.what.id.is_request() && !is_closing_) {
     if (x.via != nullptr
           ? now - x.via->heard_at < std::max(x.timeout, silence_limit)
           : way.host != nullptr)
       return set_deadline(x, now + std::max(x.timeout, silence_limit));
     if (has_region_ && (way.epoch > 0 || way.holder.held())
-        && !std::exchange(x.has_outwaited_ttl, true))
+        && !std::exchange(x.is_extended_by_ttl, true))
       return set_deadline(x, now + ttl_);
   }
   auto why = x.via != nullptr ? "there is no answer"
@@ -445,9 +452,9 @@ void entity_router::expire(call& x, fleet::moment now) {
                               : way.problem;
   settle(x, failure(x, "after " + format_duration(x.timeout) + ", " + why,
                     way.also));
-  if (now - complaint_delay >= way.asked_since)
-    complaints_->raise(shard,
-                       {way.holder.work_id, way.holder.number, way.problem});
+  if (now - trouble_report_delay >= way.asked_since)
+    trouble_reporter_->report(
+      shard, {way.holder.work_id, way.holder.number, way.problem});
 }
 
 void entity_router::probe(link& to) {
@@ -455,7 +462,8 @@ void entity_router::probe(link& to) {
   if (io_->now() - to.heard_at < silence_limit)
     return;
   drop_routes(to, "its holder does not answer");
-  // Later requests to the same entities need not wait for these.
+  // Fail the requests that went to a holder which has lost its shard, so that
+  // later requests to the same entities need not wait for them.
   give_up("its holder fell silent, and has lost the lease", [&](const call& x) {
     return x.via == &to && x.number != (*routes_)[x.shard].holder.number;
   });

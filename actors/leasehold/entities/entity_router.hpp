@@ -3,9 +3,9 @@
 
 #include "leasehold/entities.hpp"
 #include "leasehold/entities/batch_queue.hpp"
-#include "leasehold/entities/complaints.hpp"
 #include "leasehold/entities/flush_timer.hpp"
 #include "leasehold/entities/routes.hpp"
+#include "leasehold/entities/trouble_reporter.hpp"
 
 #include <cstdint>
 #include <list>
@@ -20,7 +20,8 @@
 namespace leasehold::internal {
 
 using entity_router_impl = typed_actor<
-  // From its REGION, when that ends; and when its LEASE ends after that.
+  // `stop_entities` comes when its REGION ends, and `slot_stop` when its LEASE
+  // ends after that.
   caf::result<void>(stop_entities), caf::result<void>(slot_stop),
   // From HOSTs.
   caf::result<void>(host_found), caf::result<void>(entity_replies),
@@ -28,12 +29,13 @@ using entity_router_impl = typed_actor<
   caf::result<void>(batch_ready), caf::result<void>(route_failed),
   caf::result<void>(flush), caf::result<void>(wake)>;
 
-/// Carries the requests of a REGION. Keeps each until it is answered, so that
-/// one which a HOST returns can go to the next. It outlives the REGION for as
-/// long as its LEASE and a handle are left.
+/// Routes the requests of a REGION to the HOSTs. It keeps each request until it
+/// is answered, so that a request which one HOST returns can go to the next. It
+/// outlives the REGION for as long as its LEASE and an entity's handle are
+/// left.
 ///
-/// The order rests on one rule: the unanswered requests that were sent to one
-/// entity all went by the same route.
+/// One rule keeps the requests in order: all unanswered requests that were sent
+/// to one entity went by the same route.
 class entity_router : public entity_router_impl::base {
 public:
   /// The arguments are those of its `region`.
@@ -42,8 +44,9 @@ public:
 
   const char* name() const override;
 
-  /// `owner` is the handle of a `entity_router`. If it is null, all requests
-  /// fail. The result keeps `region` and the LEASE alive.
+  /// Makes the handle of the entity `id`. `owner` refers to an `entity_router`;
+  /// if it is null, all requests fail. The handle keeps `region` and the LEASE
+  /// alive.
   static caf::actor make_handle(caf::actor_system& sys,
                                 caf::strong_actor_ptr owner,
                                 caf::strong_actor_ptr region, std::string id,
@@ -57,15 +60,16 @@ protected:
 private:
   struct call;
 
-  /// By serial number.
+  /// The unanswered requests, by serial number.
   using call_map = std::map<std::uint64_t, std::unique_ptr<call>>;
 
-  /// The way to one HOST.
+  /// The connection to one HOST, with the requests that wait to be sent to it.
   struct link {
     caf::actor host;
     std::vector<entity_request> outbox;
     std::size_t in_flight = 0;
-    /// When the HOST was last heard, or else when the wait for it began.
+    /// When the last message from the HOST arrived, or else when the wait for
+    /// its reply began.
     fleet::moment heard_at{0};
     bool is_leaving = false;
   };
@@ -74,7 +78,7 @@ private:
   struct lane {
     std::list<call*> calls;
     std::size_t in_flight = 0;
-    /// Of the route by which those in flight went.
+    /// The route::epoch of the route by which the requests in flight were sent.
     std::uint64_t epoch = 0;
   };
 
@@ -93,40 +97,44 @@ private:
     call& operator=(const call&) = delete;
     ~call();
 
-    /// not_delivered, or unknown_outcome if it is in flight.
+    /// The error for this request: not_delivered, or unknown_outcome if it is
+    /// in flight.
     caf::message failure(std::string_view name, const std::string& why,
                          ec also) const;
 
     caf::strong_actor_ptr handle;
-    /// Lives as long as `handle`.
+    /// The ID of the entity. The string lives as long as `handle`.
     const std::string& entity;
     envelope what;
     duration timeout{0};
     fleet::moment deadline{0};
-    /// It has had the time that a crash of its holder takes.
-    bool has_outwaited_ttl = false;
+    /// The deadline was already extended by one ttl, the time that a takeover
+    /// from a crashed holder takes.
+    bool is_extended_by_ttl = false;
     call_map::iterator entry;
     std::uint32_t shard = 0;
     lane* home = nullptr;
     std::list<call*>::iterator place;
-    /// While it is in flight: to which HOST, under which grant.
+    /// While the request is in flight: the HOST that it went to, and the token
+    /// of that HOST's grant of the shard.
     link* via = nullptr;
     std::int64_t number = 0;
   };
 
   void accept(std::unique_ptr<call> fresh);
 
-  /// Puts a request at the end of its lane.
-  void line_up(call& x);
+  /// Appends a request to the lane of its entity.
+  void add_to_lane(call& x);
 
   void set_deadline(call& x, fleet::moment when);
 
-  /// Sends what the order allows.
+  /// Sends the waiting requests of a lane, unless they could overtake requests
+  /// in flight.
   void advance(std::uint32_t shard, lane& x, fleet::moment now);
 
   void send_outbox(link& to);
 
-  /// The request is no longer in flight.
+  /// Records that the request is not in flight any more.
   void land(call& x);
 
   /// Answers a request and forgets it.
@@ -141,14 +149,17 @@ private:
   template <class Predicate>
   void give_up(const std::string& why, Predicate is_hit, ec also = ec::none);
 
-  /// Ends each handler in which requests may have landed.
+  /// Sends the requests of unblocked lanes, and quits if the router is closing
+  /// and done. Call it at the end of each handler that may have ended requests
+  /// in flight.
   void proceed();
 
   void seek_route(std::uint32_t shard);
 
   void on_found(const host_found& what);
 
-  /// Moves all requests to their shards, of which there are now this many.
+  /// Redistributes all requests after the number of shards has changed to
+  /// `count`.
   void change_shards(std::uint32_t count);
 
   void on_replies(entity_replies& batch);
@@ -167,24 +178,26 @@ private:
   /// Asks a HOST that owes replies for a sign of life, or routes around it.
   void probe(link& to);
 
-  /// Takes no more requests, and ends after those in flight or, for `now`, at
-  /// once.
+  /// Takes no more requests, and ends once those in flight are answered. With
+  /// stop_mode::now, it ends at once.
   void close(stop_mode how);
 
   /// Any thread may read the constants.
   const caf::actor_addr lease_;
   const duration timeout_;
-  /// What the work ID of an entity has before its ID.
+  /// The length of the prefix that an entity's work ID has before the entity's
+  /// ID.
   const std::size_t prefix_bytes_;
   const bool learns_shards_;
   duration ttl_{0};
-  /// Without the LEASE and the factory.
+  /// The REGION's options, with the LEASE and the worker factory cleared.
   entity_options options_;
-  /// Stands for this actor towards HOSTs, which must not keep it alive.
+  /// The sender that HOSTs see in place of this actor, so that they do not keep
+  /// it alive.
   caf::strong_actor_ptr port_;
   std::optional<fleet::actor_port<entity_router_impl>> io_;
   std::optional<routes> routes_;
-  std::optional<shard_complaints> complaints_;
+  std::optional<trouble_reporter> trouble_reporter_;
   watches watches_;
   batch_queue<std::unique_ptr<call>> arrivals_;
   call_map calls_;

@@ -7,11 +7,12 @@ namespace leasehold::internal {
 
 namespace {
 
-/// One operator for each event. `x` is the state, which they change.
+/// The transitions of an entity: one call operator for each event. Each changes
+/// the state `x`, and returns the effect.
 struct entity_rules {
   using enum entity_phase;
   using effect = entity_effect;
-  using circumstances = entity_events::look;
+  using circumstances = entity_events::recheck;
 
   entity_state x;
 
@@ -81,7 +82,7 @@ struct entity_rules {
     return x.phase == releasing ? to(waiting, effect::rest) : effect::illegal;
   }
 
-  // -- a look in each phase ---------------------------------------------------
+  // -- a recheck in each phase ------------------------------------------------
 
   effect while_waiting(const circumstances& now) {
     if (now.head == queue_head::none)
@@ -123,7 +124,8 @@ struct entity_rules {
     if (now.is_promised && !now.is_hurried)
       return effect::extend;
     x.has_call = false;
-    // A singleton has other work than requests.
+    // A singleton is not stopped after a timeout, since it has other work than
+    // requests.
     return x.is_singleton ? to(idle, effect::time_out) : stop(effect::time_out);
   }
 

@@ -13,18 +13,22 @@
 namespace leasehold::internal {
 
 enum class entity_phase : std::uint8_t {
-  /// It has no lease. It may pause after a failure, or wait for room.
+  /// The entity has no lease. It may be pausing after a failure, or waiting for
+  /// room under max_active.
   waiting,
   acquiring,
-  /// It has the lease, and no worker yet. An alarm may be checked meanwhile.
+  /// The entity has the lease, and no worker yet. An alarm may be checked
+  /// meanwhile.
   granted,
   idle,
   busy,
   /// Its worker was asked to stop.
   stopping,
-  /// Its worker is gone, and the store says what must become of its record.
+  /// The worker is gone. The entity waits for the store's answers, which decide
+  /// whether its record is released or deleted.
   closing,
-  /// Its final state is stored and its lease released, or its record deleted.
+  /// The final state is being stored and the lease released, or the record is
+  /// being deleted.
   releasing,
   removed,
 };
@@ -36,7 +40,8 @@ std::string to_string(entity_phase x);
 struct entity_state {
   entity_phase phase = entity_phase::waiting;
 
-  /// It runs once, under the lease of a SLOT, which also decides when it ends.
+  /// A singleton runs once, under the lease of a SLOT, which also decides when
+  /// it ends.
   bool is_singleton = false;
 
   /// Its worker was given the first request of the queue, and owes the answer.
@@ -72,25 +77,26 @@ enum class queue_head : std::uint8_t {
 
 namespace entity_events {
 
-/// The circumstances, after any other event and whenever they have changed. It
-/// is repeated until its effect is one that `ends_turn`.
-struct look {
+/// The event that makes an entity check its circumstances. It follows any other
+/// event and any change of these fields, and is repeated until `ends_turn` is
+/// true for its effect.
+struct recheck {
   queue_head head = queue_head::none;
-  /// The time limit or the pause of its phase is over.
+  /// The time limit or the pause of the entity's phase is over.
   bool is_due = false;
   /// Its shard is closed, or the SLOT of a singleton has asked it to stop.
   bool must_leave = false;
   /// The HOST was stopped with stop_mode::now.
   bool is_hurried = false;
-  /// Its window is open, and the store has not refused its alarm.
+  /// The entity's window is open, and storing its alarm has not failed.
   bool is_held = false;
   /// store_then has taken the current request over.
   bool is_promised = false;
   /// Fewer than max_active entities have a lease, or ask for one.
   bool has_room = false;
-  /// Few enough workers are being stopped.
+  /// Few enough workers are being stopped for this one to be stopped too.
   bool may_stop = false;
-  /// Nothing that the release depends on is awaited any longer.
+  /// Everything that the release depends on has arrived.
   bool may_release = false;
 };
 
@@ -103,7 +109,8 @@ struct answered {};
 /// The worker has sent its result, or has called `quit`.
 struct leaving {};
 
-/// Another entity needs its room, or the SLOT of a singleton insists.
+/// The worker must stop: another entity needs its room under max_active, or the
+/// SLOT of a singleton demands the stop.
 struct dismissed {};
 
 struct worker_down {};
@@ -111,8 +118,8 @@ struct worker_down {};
 /// The release is over, whether or not it succeeded.
 struct released {};
 
-using any = std::variant<look, granted, refused, answered, leaving, dismissed,
-                         worker_down, released>;
+using any = std::variant<recheck, granted, refused, answered, leaving,
+                         dismissed, worker_down, released>;
 
 } // namespace entity_events
 
@@ -127,7 +134,7 @@ enum class entity_effect : std::uint8_t {
   cancel_acquire,
   dispatch,
 
-  // After each of these, the entity looks again.
+  // After each of the following effects, the entity gets another `recheck`.
 
   acquire,
   check_alarm,

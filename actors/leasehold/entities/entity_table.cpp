@@ -6,8 +6,8 @@
 namespace leasehold::internal {
 
 entity_table::entity_table(activation_context& shared,
-                           shard_complaints& complaints)
-  : shared_(shared), complaints_(complaints) {
+                           trouble_reporter& reporter)
+  : shared_(shared), trouble_reporter_(reporter) {
   // nop
 }
 
@@ -35,8 +35,9 @@ void entity_table::advance(entry& x, host_time now) {
     awaiting_stop_.push_back(x.serial);
   set_idle(x, x.state().phase == entity_phase::idle && x.queue_size() == 0);
   if (effect != entity_effect::remove) {
-    // A timer that is too early does no harm, so most requests need none.
-    if (auto when = x.next_look(now); when < x.wake_at) {
+    // A timer that fires too early does no harm. So it is only ever moved to an
+    // earlier time, and most requests leave it alone.
+    if (auto when = x.next_advance(now); when < x.wake_at) {
       timers_.set(x.serial, x.wake_at = when);
       timers_.arm(shared_.host.self, host_impl{shared_.host.self});
     }
@@ -49,7 +50,7 @@ void entity_table::advance(entry& x, host_time now) {
   all_.erase(std::uint64_t{x.serial});
   home.entities.erase(name);
   shared_.shards.plan_report();
-  // The shard may have waited for it.
+  // A closed shard may have been waiting for its last entity to end.
   if (home.entities.empty() && !home.is_open())
     shared_.host.io.wake_at(shared_.host.io.now());
 }
@@ -82,7 +83,8 @@ void entity_table::settle() {
     return first;
   };
   auto may_seek_room = [this] {
-    // An entity that has ended may have taken its room again.
+    // An entity that has ended may have restarted and taken its room again. So
+    // also retry if more entities wait for room than are ending.
     return shared_.has_room()
            || awaiting_room_.size() > shared_.count(entity_phase::stopping,
                                                     entity_phase::releasing);
@@ -133,7 +135,7 @@ void entity_table::refuse_for_room(entry& x) {
       + " active entities, and none is idle; add processes or raise max_active";
   x.refuse_waiting(why, ec::none);
   auto& tok = x.home.session->job.tok;
-  complaints_.raise(x.home.index, {tok.work_id(), tok.number(), why});
+  trouble_reporter_.report(x.home.index, {tok.work_id(), tok.number(), why});
 }
 
 } // namespace leasehold::internal

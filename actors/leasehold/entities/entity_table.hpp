@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/entities/activation.hpp"
-#include "leasehold/entities/complaints.hpp"
+#include "leasehold/entities/trouble_reporter.hpp"
 #include "leasehold/protocol/alarms.hpp"
 
 #include <cstdint>
@@ -14,11 +14,11 @@
 
 namespace leasehold::internal {
 
-/// Owns the activations of a HOST. It gives each its turns and its timer, and
-/// makes room for new ones.
+/// Owns the activations (the live entities) of a HOST. It advances each after a
+/// message or a timer, and stops idle ones to make room for new ones.
 class entity_table {
 public:
-  entity_table(activation_context& shared, shard_complaints& complaints);
+  entity_table(activation_context& shared, trouble_reporter& reporter);
 
   bool empty() const {
     return all_.empty();
@@ -44,19 +44,20 @@ public:
   /// Advances all entities of a shard, or of all shards if it is null.
   void advance_all(const hosted_shard* home);
 
-  /// Advances those whose time has come.
+  /// Advances the entities whose timers are due.
   void on_wake();
 
-  /// Advances those that were touched, or whose wait is over.
+  /// Advances the entities in activation_context::touched, and those that have
+  /// waited for room or for their turn to stop.
   void settle();
 
 private:
   struct entry : activation {
     using activation::activation;
 
-    /// When its timer is set for.
+    /// The time for which the entity's timer is set.
     host_time wake_at = host_time::max();
-    /// Its place in `idle_` or `others_`.
+    /// The entity's position in `idle_` or `others_`.
     std::list<entry*>::iterator place;
     bool is_idle = false;
     bool awaits_room = false;
@@ -64,12 +65,14 @@ private:
 
   entry& find_or_add(hosted_shard& home, std::string id);
 
-  /// The one place where an activation is destroyed.
+  /// Advances an entity, and destroys it if it is done. No other function
+  /// destroys an activation.
   void advance(entry& x, host_time now);
 
   void advance(std::uint64_t serial);
 
-  /// Returns false if no entity is ending or idle.
+  /// Queues `x` for room under max_active, and stops an idle entity if
+  /// necessary. Returns false if no entity is ending or idle.
   bool reserve_room(entry& x);
 
   void refuse_for_room(entry& x);
@@ -77,11 +80,11 @@ private:
   void set_idle(entry& x, bool is_idle);
 
   activation_context& shared_;
-  shard_complaints& complaints_;
-  /// By serial number.
+  trouble_reporter& trouble_reporter_;
+  /// The entities, by serial number.
   std::unordered_map<std::uint64_t, entry> all_;
   std::uint64_t last_serial_ = 0;
-  /// The first has been idle longest.
+  /// The idle entities, the longest idle first; and all other entities.
   std::list<entry*> idle_;
   std::list<entry*> others_;
   std::deque<std::uint64_t> awaiting_room_;

@@ -21,10 +21,10 @@ std::vector<T> take_items(std::vector<T>& outbox) {
   return items;
 }
 
-/// Decides when a REGION or a HOST sends its batches: once its mailbox is
-/// empty, or in a dense stream of requests up to `pause` later. CAF runs an
-/// actor right after the one that woke it, so its mailbox alone would make
-/// batches of one.
+/// Decides when an ENTITY_ROUTER or a HOST sends its batches: once its mailbox
+/// is empty or, in a dense stream of requests, up to `pause` later. CAF runs an
+/// actor right after the one that woke it, so without that pause each batch
+/// would have only one item.
 template <class Handle>
 class flush_timer {
 public:

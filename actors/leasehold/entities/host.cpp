@@ -19,25 +19,27 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Requests wait while a shard has no holder, so its pool looks more often than
-// others do.
+// Requests wait while a shard has no holder, so the pool of shards polls more
+// often than other pools do.
 constexpr duration shard_poll = 200ms;
 
-// A shard that moves waits this long for its entities. If it waited for all of
-// them, two that call each other could never move.
+// A shard that is handed over waits at most this long for its entities to end.
+// Without a limit, two entities that call each other could keep it from ever
+// moving.
 constexpr duration drain_limit = 250ms;
 
-// An ending HOST waits this long until its ENTITY_ROUTERs have read its last
-// replies, and for each answer of the store.
-constexpr duration farewell_limit = 1s;
+// An ending HOST waits at most this long for its ENTITY_ROUTERs to read its
+// last replies, and for each answer of the store.
+constexpr duration end_wait_limit = 1s;
 
-// Alarms of one list that are handled at the same time. A backlog then leaves
-// room for requests and renewals.
+// The most alarms of one marker list that are handled at the same time. A
+// backlog of alarms then leaves room for requests and renewals.
 constexpr std::uint32_t alarm_window = 1024;
 
 } // namespace
 
-/// Each part calls only those before it, or else gets a function.
+/// The parts of a HOST. Each calls only the parts that are declared before it,
+/// and reaches later ones through callbacks.
 struct entity_host::parts {
   parts(entity_host* self, entity_options options,
         const fleet::lease_facts& facts)
@@ -46,7 +48,7 @@ struct entity_host::parts {
         io,
         {host.options.type, facts.holder_id, facts.ttl, host.options.random},
         self->shared.clock_ahead),
-      complaints(io, host.options, facts.holder_id),
+      reporter(io, host.options, facts.holder_id),
       clients(host, self->watches_),
       requests(self->system(),
                [self, to = self->address()](relayed_answer x, executor* from) {
@@ -76,7 +78,8 @@ struct entity_host::parts {
       auto& other = scans.at(list == fleet::marker_list::wake ? 1 : 0);
       return most == 0 ? 0 : other.claim_against(at_us);
     };
-    // Requests need active entities too.
+    // Alarms get only a part of max_active, since requests need active entities
+    // too.
     auto room = host.options.max_active / 4;
     return {store,
             {list, most != 0 ? most : std::clamp(room, 1u, alarm_window),
@@ -87,7 +90,7 @@ struct entity_host::parts {
   fleet::actor_port<host_impl> io;
   host_context host;
   store_calls store;
-  shard_complaints complaints;
+  trouble_reporter reporter;
   host_clients clients;
   relay requests;
   entity_roster roster{store};
@@ -101,7 +104,7 @@ struct entity_host::parts {
   activation_context runs{host,     clients, shards,
                           requests, store,   roster,
                           lapsed,   scans,   host.options.random->next() >> 1};
-  entity_table entities{runs, complaints};
+  entity_table entities{runs, reporter};
   /// Null for a singleton.
   std::shared_ptr<alarm_triggers> triggers;
 };
@@ -112,7 +115,8 @@ entity_host::entity_host(caf::actor_config& cfg, entity_options options,
     watches_(this) {
   shared.options = options;
   shared.options.make = nullptr;
-  // A singleton does not use the store, and may run under any LEASE.
+  // A singleton's HOST does not use the store, so it needs no facts and works
+  // with any implementation of the LEASE.
   auto facts = options.shards == 0 ? fleet::lease_facts{}
                                    : *fleet::facts_of(options.lease);
   parts_ = std::make_unique<parts>(this, std::move(options), facts);
@@ -190,7 +194,8 @@ void entity_host::end_turn() {
     auto& scans = parts_->scans;
     if (is_ending_ || std::ranges::none_of(scans, &marker_scan::has_returns))
       break;
-    // They may share a window.
+    // Both scans take their returned markers before either ticks, since they
+    // may share one limit on the alarms in progress.
     for (auto& x : scans)
       x.take_returns();
     for (auto& x : scans)
@@ -235,7 +240,8 @@ void entity_host::start_pool() {
 
 void entity_host::handle(shard_granted& x) {
   auto& shard = *parts_->shards.of_work(x.offer->job.tok.work_id());
-  // A SLOT that has failed leaves its SHARD behind.
+  // A SLOT that has failed leaves its SHARD behind, so end that old session
+  // first.
   if (shard.session) {
     parts_->shards.end_session(shard, {});
     parts_->entities.advance_all(&shard);
@@ -266,10 +272,12 @@ void entity_host::handle(shard_stopped& x) {
     shard->session->ends_at = now + (is_repeated ? 0s : drain_limit);
     return parts_->io.wake_at(now);
   }
-  // Its SLOT keeps the time, and insists when the grace period is over.
+  // A singleton's SLOT times the grace period, and repeats the stop when that
+  // is over.
   parts_->entities.visit(*shard, {}, clock().now(), [&](activation& only) {
     if (is_repeated && only.state().is_down)
-      // Only its state waits for the store, and the release will follow that.
+      // The worker is gone, and only its state is still being stored. The
+      // SLOT's release will queue behind that write.
       only.end_session();
     else if (is_repeated || x.reason != caf::exit_reason::user_shutdown)
       only.dismiss(x.reason);
@@ -284,11 +292,11 @@ void entity_host::handle(slot_yields& x) {
     post_anon(caf::actor_cast<caf::actor>(now->job.slot), x);
 }
 
-// -- ENTITY_ROUTERs
-// -----------------------------------------------------------------
+// -- ENTITY_ROUTERs -----------------------------------------------------------
 
 void entity_host::handle(find_host& question) {
-  // CAF can lose the senders on a connection that the application has made.
+  // On a connection that the application has made, CAF can deliver a message
+  // without its sender. Such a question cannot be answered.
   if (!current_sender())
     return;
   host_found found{question.work_id, question.number, 0,
@@ -394,7 +402,8 @@ void entity_host::handle(entity_released& x) {
 void entity_host::handle(slot_stop& x) {
   if (!pool_)
     return;
-  // A shard never ends by itself, so there is nothing to drain.
+  // A shard never ends by itself, so stop_mode::drain would wait for ever and
+  // is turned into a stop.
   post(this, stop_pool{std::max(x.how, stop_mode::stop)}).send(pool_);
   if (x.how != stop_mode::now || std::exchange(parts_->host.is_hurried, true))
     return;
@@ -409,11 +418,12 @@ void entity_host::end_if_done() {
   if (!is_ending_ || !parts_->entities.empty() || parts_->shards.has_sessions()
       || (clients.unanswered() > 0 && !host.is_hurried))
     return;
-  // A process that exits with replies in its buffers would leave their
-  // outcomes unknown, and those of the requests that are on their way.
+  // Tell the clients, and wait for them. If the process exited at once, they
+  // would not learn the outcomes of buffered replies or of requests on their
+  // way.
   if (left_at_ == fleet::not_planned) {
     left_at_ = host.io.now();
-    clients.take_leave();
+    clients.announce_end();
     if (host.is_singleton())
       released_at_ = left_at_;
     else
@@ -430,8 +440,8 @@ void entity_host::end_if_done() {
   auto since = clients.empty() ? fleet::long_ago : left_at_;
   if (!parts_->store.is_idle())
     since = std::max(released_at_, parts_->store.succeeded_at());
-  if (host.io.now() < since + farewell_limit)
-    host.io.wake_at(since + farewell_limit);
+  if (host.io.now() < since + end_wait_limit)
+    host.io.wake_at(since + end_wait_limit);
   else
     quit(exit_reason_);
 }

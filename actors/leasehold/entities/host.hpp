@@ -14,22 +14,24 @@ namespace leasehold::internal {
 
 /// What the entities of a HOST may use from any thread.
 struct host_facts {
-  /// The REGION that has started it; null for a singleton.
+  /// The REGION that has started the HOST; null for a singleton.
   caf::actor_addr region;
 
   /// How far the store's clock is ahead of CAF's.
   std::atomic<duration> clock_ahead{};
 
   std::mutex mtx{};
-  /// For REGIONs that only send. It has no LEASE once the HOST has ended.
+  /// The options for the send-only REGIONs in `other_types`. Their `lease` is
+  /// null once the HOST has ended.
   entity_options options{};
-  /// Those REGIONs, by the types that its entities have named.
+  /// By type, the send-only REGIONs through which this HOST's entities reach
+  /// entities of other types.
   std::map<std::string, region_actor> other_types{};
 };
 
-/// Runs the entities of one type in this process, or one run of a singleton. It
-/// is the slot to which they report. This class only passes each message to the
-/// part whose job it is, and decides when the HOST ends.
+/// Runs the entities of one type in this process, or one run of a singleton.
+/// Their workers report to it as to a slot. This class only passes each message
+/// to the part whose job it is, and decides when the HOST ends.
 class entity_host : public host_impl::base, public shares<host_facts> {
 public:
   /// With 0 shards, `type` is the work ID of a singleton.
@@ -40,7 +42,8 @@ public:
 
   const char* name() const override;
 
-  /// Returns the SHARD: the worker that stands for a grant towards its SLOT.
+  /// Passes the grant of a shard to `host`. Returns the SHARD: a stand-in
+  /// worker that the shard's SLOT watches and stops.
   static caf::actor serve(const host_impl& host, assignment job);
 
 protected:
@@ -77,31 +80,35 @@ private:
 
   void handle(wake&);
 
-  /// The handler of a message: `handle`, and then `end_turn`.
+  /// Makes the handler for a type of message, which calls `handle` and then
+  /// `end_turn`.
   template <class Message>
   auto turn_for();
 
-  /// Does what the parts have left for later.
+  /// Does the work that the parts have deferred to the end of the current
+  /// message.
   void end_turn();
 
   void end_if_done();
 
-  /// Selects the releases of its shards and entities.
+  /// A request that waits for the pending releases of this HOST's shards and
+  /// entities.
   await_releases own_releases() const;
 
-  /// Its workers, timers and clients refer to it only weakly.
+  /// A reference to itself, since its workers, timers and clients refer to the
+  /// HOST only weakly.
   caf::strong_actor_ptr keep_alive_;
   batch_queue<relayed_answer> answers_;
   watches watches_;
-  /// Null once it has ended.
+  /// Null once the HOST has ended.
   std::unique_ptr<parts> parts_;
   pool_actor pool_;
-  /// No new session will begin.
+  /// The HOST will get no further grant of a shard.
   bool is_ending_ = false;
   bool has_logged_stray_ = false;
-  /// When it has told its clients of its end.
+  /// When the HOST has told its clients that it is ending.
   fleet::moment left_at_ = fleet::not_planned;
-  /// When its releases were over.
+  /// When the wait for the HOST's last releases was over.
   fleet::moment released_at_ = fleet::not_planned;
   caf::error exit_reason_;
 };

@@ -28,10 +28,11 @@ host_client_ptr host_clients::current(std::size_t requests) {
 
 void host_clients::forget(const caf::actor_addr& port) {
   watches_.remove(host_.self, port);
-  // Its requests may still be queued.
+  // Queued requests may still point to this client, so clear it. Their replies
+  // are then dropped.
   if (auto node = all_.extract(port))
     *node.mapped() = {};
-  // An ending HOST may have waited for this.
+  // An ending HOST may have been waiting for its last client to go.
   host_.io.wake_at(host_.io.now());
 }
 
@@ -62,7 +63,7 @@ void host_clients::on_flush() {
       send_outbox(*x);
 }
 
-void host_clients::take_leave() {
+void host_clients::announce_end() {
   for (auto& [id, x] : all_)
     send_outbox(*x, true);
 }

@@ -12,7 +12,7 @@ namespace leasehold::internal {
 
 /// An ENTITY_ROUTER that has a route to a HOST.
 struct host_client {
-  /// Null once it is gone.
+  /// The router's address for replies; null once the router is gone.
   typed_actor<caf::result<void>(entity_replies)> port;
   std::vector<entity_reply> outbox;
 };
@@ -24,21 +24,23 @@ class host_clients {
 public:
   host_clients(host_context& host, watches& monitors);
 
-  /// The sender of the current message, which brings this many requests.
+  /// Returns the client that has sent the current message, and counts its
+  /// `requests` as unanswered.
   host_client_ptr current(std::size_t requests);
 
   void forget(const caf::actor_addr& port);
 
-  /// Each request gets one reply. Does nothing if `to` is null.
+  /// Queues a reply. Each request must get exactly one. Does nothing if `to` is
+  /// null.
   void reply(const host_client_ptr& to, entity_reply what);
 
-  /// An empty batch is a sign of life.
+  /// Sends the queued replies. An empty batch serves as a sign of life.
   void send_outbox(host_client& to, bool is_last = false);
 
   void on_flush();
 
-  /// Tells all of them that the HOST is ending.
-  void take_leave();
+  /// Tells all clients that the HOST is ending.
+  void announce_end();
 
   bool empty() const {
     return all_.empty();

@@ -17,16 +17,20 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Shards arrive in bursts, which share a read.
+// Shards are acquired in bursts. This delay lets them share one read of the
+// rosters.
 constexpr duration scan_delay = 1s;
 
-// A holder may also crash after it has given up its shards.
+// The rosters are also read at this interval, since a holder may crash after it
+// has given up its shards.
 constexpr duration roster_poll = 5min;
 
-// A lease that has outlasted this many expiries has a holder that lives.
+// A lease that is still held after this many expiry times has a live holder,
+// and is left alone.
 constexpr int max_orphan_refusals = 3;
 
-// No further page is adopted while this many entities await their release.
+// No further lapsed roster page is taken over while this many entities await
+// their release.
 constexpr std::size_t max_orphans = 16'384;
 
 } // namespace

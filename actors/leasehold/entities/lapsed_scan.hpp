@@ -15,18 +15,21 @@ namespace leasehold::internal {
 /// Releases entities whose leases have lapsed. An older version's sweep would
 /// take them for dead work, and delete their state.
 ///
-/// It finds them in the lapsed pages of rosters. Only after a holder without a
-/// roster does it read all records of the type, once for all such shards.
+/// It finds them in the lapsed pages of rosters (see entity_roster). Only after
+/// a holder without a roster does it read all records of the type, in one pass
+/// for all shards of such holders.
 class lapsed_scan {
 public:
-  /// `is_active` says whether this process looks after an entity.
+  /// `is_active` says whether an entity is active in this process.
   lapsed_scan(store_calls& store, entity_roster& roster, std::uint32_t shards,
               std::function<bool(const std::string& id)> is_active);
 
-  /// This process has got a shard, and has `found` this in its record.
+  /// This process has acquired a shard. `found` is what the previous holder
+  /// left in the shard's record.
   void add_shard(std::uint32_t shard, const prior& found);
 
-  /// Returns whether the shard may still have lapsed entities.
+  /// This process gives a shard up. Returns whether the shard may still have
+  /// lapsed entities.
   bool remove_shard(std::uint32_t shard);
 
   /// Whether rosters name all lapsed entities of the shard.
@@ -35,7 +38,7 @@ public:
   /// Releases an entity once its lease has lapsed, and then calls `done`.
   void add(const std::string& id, std::function<void()> done);
 
-  /// The entity has been released after all.
+  /// Forgets an entity that has been released, and calls its `done` callbacks.
   void remove(const std::string& id);
 
   void tick();
@@ -55,16 +58,19 @@ private:
   store_calls& store_;
   entity_roster& roster_;
   std::function<bool(const std::string&)> is_active_;
-  /// By ID, what waits for each release; and how many each shard has.
+  /// By entity ID, the callbacks that wait for its release; and how many of
+  /// them each shard has.
   std::multimap<std::string, std::function<void()>> orphans_;
   std::vector<std::size_t> orphans_of_shard_;
-  /// The work IDs of lapsed pages.
+  /// The work IDs of lapsed roster pages.
   std::vector<std::string> pages_;
   bool is_adopting_ = false;
   fleet::moment rosters_due_ = fleet::not_planned;
-  /// Until then, the pages of a holder that has crashed may lapse.
+  /// Until this time, the roster pages of a crashed holder may still lapse, so
+  /// the rosters are read more often.
   fleet::moment alert_until_ = fleet::long_ago;
-  /// Shards without a roster: for the next pass, and in the current one.
+  /// The shards whose last holder kept no roster: those that wait for the next
+  /// pass over all entities, and those in the current pass.
   std::set<std::uint32_t> waiting_;
   std::set<std::uint32_t> scanning_;
   bool is_scanning_ = false;

@@ -15,19 +15,21 @@ using namespace std::chrono_literals;
 // Markers are read this long before their time.
 constexpr duration marker_lookahead = 2s;
 
-// Most reads only find that nothing is due.
+// The first page is small, since most reads only find that nothing is due.
 constexpr std::uint32_t first_marker_rows = 8;
 
 // No further page is read while this many markers are in memory.
 constexpr std::size_t max_read_markers = 4096;
 
-// Beyond this, even the markers of this process are left to a later pass.
+// With this many markers in memory, even those that this process stores are
+// left for a later pass to find.
 constexpr std::size_t max_kept_markers = 65'536;
 
 // The pause after a failed read, and before a marker comes again.
 constexpr duration marker_pause = 1s;
 
-// A handler that has not answered after this time waits for somebody else.
+// A handler that has not answered after this time is assumed to be waiting for
+// something, and may be set aside.
 constexpr duration handler_patience = 100ms;
 
 // So many alarms at once are a backlog.
@@ -72,7 +74,8 @@ void marker_scan::add(const token& marker) {
   auto name = fleet::marker_in(marker.work_id());
   if (name.list != how_.list)
     return;
-  // A read that is under way may move the cursor past it.
+  // Keep the marker in memory if the cursor has passed it, or if it is due so
+  // soon that a read in flight may move the cursor past it.
   if (marker.work_id() <= cursor_
       || name.at_us <= store_.now_us() + 2 * marker_lookahead.count()) {
     keep(marker);
@@ -208,8 +211,8 @@ bool marker_scan::set_waiting_aside() {
   if (set_aside_ >= how_.waiting_room)
     return false;
   auto before = set_aside_;
-  if (auto now = store_.io.now(); now >= look_at_) {
-    look_at_ = now + handler_patience;
+  if (auto now = store_.io.now(); now >= check_waiting_at_) {
+    check_waiting_at_ = now + handler_patience;
     for (auto pos = in_window_.begin();
          pos != in_window_.end() && set_aside_ < how_.waiting_room;)
       if (auto own = pos++;
@@ -218,14 +221,15 @@ bool marker_scan::set_waiting_aside() {
         ++set_aside_;
       }
   }
-  store_.io.wake_at(look_at_);
+  store_.io.wake_at(check_waiting_at_);
   return set_aside_ > before;
 }
 
 fleet::moment marker_scan::next_pass() const {
-  // Only an entity that has outlived its shard stores markers of which this
-  // process does not hear, so they get rarer the longer it has had its shards.
-  // The backlog of a paused shard makes each pass expensive.
+  // A new pass is needed only for markers that another process has stored, for
+  // an entity that has outlived its shard there. So passes get rarer the longer
+  // this process has had its shards. They also do if many markers are overdue,
+  // as in a paused shard, which makes each pass expensive.
   auto pause = std::max<duration>((pass_began_ - gained_at_) / 2,
                                   overdue_rows_ * pass_pause_per_row);
   return pass_began_

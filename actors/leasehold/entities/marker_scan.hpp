@@ -15,12 +15,13 @@
 
 namespace leasehold::internal {
 
-/// A marker whose time has come, on its way through the queue of its entity. If
-/// its last owner drops it before it is spent, it comes again.
+/// The marker of an alarm whose time has come, on its way through the queue of
+/// its entity. If it is destroyed before `is_spent` is set, the marker_scan
+/// hands it over again.
 struct due_marker {
   token tok;
   bool is_spent = false;
-  /// Many others were being handled when its turn came.
+  /// Many other alarms were being handled when this marker's turn came.
   bool is_of_backlog = false;
   /// An operator wants its failing alarm tried before its time.
   bool is_triggered = false;
@@ -28,8 +29,10 @@ struct due_marker {
 
 using due_marker_ptr = std::shared_ptr<due_marker>;
 
-/// Reads one list of markers in the order of time, and hands over those of this
-/// process when they are due. It keeps only the next few seconds in memory.
+/// Finds the alarms that are due. Each alarm has a marker: a record whose work
+/// ID sorts by time. This class reads one list of markers in order, and hands
+/// over those of this process's shards when they are due. It keeps only the
+/// next few seconds in memory.
 class marker_scan {
 public:
   struct settings {
@@ -38,13 +41,16 @@ public:
     /// How many markers may be handed over at the same time.
     std::size_t window = 1;
 
-    /// How many more, whose handlers wait.
+    /// How many further markers may be handed over while their handlers are
+    /// waiting: see `is_waiting`.
     std::size_t waiting_room = 0;
 
-    /// The `claim_against` of a list that shares the window.
+    /// Calls `claim_against` of the other scan, if the two scans share
+    /// `window`.
     std::function<std::size_t(std::int64_t at_us)> taken_by_others;
 
-    /// Whether the handler of an entity has waited for `patience`.
+    /// Whether the handler of an entity has been busy with one request for
+    /// `patience`.
     std::function<bool(std::string_view id, duration patience)> is_waiting;
 
     /// Whether this process serves the shard of an entity.
@@ -55,35 +61,41 @@ public:
 
   marker_scan(store_calls& store, settings how);
 
-  /// This process has got a shard, whose markers may lie behind the cursor.
+  /// Reads the list from its start again. Call it when this process acquires a
+  /// shard, whose markers may lie behind the cursor.
   void rewind();
 
-  /// This process has stored a marker.
+  /// Takes note of a marker that this process has stored, so that no read is
+  /// needed to find it.
   void add(const token& marker);
 
-  /// Hands these markers over before their time, as far as they are in this
-  /// list and their shards are here or come here. Replaces an earlier call.
+  /// Hands these markers over before their time, if they belong to this list,
+  /// as soon as this process serves their shards. Replaces the markers of an
+  /// earlier call.
   void trigger(std::vector<token> markers);
 
-  /// Deletes a marker that no record names any more. During a backlog that
-  /// waits for a while, so that the alarms come sooner.
+  /// Deletes a marker that no alarm's record names any more. During a backlog,
+  /// the deletion is put off for a while, so that the due alarms come sooner.
   void remove(const token& marker);
 
-  /// Whether a marker has been dropped, so that a tick is due.
+  /// Whether a due_marker has been destroyed since the last tick, so that a
+  /// tick is due.
   bool has_returns() const {
     return !returned_->empty();
   }
 
-  /// How much of a shared window a marker that was due at `at_us` must leave to
-  /// this list: what it takes up, and at least one place for an older marker.
+  /// How much of a shared `window` the other scan must leave to this one, for
+  /// its marker that was due at `at_us`. That is what this scan uses now, and
+  /// at least 1 if it has an older marker waiting.
   std::size_t claim_against(std::int64_t at_us) const;
 
-  /// Makes room for the markers that follow. `tick` does so too.
+  /// Frees the room of the due_markers that have been destroyed. `tick` does so
+  /// too.
   void take_returns();
 
   void tick();
 
-  /// No further tick will come, so the spent markers are deleted now.
+  /// Deletes the spent markers now, since no further tick will come.
   void close();
 
 private:
@@ -97,8 +109,8 @@ private:
   /// Moves the markers of this process from `triggered_` to `own_triggered_`.
   void sort_triggered();
 
-  /// Takes the markers whose handlers wait out of a full window. Returns
-  /// whether that has made room.
+  /// If `window` is full, stops counting the markers whose handlers are
+  /// waiting. Returns whether that has made room.
   bool set_waiting_aside();
 
   void delete_spent();
@@ -112,32 +124,35 @@ private:
 
   void keep(const token& marker);
 
-  /// The time on the clock of the port, at most an hour from now.
+  /// Converts a time of the store to the actor's clock, but to at most an hour
+  /// from now.
   fleet::moment moment_of(std::int64_t store_us) const;
 
   store_calls& store_;
   settings how_;
-  /// By work ID, which is the order of time.
+  /// The markers that are not handed over yet, by work ID, which sorts them by
+  /// time.
   std::map<std::string, token> upcoming_;
   std::vector<token> triggered_;
   std::vector<token> own_triggered_;
   /// The markers that are handed over, or that pause before they come again.
   std::unordered_set<std::string> taken_;
-  /// The markers that are handed over, unless they are set aside.
+  /// The markers that are handed over and count against `window`.
   std::set<std::string> in_window_;
   std::size_t set_aside_ = 0;
-  fleet::moment look_at_ = fleet::long_ago;
-  /// A marker may outlive this scan.
+  fleet::moment check_waiting_at_ = fleet::long_ago;
+  /// The due_markers that have been destroyed. The vector is shared, since a
+  /// due_marker may outlive this scan.
   std::shared_ptr<std::vector<due_marker>> returned_;
   /// The markers to delete, by work ID, and until when they may wait.
   std::map<std::string, token> spent_;
   fleet::moment delete_by_ = fleet::long_ago;
   std::size_t deleting_ = 0;
-  /// The pass has seen all markers up to this one.
+  /// The current pass over the list has seen all markers up to this work ID.
   std::string cursor_;
   /// The time of the first marker after the cursor.
   std::int64_t next_us_ = fleet::latest_alarm_us;
-  /// The markers of this pass whose time had come.
+  /// How many markers in the current pass were already due.
   std::int64_t overdue_rows_ = 0;
   fleet::moment gained_at_ = fleet::not_planned;
   fleet::moment pass_began_ = fleet::long_ago;

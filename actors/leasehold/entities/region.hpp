@@ -8,7 +8,7 @@
 
 namespace leasehold::internal {
 
-/// What handles need of a REGION.
+/// What the handles of entities need from a REGION.
 struct region_facts {
   caf::strong_actor_ptr entity_router;
 };
@@ -24,8 +24,8 @@ public:
 
   const char* name() const override;
 
-  /// `owner` is the handle of a `region`, which may have ended. If it is null,
-  /// all requests fail.
+  /// Makes the handle of the entity `id`. `owner` refers to a `region`, which
+  /// may have ended. If it is null, all requests fail.
   static caf::actor make_handle(caf::actor_system& sys,
                                 const caf::strong_actor_ptr& owner,
                                 std::string id, duration timeout);

@@ -19,12 +19,14 @@ struct queued_request {
   caf::message content{};
   due_marker_ptr marker{};
 
-  /// Nobody waits for it, so it does not expire while its queue moves.
-  bool is_patient = true;
+  /// No caller waits for an answer, so the message does not expire while its
+  /// queue moves.
+  bool is_one_way = true;
   host_time deadline{};
 };
 
-/// What waits for one entity. The request that it is handling is the first.
+/// The requests that wait for one entity. The request that it is handling stays
+/// at the front.
 class request_queue {
 public:
   /// `total` counts the requests of all queues of a shard.
@@ -62,13 +64,14 @@ public:
     return first;
   }
 
-  /// The first request waits again, like the others.
+  /// Makes the front request wait again like the others, so that its deadline
+  /// counts.
   void put_back() {
     first_deadline_ = std::min(first_deadline_, front().deadline);
   }
 
-  /// Removes the requests for which `is_over` is true, which may also move
-  /// their deadlines.
+  /// Removes the requests for which `is_over` returns true. That function may
+  /// also change their deadlines.
   template <class F>
   void remove_if(bool spares_first, F is_over) {
     first_deadline_ = host_time::max();

@@ -15,7 +15,8 @@ using namespace std::chrono_literals;
 
 constexpr std::size_t roster_page_ids = 256;
 
-// After a burst of writes, new IDs wait this long for others.
+// After `roster_burst` writes in quick succession, pages are written at this
+// interval, so that new IDs share a write.
 constexpr duration roster_interval = 50ms;
 constexpr int roster_burst = 32;
 
@@ -30,7 +31,8 @@ entity_roster::entity_roster(store_calls& store) : store_(store) {
 
 entity_roster::entry entity_roster::add(const std::string& id) {
   if (current_ == nullptr || current_->size() == roster_page_ids) {
-    // Filling many small gaps would cost a write for each.
+    // Reuse only a page that is at least half empty. Filling many small gaps
+    // would cost a write for each.
     auto pos = std::ranges::find_if(
       pages_, [](const page& x) { return x.size() <= roster_page_ids / 2; });
     current_ = pos != pages_.end() ? &*pos : &pages_.emplace_back();
@@ -140,7 +142,8 @@ void entity_roster::erase(const token& tok, int attempt) {
     [this, tok, attempt](const backend::outcome& got) {
       if (!is_outage(got.code) || attempt * roster_pause > store_.how.ttl)
         return;
-      // The first call after a restart of the store finds its session broken.
+      // Retry the first failure at once: the first call after a restart of the
+      // store only finds that its session is broken.
       if (attempt == 1)
         erase(tok, attempt + 1);
       else

@@ -10,15 +10,16 @@
 
 namespace leasehold::internal {
 
-/// Keeps the IDs of the entities whose leases this HOST may hold in the store,
-/// in pages that are leases themselves. After a crash they tell a lapsed_scan
-/// what to release. No request waits for a page.
+/// Stores the IDs of the entities whose leases this HOST may hold. The IDs are
+/// kept in pages, each of which is a lease itself. After a crash, the pages
+/// tell a lapsed_scan which entities to release. No request waits for a page to
+/// be written.
 class entity_roster {
 private:
   struct page;
 
 public:
-  /// The place of an ID; null for none.
+  /// The position of an ID in the roster. `where` is null if it has none.
   struct entry {
     page* where = nullptr;
     std::size_t index = 0;
@@ -37,11 +38,13 @@ public:
 
 private:
   struct page {
-    /// Each is an ID with its zero byte, or empty if it is free.
+    /// Each line is an ID with its closing zero byte, or is empty if it is
+    /// free.
     std::vector<std::string> lines;
     std::vector<std::size_t> free;
     token tok;
-    /// Names the page and its acquire, while the result of that is unknown.
+    /// The request ID of the page's acquire while its outcome is unknown; else
+    /// 0. It is also a part of the page's work ID.
     std::int64_t request = 0;
     std::int64_t sequence = 0;
     /// When it is written, renewed or deleted next.
@@ -60,7 +63,8 @@ private:
 
   void store(page& x);
 
-  /// A page that outlasts all attempts lapses, and a lapsed_scan deletes it.
+  /// Deletes a page, with retries. If all of them fail, the page lapses, and a
+  /// lapsed_scan deletes it.
   void erase(const token& tok, int attempt = 1);
 
   void on_stored(page& x, ec code);

@@ -13,7 +13,7 @@ namespace leasehold::internal {
 
 /// Where the requests for one shard go.
 struct route {
-  /// As the store showed it last.
+  /// The shard's holder, as the store last showed it.
   fleet::holder_info holder;
 
   /// Null until the holder has confirmed that it serves this grant.
@@ -29,10 +29,10 @@ struct route {
   /// config_invalid if only other settings can solve that problem.
   ec also = ec::none;
 
-  /// Since when its holder has been asked in vain.
+  /// Since when the holder has been asked for its HOST without success.
   fleet::moment asked_since = fleet::not_planned;
 
-  /// Until when a question to the holder may still be answered.
+  /// The pending question to the holder is not repeated before this time.
   fleet::moment asked_until = fleet::long_ago;
 };
 
@@ -40,9 +40,9 @@ struct route {
 /// shards in the store, connects to their holders, and asks those.
 class routes {
 public:
-  /// `name` is a type with `shards`, or the work ID of a singleton with none.
-  /// `owner` must pass on each route_failed, and each host_found that `port`
-  /// gets.
+  /// `name` is a type of entities with so many `shards`, or the work ID of a
+  /// singleton if `shards` is 0. The actor `owner` must call `on_failure` for
+  /// each route_failed, and `on_found` for each host_found that `port` gets.
   routes(fleet::port& io, fleet::lease_facts facts, std::string name,
          std::uint32_t shards, caf::actor_addr owner,
          caf::strong_actor_ptr port);
@@ -55,17 +55,18 @@ public:
     return all_[shard];
   }
 
-  /// Call it on each tick while a request lacks a route, and when one begins
-  /// to. The store is asked often at first, and then less.
+  /// Looks for missing routes. Call it with `is_new` when a request first lacks
+  /// a route, and then on each tick. The store is polled often at first, and
+  /// then less often.
   void search(bool is_new);
 
-  /// Returns the shard that has a route now, if any.
+  /// Takes a holder's answer. Returns the shard that has a route now, if any.
   std::optional<std::uint32_t> on_found(const host_found& what,
                                         caf::actor sender);
 
   void drop(std::uint32_t shard, std::string problem);
 
-  /// The holder of a grant cannot be asked.
+  /// Records why the holder of a shard cannot be asked for its HOST.
   void on_failure(const route_failed& what, ec also = ec::none);
 
   /// Starts anew with another number of shards.

@@ -62,7 +62,8 @@ void shard_table::open(hosted_shard& x, shard_offer& offer) {
     });
   lapsed_.add_shard(x.index, now.job.found);
   now.counts.number = now.job.tok.number();
-  // The next holder learns from it that this one keeps a roster.
+  // Report at once, so that the next holder learns that this holder keeps a
+  // roster, even after a crash.
   report(x, 0s);
 }
 

@@ -15,10 +15,11 @@ namespace leasehold::internal {
 
 class activation;
 
-/// A grant on its way to the HOST. It ends its SHARD if the HOST is gone.
+/// The grant of a shard on its way to the HOST. If the HOST is gone and never
+/// takes it, the destructor ends the SHARD.
 struct shard_offer {
   assignment job;
-  /// The SHARD: the worker that stands for the grant towards its SLOT.
+  /// The SHARD: a stand-in worker that the shard's SLOT watches and stops.
   caf::strong_actor_ptr worker;
 
   ~shard_offer() {
@@ -31,12 +32,13 @@ struct shard_session {
   assignment job;
   caf::strong_actor_ptr worker;
   bool is_open = true;
-  /// What a singleton is told, once it has answered its request.
+  /// The exit reason to send to a singleton, once it has answered its current
+  /// request.
   caf::error stop_reason;
   /// Until when a closed session waits for its entities.
   fleet::moment ends_at = fleet::not_planned;
   std::uint64_t requests = 0;
-  /// As of the last report.
+  /// The shard's counts as of the last report.
   fleet::shard_report counts;
   bool is_reported = false;
   /// For lease_window::held_cheaply.
@@ -46,9 +48,9 @@ struct shard_session {
 struct hosted_shard {
   std::uint32_t index = 0;
   std::unique_ptr<shard_session> session;
-  /// They may outlive the session.
+  /// The shard's entities, by ID. They may outlive the session.
   std::unordered_map<std::string, activation*> entities;
-  /// What waits in the queues of those entities.
+  /// The number of requests in the queues of those entities.
   std::size_t pending = 0;
 
   bool is_open() const {
@@ -67,10 +69,10 @@ public:
 
   hosted_shard& of_entity(std::string_view id);
 
-  /// Null if `work_id` is none of these shards.
+  /// The shard with this work ID; null if it is not a shard of this type.
   hosted_shard* of_work(const std::string& work_id);
 
-  /// By the ID of the SHARD; null if its session is over.
+  /// The shard whose SHARD actor has this ID; null if that session is over.
   hosted_shard* of_session(std::uint64_t id);
 
   bool has_sessions() const {
@@ -86,13 +88,14 @@ public:
   void end_session(hosted_shard& x, std::optional<work_result> result,
                    caf::error reason = {});
 
-  /// The counts of a shard may have changed.
+  /// Schedules a report, because the counts of a shard may have changed.
   void plan_report();
 
   void tick();
 
 private:
-  /// Ends the session of a closed shard, if that need not wait any longer.
+  /// Ends the session of a closed shard, once its entities have ended or its
+  /// time is up.
   void end_if_drained(hosted_shard& x);
 
   /// Stores the counts of a shard, if they have changed.
@@ -102,7 +105,7 @@ private:
   lapsed_scan& lapsed_;
   std::vector<hosted_shard> all_;
   std::unordered_map<std::uint64_t, hosted_shard*> sessions_;
-  /// The sessions that are closed.
+  /// The number of sessions that are closed but have not ended.
   std::size_t draining_ = 0;
   fleet::moment report_at_ = fleet::not_planned;
 };

@@ -11,7 +11,8 @@ namespace leasehold::internal {
 
 namespace {
 
-// These leave the store room for requests and renewals.
+// Limits on the batches in flight and on their size. They leave the store room
+// for requests and renewals.
 constexpr int max_side_batches = 2;
 constexpr std::size_t max_side_batch = 1024;
 
@@ -89,8 +90,8 @@ void store_calls::flush() {
                  if (std::ranges::any_of(outcomes, &backend::outcome::ok))
                    succeeded_at_ = io.now();
                  for (std::size_t i = 0; i < all.size(); ++i)
-                   // What the receiver holds must be free before this turn
-                   // ends.
+                   // Destroy each callback right after its call, so that what
+                   // it holds is freed before this turn ends.
                    if (auto receiver = std::exchange(all[i], nullptr))
                      receiver(outcomes[i]);
                });

@@ -26,14 +26,15 @@ public:
     random_source_ptr random;
   };
 
-  /// It keeps `clock_ahead` at how far the store's clock is ahead of `port`'s.
+  /// `clock_ahead` is kept up to date with how far the store's clock is ahead
+  /// of that of `port`.
   store_calls(fleet::port& port, settings given,
               std::atomic<duration>& clock_ahead);
 
   fleet::port& io;
   const settings how;
 
-  /// The store's time; rather a little less than more.
+  /// An estimate of the store's time, which errs on the early side.
   std::int64_t now_us() const {
     return (io.now() + clock_ahead_.load()).count();
   }
@@ -45,7 +46,8 @@ public:
   /// into one batch. `then` may be null.
   void submit(backend::operation op, on_outcome then = nullptr);
 
-  /// `then` also gets the token, which is empty after a failure.
+  /// Submits an acquire. `then` also gets the token, which is empty after a
+  /// failure.
   void acquire(const std::string& work_id, duration ttl,
                std::function<void(const token&, backend::outcome&)> then);
 

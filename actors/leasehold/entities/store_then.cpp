@@ -19,19 +19,22 @@ caf::error not_stored(const token& tok, const caf::error& why) {
     "the store did not confirm its state: " + render(why), code);
 }
 
-/// No further handler of it begins, if it has a gate.
+/// Kills a worker. If it has a gate, closing that keeps any further handler
+/// from beginning.
 void end_worker(const caf::actor& worker, const caf::error& why) {
   if (auto* own = detail::gate::of(worker))
     own->close(why);
   caf::anon_send_exit(worker, caf::exit_reason::kill);
 }
 
-/// `request` is absent if there is none to answer.
+/// Stores `state`, and then sends `reply` to the sender of `request`. `request`
+/// is absent if the handler has none to answer, which ends the worker.
 void store_and_answer(caf::local_actor* self, const assignment& job,
                       std::optional<internal::envelope> request,
                       std::optional<std::string> state, caf::message reply) {
   using namespace internal;
-  // A child stores for its worker, and ends with that.
+  // If `self` is a child of the worker, it stores on the worker's behalf, and a
+  // failure ends both.
   auto control = job.control && job.control->family().has_had_children()
                    ? job.control
                    : nullptr;
@@ -45,7 +48,8 @@ void store_and_answer(caf::local_actor* self, const assignment& job,
                    "pass it the promise of the request, before the state"));
   if (auto* own = detail::gate::of(worker))
     own->promise(request->id);
-  // The LEASE's answer goes on to the caller, without a turn of the worker.
+  // This inbox takes the LEASE's answer and replies to the caller directly,
+  // without a turn of the worker.
   auto on_stored = inbox::make(
     self->system(),
     [worker, control, tok = job.tok, asked = std::move(*request),
@@ -82,7 +86,7 @@ caf::actor detail::store_then_receiver(caf::local_actor* self,
                                        const assignment& job,
                                        std::optional<std::string> state,
                                        caf::message reply) {
-  // It runs once, before store_then returns.
+  // The inbox runs once, before store_then returns, so it may refer to `job`.
   return caf::actor_cast<caf::actor>(internal::inbox::make(
     self->system(),
     [self, &job, bytes = std::move(state), answer = std::move(reply)](

@@ -9,11 +9,12 @@
 
 namespace leasehold::fleet {
 
-/// Finds the units that members have named and a list of records lacks. It
-/// keeps step with that list, which is sorted by work ID.
+/// Finds the units that members name in their rosters, but that have no record.
+/// It is fed the listed records one by one, sorted by work ID.
 class absent_units {
 public:
-  /// For a list with this prefix and cursor. `judge` must outlive it.
+  /// `prefix` and `after` are those of the list query. `judge` must outlive
+  /// this object.
   absent_units(const unit_judge& judge, std::string prefix,
                const std::string& after = {})
     : prefix_(std::move(prefix)),
@@ -23,7 +24,8 @@ public:
     // nop
   }
 
-  /// Calls `take` with each work ID that is missing before this record.
+  /// Calls `take` with each work ID without a record that sorts before the
+  /// record `listed`.
   template <class F>
   void before(const std::string& listed, const F& take) {
     for (; has_more() && next_->first <= listed; ++next_)
@@ -31,7 +33,7 @@ public:
         take(next_->first);
   }
 
-  /// The same after the last record.
+  /// Calls `take` with each remaining work ID. Call it after the last record.
   template <class F>
   void rest(const F& take) {
     for (; has_more(); ++next_)

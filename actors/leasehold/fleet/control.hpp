@@ -15,7 +15,8 @@
 
 namespace leasehold::fleet {
 
-/// Waits for about this long. Returns false to end the call with `cancelled`.
+/// A function that waits for about the given time between two polls. It returns
+/// false to end the call with `cancelled`.
 using waiter = std::function<bool(duration)>;
 
 /// Waits in real time, until `stop` is triggered.
@@ -30,8 +31,8 @@ blocking::result<holder_info> read_holder(backend::store& store,
 blocking::result<std::vector<run_record>>
 read_history(backend::store& store, std::string_view work_id);
 
-/// Every run that can obey either sees the pause before it starts or is in the
-/// report. If the wait is cancelled, the pause stays.
+/// Pauses work. Every run that obeys pauses either sees the pause before it
+/// starts, or is in the report. If the wait is cancelled, the pause stays.
 blocking::result<pause_report> pause(backend::store& store,
                                      const pause_request& request,
                                      const waiter& wait = wait_unless());
@@ -45,39 +46,44 @@ blocking::result<resume_report>
 resume_exactly(backend::store& store, const std::string& work_id,
                const waiter& wait = wait_unless());
 
-/// Returns when every unit has a result, at most about 10 s after the timeout.
-/// The wish ends with the call, or within 10 s if the caller dies; a drain
-/// stays. Fails before it stops anything if `from` is unknown, or if `to` is no
-/// member although all present holders are.
+/// Moves running units to other holders. Returns when every unit has a result,
+/// at most about 10 s after the timeout. The stored handover request ends with
+/// the call, or within 10 s if the caller dies; a drain stays. Fails before it
+/// stops anything if `from` is unknown, or if `to` is not a member although all
+/// present holders are.
 blocking::result<handover_report> hand_over(backend::store& store,
                                             const handover_request& request,
                                             const waiter& wait = wait_unless());
 
-/// Fails with `paused`; with invalid_argument if the unit is unknown or
-/// retired; and with deadline_exceeded and not_delivered if none starts it
-/// in time, after which the request is withdrawn. A run that is handed over is
-/// followed. With `due`, it fails with not_due if that time has succeeded, and
-/// with lease_held if a run for another outlasts the timeout.
+/// Has a member run a unit now, and follows that run across handovers. Fails
+/// with `paused`; with invalid_argument if the unit is unknown or retired; and
+/// with deadline_exceeded and not_delivered if no member starts the unit in
+/// time, after which the request is withdrawn. With `due`, it fails with
+/// not_due if the run for that time has succeeded, and with lease_held if a run
+/// for another time outlasts the timeout.
 blocking::result<trigger_report> trigger(backend::store& store,
                                          const trigger_request& request,
                                          const waiter& wait = wait_unless());
 
-/// Fails with lease_held while the unit runs.
+/// Clears the failures of a unit. Fails with lease_held while the unit runs.
 blocking::result<reset_report> reset(backend::store& store,
                                      const reset_request& request,
                                      const waiter& wait = wait_unless());
 
-/// Fails with lease_held if the run does not stop in time. If the call
-/// fails or its process dies, a run that it has stopped resumes within 10 s.
+/// Stops a unit's run and gives its due time up. Fails with lease_held if the
+/// run does not stop in time. If the call fails or its process dies, a run that
+/// it has stopped resumes within 10 s.
 blocking::result<cancel_report> cancel_run(backend::store& store,
                                            const cancel_request& request,
                                            const waiter& wait = wait_unless());
 
-/// Fails with `fenced` unless the record has that token and is released.
+/// Replaces a unit's checkpoint. Fails with `fenced` unless the record has the
+/// token of the request and is released.
 blocking::result<correction_report>
 correct_checkpoint(backend::store& store, const correction_request& request);
 
-/// Returns the units in byte order of their work IDs.
+/// Records that units were taken off their list. Returns the units in byte
+/// order of their work IDs.
 blocking::result<std::vector<removed_unit>>
 declare_removed(backend::store& store, const removal_request& request,
                 const waiter& wait = wait_unless());

@@ -12,15 +12,17 @@ namespace {
 
 constexpr duration least_healthy_run = std::chrono::minutes{10};
 
-/// An outage is not the fault of the unit, and a lease that was abandoned
-/// without a note was given up on purpose.
+/// Whether a run counts against its unit. A lost lease does not, since an
+/// outage is not the unit's fault. Nor does a lease that was abandoned without
+/// a note, which was given up on purpose.
 bool counts_as_failure(const run_record& run) {
   return is_failure(run.ending) && run.ending != run_ending::lost
          && !run.note.is_lock
          && (run.ending != run_ending::failed || run.note != run_note{});
 }
 
-/// Whether it was triggered beside a schedule. It then has one attempt.
+/// Whether the run was triggered outside the unit's schedule. Such a run has
+/// only one attempt.
 bool is_extra_run(const run_note& note) {
   if (!note.standing || note.standing->owed_us == 0)
     return false;
@@ -38,16 +40,17 @@ bool is_long_run(const unit_standing& x, const run_record& run) {
          && time_alive(run) >= std::max(long_run, run.note.rerun);
 }
 
-/// A run that has far outlasted the failures before it shows that their cause
-/// is gone.
+/// Clears the failures before a run that has lasted far longer than they did,
+/// since that shows that their cause is gone.
 void clear_after_healthy_run(unit_standing& x, const run_record& run) {
   if (x.is_quarantined || run.note.is_overdue)
     return;
   if (is_long_run(x, run) && run.note.rerun.count() != 0) {
-    // These two are about the run itself, and not about its past.
+    // Keep `state` and `is_triggered`, which describe this run and not the
+    // earlier failures.
     auto state = x.state;
     auto was_triggered = x.is_triggered;
-    forgive(x);
+    clear_failure_record(x);
     x.state = state;
     x.is_triggered = was_triggered;
   } else if (time_alive(run)
@@ -68,7 +71,8 @@ void add_failure(unit_standing& x, const run_record& run) {
   add_to(x.failures, x.crashes);
   if (run.note.attempt != 0 || run.note.next_us != 0) {
     auto holder = holder_digest(run.holder_id);
-    // A crash elsewhere may turn out to be a loss, so it proves nothing.
+    // Track whether all attempts have failed on one holder. A crash on another
+    // holder may turn out to be a lost lease, so it does not count for that.
     if (x.attempts == x.crashed_attempts.size())
       x.failed_on = holder;
     else if (x.failed_on != holder && run.ending != run_ending::crashed)
@@ -84,11 +88,12 @@ void add_failure(unit_standing& x, const run_record& run) {
 void add_success(unit_standing& x, const run_record& run) {
   auto& note = run.note;
   auto was_given_up = x.has_given_up;
-  forgive(x);
+  clear_failure_record(x);
   x.is_named = false;
   if (x.owed_us == 0)
     x.tried_us = 0;
-  // A run for a named time does the work of no other.
+  // A run for a named time does not make up for a later due time that was
+  // missed.
   if (is_for_named_time(note) && note.due_us < x.missed_us)
     x.has_given_up = was_given_up;
   else
@@ -118,10 +123,10 @@ void reopen(unit_standing& x, const run_note& note) {
 
 bool count_run(unit_standing& x, const run_record& run) {
   auto& note = run.note;
-  // Single runs and earlier versions write no standing, and a crash leaves that
-  // of the start.
+  // Single runs and earlier versions note no counts (`standing`), and a crashed
+  // run has only the counts from its start.
   if (!note.standing && note.next_us != 0) {
-    turn_to(x, note.due_us);
+    set_tried_time(x, note.due_us);
     x.owed_us = note.due_us;
   }
   auto is_open = std::exchange(x.is_open, false) || !note.standing;
@@ -130,11 +135,12 @@ bool count_run(unit_standing& x, const run_record& run) {
     return false;
   }
   if (run.ending == run_ending::broken || !note.by.empty()) {
-    forgive(x);
+    clear_failure_record(x);
     return false;
   }
   if (!is_open) {
-    // Its holder has counted it. An earlier version overlooks its length.
+    // The run's holder has already counted the failure. But earlier versions do
+    // not clear older failures after a long run, so that is done here.
     if (is_long_run(x, run) && !x.has_given_up && note.rerun.count() != 0) {
       x.failures = std::min(x.failures, 1u);
       x.attempts = std::min(x.attempts, 1u);
@@ -174,7 +180,8 @@ bool judge_failure(unit_standing& x, run_note& failure,
   };
   if (policy.quarantine_after != 0 && x.failures >= policy.quarantine_after
       && !failure.is_unstarted) {
-    // A member with a higher limit may have run it since it was reported.
+    // A quarantine is reported only once, even if a member with a higher limit
+    // has run the unit since.
     if (std::exchange(x.is_quarantined, true)
         || x.quarantine_limit >= policy.quarantine_after)
       return false;
@@ -228,7 +235,7 @@ void clear_attempts(unit_standing& x) {
   x.crashed_attempts.clear();
 }
 
-void forgive(unit_standing& x) {
+void clear_failure_record(unit_standing& x) {
   clear_failures(x);
   clear_attempts(x);
   x.state = x.failed_on = 0;
@@ -236,17 +243,17 @@ void forgive(unit_standing& x) {
   x.pause = x.failed_after = {};
 }
 
-void turn_to(unit_standing& x, std::int64_t due_us) {
+void set_tried_time(unit_standing& x, std::int64_t due_us) {
   if (std::exchange(x.tried_us, due_us) != due_us)
     clear_attempts(x);
 }
 
-void turn_to_named(unit_standing& x, std::int64_t due_us, bool has_failed) {
+void set_named_time(unit_standing& x, std::int64_t due_us, bool has_failed) {
   if (has_failed && x.tried_us > due_us && x.is_named) {
     x.missed_us = std::max(x.missed_us, x.tried_us);
     x.has_given_up = true;
   }
-  turn_to(x, due_us);
+  set_tried_time(x, due_us);
   x.is_named = true;
 }
 
@@ -254,19 +261,20 @@ void settle(unit_standing& x, std::int64_t due_us, std::int64_t next_us) {
   x.owed_us = next_us;
   x.attempts = 0;
   auto& all = x.settled;
-  // What a clock has run this far ahead to must be done again in its time.
-  // But if most was done there, it is more likely behind now.
-  auto is_far = [due_us](auto& stretch) {
-    return duration{stretch.first - due_us} > std::chrono::days{30};
+  // Forget the due times that were settled while the clock was far ahead, since
+  // they must run again when they really come. But if most settled times lie
+  // that far ahead, the clock is more likely behind now, and they stay.
+  auto is_far = [due_us](auto& range) {
+    return duration{range.first - due_us} > std::chrono::days{30};
   };
   duration near{0};
   duration far{0};
-  for (auto& stretch : all)
-    (is_far(stretch) ? far : near) += duration{stretch.second - stretch.first};
+  for (auto& range : all)
+    (is_far(range) ? far : near) += duration{range.second - range.first};
   if (near >= far)
     std::erase_if(all, is_far);
   auto pos = std::ranges::find_if(
-    all, [due_us](auto& stretch) { return stretch.second >= due_us; });
+    all, [due_us](auto& range) { return range.second >= due_us; });
   if (pos == all.end() || pos->first > due_us)
     all.insert(pos, {due_us, due_us});
   if (all.size() > x.max_stretches) {

@@ -9,54 +9,61 @@
 
 namespace leasehold::fleet {
 
-/// Work without a schedule that has run for so long was well, however it ends.
+/// Work without a schedule that has run for this long counts as healthy,
+/// however it ends.
 inline constexpr duration long_run = std::chrono::hours{24};
 
-/// Whether it is the note of a run for a time that somebody has named.
+/// Whether the note is that of a run for a time that an operator has named,
+/// outside the schedule.
 inline bool is_for_named_time(const run_note& x) {
   return x.due_us != 0 && x.next_us == 0;
 }
 
-/// Applies a run, as far as it has come, to the standing in its note or else to
-/// the last one. Returns whether the run has failed.
+/// Updates `x` for a run, as far as that has come. `x` holds the counts from
+/// the run's note, or else those from before the run. Returns whether the run
+/// has failed.
 bool count_run(unit_standing& x, const run_record& run);
 
-/// Takes back what a run has caused while it looked like a crash. Returns
-/// whether it had been counted.
+/// Takes back the failure that was counted for a run which seemed to have
+/// crashed, but had only lost its lease. Returns whether it had been counted.
 bool uncount_crash(unit_standing& x, const run_record& lost);
 
-/// Whether the report of a loss could still lower the counts.
-inline bool rests_on_crashes(const unit_standing& x) {
+/// Whether the counts include crashes. Their holders may yet report that they
+/// only lost their leases, which lowers the counts.
+inline bool includes_crashes(const unit_standing& x) {
   return !x.crashes.empty() || !x.crashed_attempts.empty();
 }
 
-/// Whether a triggered run is to go on, or a failed one to be retried. After
-/// the clock has gone back, the attempts may be those of a time that lies
-/// ahead.
+/// Whether a triggered run is to go on, or a failed run is to be retried.
+/// Attempts for a later time than the pending due time do not count; they occur
+/// after the store's clock has gone back.
 inline bool awaits_attempt(const unit_standing& x) {
   return x.is_triggered
          || (x.attempts != 0 && (x.owed_us == 0 || x.tried_us <= x.owed_us));
 }
 
-/// Applies the policy after `failure`, which `x` includes. Returns whether that
-/// gives the unit up, and then says so in the detail.
+/// Applies the policy after `failure`, which `x` has already counted. Returns
+/// whether the unit is given up or quarantined, and then adds the reason to the
+/// failure's detail.
 bool judge_failure(unit_standing& x, run_note& failure,
                    const failure_policy& policy);
 
 /// Whether one more failure would give the unit up.
 bool is_last_attempt(const unit_standing& x, const failure_policy& policy);
 
-/// The pause after the last of so many failures in a row.
+/// The backoff after so many `failures` in a row: `first`, doubled for each
+/// further failure, up to the policy's maximum.
 duration backoff_after(std::uint32_t failures, duration first,
                        const failure_policy& policy);
 
-/// For unit_standing::state; never 0.
+/// A hash of a checkpoint, for unit_standing::state; never 0.
 std::uint32_t state_digest(const std::optional<std::string>& state);
 
-/// For unit_standing::failed_on; never 0.
+/// A hash of a holder ID, for unit_standing::failed_on; never 0.
 std::uint32_t holder_digest(std::string_view holder_id);
 
-/// Clears the count if the state has changed since the last run began.
+/// Clears the failures in a row if the checkpoint has changed since the last
+/// run began. `state` is the digest of the present checkpoint.
 void note_progress(unit_standing& x, std::uint32_t state);
 
 /// Clears the failures in a row, and so ends a quarantine.
@@ -64,20 +71,24 @@ void clear_failures(unit_standing& x);
 
 void clear_attempts(unit_standing& x);
 
-/// Clears both, and all else that failures have caused.
-void forgive(unit_standing& x);
+/// Clears the failures in a row, the attempts, and everything else that
+/// failures have caused.
+void clear_failure_record(unit_standing& x);
 
-/// Makes the attempts count for this due time.
-void turn_to(unit_standing& x, std::int64_t due_us);
+/// Makes `due_us` the time that the unit is tried for. If that is a change, the
+/// count of attempts starts anew.
+void set_tried_time(unit_standing& x, std::int64_t due_us);
 
-/// As `turn_to`, for a time that somebody has named. If the last run was for a
-/// later one and `has_failed`, that time stays missed.
-void turn_to_named(unit_standing& x, std::int64_t due_us, bool has_failed);
+/// As `set_tried_time`, for a time that an operator has named. If the last run
+/// was for a later named time and `has_failed`, that later time is recorded as
+/// missed.
+void set_named_time(unit_standing& x, std::int64_t due_us, bool has_failed);
 
 /// Records that a due time needs no further run.
 void settle(unit_standing& x, std::int64_t due_us, std::int64_t next_us);
 
-/// The same for a due time that has had no success.
+/// As `settle`, for a due time that has had no success. It is also recorded as
+/// missed.
 void settle_missed(unit_standing& x, std::int64_t due_us, std::int64_t next_us);
 
 } // namespace leasehold::fleet

@@ -10,7 +10,7 @@ namespace leasehold::fleet {
 namespace {
 
 template <class F>
-void each_key(shard_complaint& x, F&& f) {
+void each_key(trouble_report& x, F&& f) {
   f("work", x.work_id);
   f("token", x.number);
   f("problem", x.problem);
@@ -71,14 +71,14 @@ std::vector<std::string> decode_roster(std::string_view state) {
   return ids;
 }
 
-std::string encode(shard_complaint x) {
+std::string encode(trouble_report x) {
   line_writer out;
   each_key(x, out);
   return out.text;
 }
 
-shard_complaint decode_complaint(std::string_view state) {
-  shard_complaint x;
+trouble_report decode_trouble_report(std::string_view state) {
+  trouble_report x;
   for (line_reader in{state}; in.next();)
     each_key(x, in);
   return x;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The records that a type keeps beside those of its entities: alarms, their
-// markers, rosters and complaints. The catalogue has their names.
+// The records that a type of entities keeps beside those of the entities:
+// alarms, their markers, rosters and trouble reports. backend/catalogue.hpp has
+// their names.
 #pragma once
 
 #include "leasehold/backend/catalogue.hpp"
@@ -19,17 +20,20 @@ inline constexpr std::size_t max_alarm_name_bytes = 450;
 
 /// The state of an alarm's record. It decides when the entity is woken.
 struct alarm_record {
-  /// In ascending order. There are several while a move is not confirmed.
+  /// When the entity is to be woken, in ascending order. There are several
+  /// times while a change of the alarm is not confirmed.
   std::vector<std::int64_t> times{};
 
   /// Failures of the handler in a row, and when the alarm was first due.
   std::uint32_t failures = 0;
   std::int64_t due_us = 0;
 
-  /// Its marker, whose time is not after any of `times`.
+  /// The token of the alarm's marker: a second record, whose name has a time
+  /// and by which due alarms are found. That time is not after any of `times`.
   token marker{};
 
-  /// The token that has stored this will write nothing more.
+  /// The holder that has stored this state will write nothing more with its
+  /// token.
   bool is_final = false;
 
   /// The handler was called, and its end is not stored yet.
@@ -45,22 +49,22 @@ std::string encode(const alarm_record& x);
 
 alarm_record decode_alarm(const std::optional<std::string>& state);
 
-/// The state of a roster's record is one page: IDs, each followed by a zero
-/// byte.
+/// Decodes one page of a roster of active entities. The state of its record is
+/// a series of entity IDs, each followed by a zero byte.
 std::vector<std::string> decode_roster(std::string_view state);
 
 /// Why requests to one grant of a shard or a singleton have failed.
-struct shard_complaint {
+struct trouble_report {
   std::string work_id{};
   std::int64_t number = 0;
   std::string problem{};
 };
 
-std::string encode(shard_complaint x);
+std::string encode(trouble_report x);
 
-shard_complaint decode_complaint(std::string_view state);
+trouble_report decode_trouble_report(std::string_view state);
 
-/// A token with which anybody can delete the record.
+/// The token of a listed record, with which anybody can delete that record.
 token token_of_row(const backend::row& x);
 
 } // namespace leasehold::fleet

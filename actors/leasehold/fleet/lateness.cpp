@@ -22,7 +22,8 @@ duration slack_while_held(const unit_report& x, const run_note& expected,
     return duration{due.slack_us};
   if (expected.next_us != 0)
     return duration{expected.next_us - expected.due_us} + least_lateness;
-  // Work with a shorter pause may be a service, which need never end.
+  // Work that repeats in less than a minute may be a service, whose run need
+  // never end. So it is never late while it runs.
   auto interval = std::max(expected.rerun, expected.period);
   if (interval < std::chrono::minutes{1} || !x.record)
     return max_duration;
@@ -47,7 +48,8 @@ due_time due_time_of(const unit_report& x, const run_note& expected) {
             slack(expected.next_us - expected.due_us)};
   }
   if (success.success_ended_us == 0) {
-    // It was due when it first began.
+    // The unit has never succeeded, so it has been due since its first run
+    // began.
     auto limit = expected.late_after.count() != 0 ? expected.late_after
                                                   : expected.period;
     if (limit.count() == 0 || x.runs.empty())
@@ -62,7 +64,8 @@ due_time due_time_of(const unit_report& x, const run_note& expected) {
     return {success.success_began_us + period.count(),
             (limit - period).count()};
   }
-  // An outside scheduler starts it at a longer interval, which is unknown.
+  // An outside scheduler such as cron starts the unit. Its true interval is
+  // unknown and longer than `period`, so allow a whole period of slack.
   if (auto period = expected.period.count(); period != 0)
     return {success.success_began_us + period,
             std::max(period, least_lateness.count())};
@@ -74,7 +77,8 @@ std::int64_t waiting_since(const unit_report& x, const run_note& expected,
   if (x.runs.empty() || is_success(x.runs[0].ending))
     return 0;
   auto& last = x.runs[0];
-  // After a mark, only the due time counts, if there is one.
+  // If the newest history entry is a mark and not a run, the unit waits only if
+  // it has `rerun` and no due time.
   auto is_wanted = is_mark(last.ending)
                      ? expected.rerun.count() != 0 && x.due_us == 0
                      : expected.rerun.count() != 0 || expected.next_us != 0

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// When a unit is due, and when it is late. `expected` says how often it runs.
+// When a unit is due, and when it is late. In all functions, the note
+// `expected` says how often the unit is expected to run.
 #pragma once
 
 #include "leasehold/fleet/overview.hpp"
@@ -20,7 +21,7 @@ due_time due_time_of(const unit_report& x, const run_note& expected);
 /// How long a pool may leave a unit waiting that runs at this interval.
 std::int64_t slack_of(const run_note& expected, std::int64_t interval_us);
 
-/// How long after its due time a unit is late although it is held.
+/// How long after its due time a unit that is running counts as late.
 duration slack_while_held(const unit_report& x, const run_note& expected,
                           const due_time& due);
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// States that are lines of `key value`. Readers skip keys that they do not
-// know.
+// Writes and reads the states of records that consist of `key value` lines.
+// Readers skip keys that they do not know.
 #pragma once
 
 #include "leasehold/duration.hpp"
@@ -71,7 +71,7 @@ struct line_reader {
       to = parse_duration(value).value_or(to);
   }
 
-  /// No number is negative.
+  /// Ignores a negative value, since no valid record has one.
   template <class Number>
   void operator()(std::string_view name, Number& to) const {
     if (name == key && !value.starts_with('-'))

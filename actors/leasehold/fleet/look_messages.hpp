@@ -7,23 +7,27 @@
 #include <memory>
 
 namespace leasehold::fleet {
-struct look;
+struct snapshot;
 } // namespace leasehold::fleet
 
 namespace leasehold::internal {
 
-/// To a SNAPSHOT_READER. Any look that begins after this request arrives will
-/// do; the last two fields say which earlier one will.
+/// Asks a SNAPSHOT_READER for a snapshot of the fleet. Any snapshot whose read
+/// begins after this request arrives will do. An earlier one will do if it
+/// meets `after_serial` and `not_before`. CAF knows this type and its reply by
+/// their names, so those must stay.
 struct look_request {
   bool needs_members = false;
   std::uint64_t after_serial = 0;
-  /// The earliest start, on the actor clock.
+  /// The earliest time at which the read may have begun, on the actor clock.
   duration not_before{0};
 };
 
+/// The answer to a look_request.
 struct look_reply {
-  std::shared_ptr<const fleet::look> got;
-  /// This reader, and no other, is to delete the look's stale records.
+  std::shared_ptr<const fleet::snapshot> got;
+  /// The receiver of this reply, and no other, is to delete the snapshot's
+  /// stale records.
   bool tidies = false;
 };
 

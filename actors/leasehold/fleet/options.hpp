@@ -18,9 +18,10 @@
 namespace leasehold::fleet {
 
 enum class share_mode : std::uint8_t {
-  /// Takes all it gets, but leaves units to members that have none.
+  /// The pool takes all units that it can get, but leaves some to members that
+  /// have none.
   greedy,
-  /// Takes only its share. The balance returns as runs end.
+  /// The pool takes only its share. The balance returns as runs end.
   even,
   /// As `even`, and hands running work over to restore the balance.
   move,
@@ -28,7 +29,7 @@ enum class share_mode : std::uint8_t {
 
 /// How to treat due times at which a unit could not start.
 enum class missed_mode : std::uint8_t {
-  /// One run makes up for all of them.
+  /// One run makes up for all missed due times.
   once,
   skip,
 };
@@ -36,14 +37,14 @@ enum class missed_mode : std::uint8_t {
 inline constexpr std::uint32_t max_weight = 1000;
 inline constexpr std::uint32_t max_places = 1000;
 
-/// Observes the shares and wishes that affect one pool. Same rules as
-/// lease_observer.
+/// Observes the shares and operators' wishes that affect one pool. The rules of
+/// lease_observer apply to it too.
 class observer {
 public:
   virtual ~observer() = default;
 
-  /// After each poll, and each change of the wishes. Includes the members of
-  /// other pools.
+  /// Called after each poll, and after each change of the wishes. The view
+  /// includes the members of other pools.
   virtual void on_view(const view& /*all*/) {
   }
 
@@ -51,7 +52,8 @@ public:
   virtual void on_share(std::uint32_t /*members*/, std::uint32_t /*share*/) {
   }
 
-  /// A wish has come into force, or has ended. It may concern other pools.
+  /// A wish (an operator's request) has come into force, or has ended. It may
+  /// concern other pools.
   virtual void on_wish(const wish& /*what*/, bool /*in_force*/) {
   }
 
@@ -66,8 +68,8 @@ public:
   }
 
   /// The store does not support a fleet feature, and the pool goes on without
-  /// it; or, with config_invalid, a member has another schedule. Called once
-  /// for each.
+  /// it. With config_invalid, another member has a different schedule. Called
+  /// once for each problem.
   virtual void on_warning(ec /*code*/, std::string_view /*detail*/) {
   }
 
@@ -104,7 +106,8 @@ struct options {
   /// Any other value implies at least `share_mode::even`.
   std::uint32_t weight = 0;
 
-  /// Replaces `rerun`: each due time is one successful run in the whole fleet.
+  /// If set, it replaces `rerun`: each unit has one successful run for each due
+  /// time, in the whole fleet.
   std::optional<fleet::schedule> schedule{};
 
   missed_mode missed = missed_mode::once;
@@ -115,8 +118,8 @@ struct options {
   /// May be null.
   observer_ptr observer{};
 
-  /// If false, the pool is no member, ignores wishes, and applies `rerun` to
-  /// its own runs only.
+  /// If false, the pool is not a member of the fleet, ignores operators'
+  /// wishes, and applies `rerun` to its own runs only.
   bool enabled = true;
   /// Each unit starts up to this long after its due time: by a delay that
   /// follows from its work ID, and so is the same each time.
@@ -128,20 +131,21 @@ struct options {
   /// A unit is late if it has not succeeded this long after it was due. With 0,
   /// it is late if it has not begun after a tenth of its interval, or an hour.
   duration late_after{0};
-  /// So long after a due time, no run begins or is retried for it; 0 = no
-  /// limit.
+  /// No run begins or is retried for a due time once this much time has passed
+  /// since; 0 = no limit.
   duration deadline{0};
   /// Replaces `rerun`: a unit runs only after a trigger, with one attempt
   /// unless the failure_policy allows more.
   bool only_triggered = false;
-  /// Called after each poll, for what keeps this process from its work. The
-  /// member publishes that, and `leasehold check` warns of it. A problem that
-  /// names this pool and no unit puts its list in doubt, so no removals are
-  /// recorded meanwhile. Must not block. May be null.
+  /// Called after each poll, to ask for the problems that keep this process
+  /// from its work. The member publishes them, and `leasehold check` warns of
+  /// them. A problem that names this pool and no unit means that the pool's
+  /// list of units may be wrong, so no removals are recorded while it lasts.
+  /// Must not block. May be null.
   std::function<std::vector<member_problem>()> current_problems{};
-  /// Replaces the options that it returns, for a timetable that changes while
-  /// the pool runs. A change applies within a poll, and stops no run. Called
-  /// from several threads at once, and must not block. May be null.
+  /// For a timetable that changes while the pool runs: its result replaces the
+  /// options of the same names. A change applies within a poll, and stops no
+  /// run. Called from several threads at once, and must not block. May be null.
   std::function<timetable()> current_timetable{};
 };
 

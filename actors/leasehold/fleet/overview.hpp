@@ -21,22 +21,22 @@
 
 namespace leasehold::fleet {
 
-/// In the order in which they need attention.
+/// How a unit is doing. The conditions that need attention most come first.
 enum class unit_condition : std::uint8_t {
-  /// It has failed too often, and waits for an operator.
+  /// The unit has failed too often, and waits for an operator.
   quarantined,
-  /// A pool has given it up, and no run has succeeded since.
+  /// A pool has given the unit up, and no run has succeeded since.
   failed,
-  /// Its last run failed.
+  /// The unit's last run failed.
   failing,
-  /// It should be running, and nobody holds it.
+  /// The unit should be running, and nobody holds its lease.
   uncovered,
   /// Periodic work that is overdue.
   late,
-  /// A pause keeps it from starting.
+  /// An operator's pause keeps the unit from starting.
   paused,
   running,
-  /// It is not due, or nobody expects it to run.
+  /// The unit is not due, or nobody expects it to run.
   idle,
   retired,
 };
@@ -45,15 +45,16 @@ inline constexpr std::size_t unit_condition_count = 9;
 
 std::string to_string(unit_condition x);
 
-/// Whether it is one of the first five.
+/// Whether the condition needs attention: `quarantined` up to `late`.
 inline bool is_trouble(unit_condition x) noexcept {
   return x < unit_condition::paused;
 }
 
-/// Work is late after a tenth of its interval, but not before this.
+/// Work is late a tenth of its interval after it was due, but never sooner than
+/// this.
 inline constexpr duration least_lateness = std::chrono::seconds{10};
 
-/// Nor later than this, unless its pool has `late_after`.
+/// The upper limit of that delay, unless the pool has `late_after`.
 inline constexpr duration most_lateness = std::chrono::hours{1};
 
 /// What the holder of a shard of entities reported last; 0 without a holder.
@@ -65,42 +66,43 @@ struct shard_load {
 struct unit_report {
   std::string work_id{};
 
-  /// Without state and history. Absent if the unit has never run.
+  /// The unit's row, without its state and history. Absent if the unit has
+  /// never run.
   std::optional<backend::row> record{};
 
-  /// Newest first.
+  /// The unit's last runs, newest first.
   std::vector<run_record> runs{};
 
-  /// Empty unless a pool with a name runs it.
+  /// The name of the unit's pool; empty unless a pool with a name runs it.
   std::string pool{};
 
   unit_condition condition = unit_condition::idle;
 
-  /// When it is, or was, to run next; 0 if that is not known.
+  /// When the unit is, or was, to run next; 0 if that is not known.
   std::int64_t due_us = 0;
 
-  /// It is overdue, even if its condition names a more urgent problem.
+  /// The unit is overdue, even if `condition` names a more urgent problem.
   bool is_late = false;
 
   std::optional<run_progress> progress{};
 
-  /// Only for a shard whose record was listed with its state.
+  /// Set only for a shard whose record was listed with its state.
   std::optional<shard_load> shard{};
   unit_standing standing{};
-  /// When its backoff ends; 0 if none is known.
+  /// When the unit's backoff ends; 0 if none is known.
   std::int64_t retry_us = 0;
-  /// Its record has times that are yet to come: the store's clock was ahead, or
+  /// The unit's record has times in the future: the store's clock was ahead, or
   /// is behind.
   bool is_misdated = false;
   /// Due times were skipped, and no run has succeeded since.
   bool has_skipped = false;
-  /// It is due, and the semaphore of its pool decides when it runs.
+  /// The unit is due, and the semaphore of its pool decides when it runs.
   bool awaits_place = false;
-  /// It was taken off its list, and is idle.
+  /// The unit was taken off its pool's list, and is idle.
   bool is_removed = false;
-  /// Its pool is running without it, and no removal is recorded.
+  /// The unit's pool is running without it, and no removal is recorded.
   bool is_unlisted = false;
-  /// Only locks have used its record. Nobody expects them back.
+  /// Only locks have used this record, so no further run is expected.
   bool is_lock = false;
 
   /// The newest run that went wrong; null if none is known.
@@ -110,57 +112,61 @@ struct unit_report {
   std::int64_t success_us() const;
 };
 
-struct list_standing;
+struct list_status;
 
 /// Derives the condition of each unit from its record, the members and the
 /// wishes.
 class unit_judge {
 public:
-  /// `all` must outlive it.
+  /// `all` must outlive the judge.
   explicit unit_judge(const view& all);
 
-  /// For a row that was listed with details and history at `now_us`. Progress
-  /// is also read from its state, if it has that.
+  /// Judges a row that was listed with details and history at `now_us`. If the
+  /// row has its state, the progress is also read from that.
   unit_report judge(backend::row record, std::int64_t now_us) const;
 
-  /// For a unit that has no record.
+  /// Judges a unit that has no record.
   unit_report judge_absent(const std::string& work_id) const;
 
-  /// The units that members have named, with a member that runs each.
+  /// The units that members name in their rosters, each with a member that runs
+  /// it.
   const std::map<std::string, const member*>& named() const noexcept {
     return named_;
   }
 
-  /// Whether a member has named the unit, or has units that it did not name.
+  /// Whether a member names the unit in its roster, or has more units than its
+  /// roster names.
   bool may_be_run(const std::string& work_id) const;
 
   /// Whether a row is judged as work, and not as a record of leasehold's own.
   /// `hides_places` also leaves out the places that no running pool uses.
   bool is_work(const backend::row& record, bool hides_places = false) const;
 
-  /// What the members have published, and the units that two pools list. Each
-  /// text names its members, and is there once. `is_wanted` may select them by
-  /// the pools that they concern.
+  /// The problems that members have published, and one for each two pools that
+  /// list the same unit. Each text names its members, and occurs once.
+  /// `is_wanted` may select the problems by the pools that they concern.
   std::vector<member_problem>
   problems(const std::function<bool(const std::string& pool)>& is_wanted
            = {}) const;
 
 private:
-  /// When its unit is expected, from a live pool or else from its last runs.
-  /// Nothing if it is off its list. `lister` has named the unit, or is null.
-  std::optional<run_note> expectation(unit_report& x,
-                                      const list_standing& listed,
+  /// When the unit is expected to run, according to a live pool or else to its
+  /// last runs. Nothing if it was taken off its list. `lister` is a member
+  /// whose roster names the unit, or null.
+  std::optional<run_note> expectation(unit_report& x, const list_status& listed,
                                       const member* lister) const;
 
-  void decide(unit_report& x, const list_standing& listed,
+  void decide(unit_report& x, const list_status& listed,
               std::int64_t now_us) const;
 
   const view& all_;
   std::map<std::string, const member*> named_;
-  /// The live pools, with whether `named_` has all their units.
+  /// The live pools by name: one member of each, and whether `named_` has all
+  /// units of that pool.
   std::map<std::string, std::pair<const member*, bool>> pools_;
   std::map<std::string, std::uint32_t, std::less<>> semaphores_;
-  /// Each with the second of its pools.
+  /// The problems about two pools that list the same unit, each with the pool
+  /// that its field `pool` does not name.
   std::vector<std::pair<member_problem, std::string>> overlaps_;
 };
 
@@ -197,13 +203,13 @@ using condition_counts
 struct overview {
   view fleet{};
 
-  /// By work ID.
+  /// The units, sorted by work ID.
   std::vector<unit_report> units{};
 
   /// False if the store had more records than were read.
   bool is_complete = true;
 
-  /// `to_overview` leaves it empty.
+  /// The health of entity types and singletons. `to_overview` leaves it empty.
   std::vector<type_health> types{};
 
   /// See unit_judge::problems.
@@ -221,8 +227,8 @@ condition_counts count_by_pool(const overview& all);
 /// Selects the first page of records for `to_overview`: one statement.
 backend::list_query overview_query(std::string prefix = {});
 
-/// Takes the rows of `records`, and adds the units with `prefix` that only the
-/// members in `all` know of.
+/// Judges the rows of `records`, and adds the units with `prefix` that have no
+/// record but are named by the members in `all`.
 overview to_overview(backend::listing records, view all,
                      std::string_view prefix = {}, bool is_complete = true);
 

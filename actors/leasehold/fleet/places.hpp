@@ -10,30 +10,31 @@
 
 namespace leasehold::fleet {
 
-/// Why there can be no such semaphore; empty if there can.
+/// Why `name` or `places` is invalid for a semaphore; empty if both are valid.
 std::string semaphore_problem(const std::string& name, std::uint32_t places);
 
-/// The semaphores of the members. Earlier versions do not say how many places
-/// theirs have, and count as `assumed`.
+/// The semaphores that the members use, with their numbers of places. Members
+/// of earlier versions do not publish that number, and count as `assumed`.
 semaphore_sizes semaphores_of(const view& all,
                               std::uint32_t assumed = UINT32_MAX);
 
-/// Whether a lease is a place that a member takes for its units.
+/// Whether a work ID is that of a place of a semaphore which some pool uses.
 bool is_place_of_pool(const view& all, std::string_view work_id);
 
-/// What one contender makes of the records of a semaphore.
+/// What one contender for a place concludes from the records of a semaphore.
 struct place_choice {
   /// The place to try; empty if all are taken, or promised to earlier waiters.
   std::string place;
-  /// How many waiters are before it.
+  /// How many waiters are ahead of this contender.
   std::size_t ahead = 0;
-  /// Until the first of the leases before it expires.
+  /// The time until the first lease of a place or of another waiter expires.
   duration left = max_duration;
   /// The records of waiters that are gone.
   std::vector<token> lapsed;
 };
 
-/// `own` is empty for a contender that does not wait yet.
+/// `own` is the token of the contender's waiter record; empty if it does not
+/// wait yet.
 place_choice choose_place(const std::string& name, std::uint32_t places,
                           const token& own, const backend::listing& records);
 

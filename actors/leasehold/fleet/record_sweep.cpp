@@ -24,7 +24,8 @@ public:
     // nop
   }
 
-  /// Histories are read only for a page that needs them, and for the next one.
+  /// Reads the next page of records. Histories are read only for a page that
+  /// needs them, and for the page after it.
   void read_page() {
     if (expects_histories_)
       return read_whole_page();
@@ -34,7 +35,8 @@ public:
   }
 
 private:
-  /// A member may have joined since the last page.
+  /// Reads a page with its histories. The members are read again first, since
+  /// one may have joined since the last page.
   void read_whole_page() {
     list(view_query(), [this](backend::listing& records) {
       members_ = to_view(records).members;
@@ -106,7 +108,8 @@ private:
            && is_swept(x.work_id, rec, plan_.query, now_us);
   }
 
-  /// One of our own records, without a checkpoint, a run or an alarm.
+  /// Whether it is one of leasehold's own records (a place, a waiter or an
+  /// alarm) that holds no checkpoint, run or alarm.
   static bool is_empty(const backend::row& x, std::int64_t now_us) {
     auto kind = kind_of(x);
     if (kind == record_kind::place && !x.state_bytes)
@@ -124,19 +127,20 @@ private:
     });
   }
 
-  /// Whether no pool has a claim on the record.
+  /// Whether the record belongs to no pool, or was taken off its pool's list.
   bool is_unclaimed(const backend::row& x, std::int64_t now_us) const {
     auto lines = lines_of(x, now_us);
-    // Without a history, a grant that was not used hides who wrote the state.
+    // Keep shards, and records that have a state but no history. Without a
+    // history, an unused grant hides whether a pool wrote the state.
     if (kind_of(x) == record_kind::shard || (lines.empty() && x.state_bytes))
       return false;
-    auto standing = list_standing_of(lines);
+    auto status = list_status_of(lines);
     auto is_off_list
-      = standing.is_removed && !has_earlier_lister(members_, standing.pool);
-    return (!standing.is_of_pool || is_off_list) && !is_named(x);
+      = status.is_removed && !has_earlier_lister(members_, status.pool);
+    return (!status.is_of_pool || is_off_list) && !is_named(x);
   }
 
-  bool goes(const backend::row& x, std::int64_t now_us) const {
+  bool should_delete(const backend::row& x, std::int64_t now_us) const {
     if (!is_old(x, now_us))
       return false;
     if (plan_.replaces_store_sweep && is_taken_by_store(x, now_us))
@@ -160,14 +164,15 @@ private:
                       "the store shows no history, which alone tells the units "
                       "of pools from other work; apply its schema, and upgrade "
                       "any nodes"});
-      if (!goes(x, page.now_us))
+      if (!should_delete(x, page.now_us))
         continue;
       if (plan_.dry_run) {
         ++deleted_;
         if (plan_.on_found)
           plan_.on_found(std::move(x), page.now_us);
       } else if (x.exit != exit_mode::none || is_waiter(x)) {
-        // Any change of a released record needs a new token.
+        // A released record can be deleted with its listed token: any change
+        // since the list would have issued a new token.
         deletions.push_back(backend::operation::forget(token_of_row(x)));
       } else {
         lapsed.push_back(std::move(x));
@@ -202,8 +207,9 @@ private:
     });
   }
 
-  /// A checkpoint revives a lapsed lease under its old token. Only a grant
-  /// shows that none has.
+  /// Deletes records whose leases have lapsed. A checkpoint could have revived
+  /// such a lease under its old token since the list. So each record is
+  /// acquired first, which shows whether it has changed.
   void erase_lapsed(const std::vector<backend::row>& rows) {
     std::vector<backend::operation> grants;
     grants.reserve(rows.size());
@@ -220,7 +226,8 @@ private:
           ends.push_back(backend::operation::forget(token_of_row(x)));
         else if (got.ok())
           ends.push_back(end_grant(x, x.holder_id, got, std::nullopt));
-        // A user who may only delete can still sweep what the store does.
+        // Other refusals are ignored, so that a database user who may only
+        // delete can still do what the store's own sweep does.
         else if (is_outage(got.code)
                  || (got.code == ec::store_failed && is_under_prefix(x)))
           failure = got;

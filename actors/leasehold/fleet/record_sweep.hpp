@@ -15,18 +15,20 @@ namespace leasehold::fleet {
 
 struct sweep_plan {
   backend::sweep_query query;
-  /// It looks only at records with this prefix.
+  /// The sweep looks only at records with this prefix.
   std::string prefix = {};
-  /// Under these prefixes, old work goes whatever its exit.
+  /// Under these prefixes, the records of old work are deleted whatever their
+  /// exit mode.
   std::vector<std::string> all_under = {};
-  /// It also takes what `store::sweep` would.
+  /// The sweep also deletes what `store::sweep` would.
   bool replaces_store_sweep = false;
   bool dry_run = false;
-  /// In a dry run, hears of each record that would be deleted. May be null.
+  /// In a dry run, called for each record that would be deleted. May be null.
   std::function<void(backend::row&&, std::int64_t now_us)> on_found = {};
 };
 
-/// As in a `port`: each callback is called once, and not before the return.
+/// The calls to the store that a sweep needs. As in a `port`, each callback is
+/// called once, and only after the call has returned.
 struct sweep_calls {
   std::function<void(backend::list_query, port::on_listing)> list;
   std::function<void(std::vector<backend::operation>, port::on_outcomes)>
@@ -36,7 +38,7 @@ struct sweep_calls {
 void sweep_records(sweep_calls calls, sweep_plan plan,
                    std::function<void(backend::sweep_result)> then);
 
-/// The same, blocking.
+/// The blocking form of `sweep_records`, for a store session.
 backend::sweep_result sweep_records(backend::store& in, sweep_plan plan);
 
 } // namespace leasehold::fleet

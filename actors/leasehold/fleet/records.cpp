@@ -14,10 +14,10 @@ namespace leasehold::fleet {
 
 namespace {
 
-constexpr std::string_view group_mark = "\ngroup ";
+constexpr std::string_view group_line_start = "\ngroup ";
 
-// Earlier versions ignore a wish under this name, so that none of them takes it
-// for a plain trigger.
+// The name under which a trigger for a named time is stored. Earlier versions
+// ignore it, so none of them takes it for a plain trigger.
 constexpr const char* timed_trigger_name = "trigger-due";
 
 template <class F>
@@ -51,7 +51,7 @@ void each_key(member& x, F&& f) {
   f("roster", x.roster);
 }
 
-/// These follow the line `problem`.
+/// In a member record, these keys follow each line `problem`.
 template <class F>
 void each_key(member_problem& x, F&& f) {
   f("problem-pool", x.pool);
@@ -69,7 +69,7 @@ void each_key(wish& x, F&& f) {
   f("exact", x.is_exact);
 }
 
-/// These are written only for a named time.
+/// These keys are written only for a trigger that names a time.
 template <class F>
 void each_key_of_time(transfer& x, F&& f) {
   f("due", x.due_us);
@@ -142,7 +142,8 @@ std::optional<member> decode_member(const backend::row& record) {
     else if (!x.problems.empty())
       each_key(x.problems.back(), in);
   }
-  // A record that is reused shows the state of its predecessor at first.
+  // A reused record still has the state of the previous member, until the new
+  // member first writes it.
   if (x.number != record.number)
     return std::nullopt;
   x.id = record.work_id;
@@ -183,8 +184,9 @@ std::optional<wish> decode_wish(const backend::row& record) {
 
 std::string group_lines(const member& x, const std::string& group,
                         bool has_direct_peers) {
-  line_writer out{std::string{group_mark} + group + '\n'};
-  // One of those peers then keeps its roster, by which nodes recognize them.
+  line_writer out{std::string{group_line_start} + group + '\n'};
+  // Clear the client's roster. A member that uses the store directly then keeps
+  // publishing its own, by which nodes recognize that pool.
   if (has_direct_peers)
     out("roster", std::string{});
   else
@@ -195,10 +197,10 @@ std::string group_lines(const member& x, const std::string& group,
 std::string cut_group_lines(backend::row& record) {
   if (!record.state || !is_member_record(record.work_id))
     return {};
-  auto start = record.state->rfind(group_mark);
+  auto start = record.state->rfind(group_line_start);
   if (start == std::string::npos)
     return {};
-  auto lines = record.state->substr(start + group_mark.size());
+  auto lines = record.state->substr(start + group_line_start.size());
   record.state->resize(start);
   return lines.substr(0, lines.find('\n'));
 }
@@ -218,7 +220,8 @@ std::vector<token> leftovers(const backend::listing& records) {
     if (is_held(x, records.now_us)
         && !(is_misdated && is_member_record(x.work_id)))
       continue;
-    // A pool probes the history with a record that is born lapsed.
+    // Spare a fresh record that was acquired with a negative ttl. A pool is
+    // using it to test whether the store keeps a history.
     if (x.exit == exit_mode::none && x.expires_us < x.acquired_us
         && !is_misdated && records.now_us < x.updated_us + writer_ttl.count())
       continue;

@@ -16,7 +16,8 @@ namespace leasehold::fleet {
 /// The ttl of the lock that a writer takes on a wish.
 inline constexpr duration writer_ttl = std::chrono::seconds{5};
 
-/// A member's record that is dated further ahead had a wrong clock.
+/// A member record whose times lie further in the future than this was written
+/// while the store's clock was wrong.
 inline constexpr duration clock_tolerance = std::chrono::minutes{1};
 
 /// As identifier_problem, and refuses reserved names.
@@ -24,7 +25,7 @@ std::string_view work_id_problem(std::string_view id) noexcept;
 
 std::string record_id(const wish& x);
 
-/// `by` as the history shows it.
+/// The name that the history shows for the operator `by`.
 inline std::string name_or_operator(const std::string& by) {
   return by.empty() ? "operator" : by;
 }
@@ -45,13 +46,15 @@ std::optional<member> decode_member(const backend::row& record);
 std::optional<wish> decode_wish(const backend::row& record);
 
 /// The lines that a node appends to the member record of a client, to name the
-/// `group` that wrote it. Later lines win, so they also give the pool a name
-/// that no other has, unless it may share with members that use the store
+/// client's `group`. Later lines override earlier ones, so they also rename the
+/// pool to a name that no other group has. With `has_direct_peers` the name
+/// stays, so that the pool shares its units with members that use the store
 /// directly.
 std::string group_lines(const member& x, const std::string& group,
                         bool has_direct_peers);
 
-/// Removes these lines from a record. Returns the group, or nothing.
+/// Removes the lines of `group_lines` from a record. Returns the group, or an
+/// empty string.
 std::string cut_group_lines(backend::row& record);
 
 /// As `to_view`, but with the names that nodes gave to their clients' pools.

@@ -27,8 +27,8 @@ bool ends_in_lapse(const backend::row& record) {
 
 } // namespace
 
-list_standing list_standing_of(std::span<const run_record> lines) {
-  list_standing result;
+list_status list_status_of(std::span<const run_record> lines) {
+  list_status result;
   auto has_run = false;
   for (const auto& x : lines) {
     if (x.note.is_removed || is_note_of_pool(x.note)) {
@@ -56,12 +56,12 @@ bool has_earlier_lister(std::span<const member> members,
   });
 }
 
-bool lacks_list_mark(const backend::row& record, std::int64_t now_us,
-                     bool is_removed) {
+bool list_status_needs_update(const backend::row& record, std::int64_t now_us,
+                              bool is_removed) {
   auto lines = lines_of(record, now_us);
   if (!record.history || lines.empty() || record.exit == exit_mode::retired)
     return false;
-  auto x = list_standing_of(lines);
+  auto x = list_status_of(lines);
   return is_removed ? !x.is_removed || x.has_later_run : x.is_removed;
 }
 
@@ -69,14 +69,15 @@ backend::operation acquire_listed(const backend::row& record,
                                   const std::string& holder_id, duration ttl) {
   auto op = backend::operation::acquire(
     record.work_id, holder_id, ends_in_lapse(record) ? lapsing_ttl : ttl);
-  // It needs no state, and leaves a retired record alone.
+  // The acquire need not return the state, and must fail for a retired record.
   op.repeat = true;
   op.exit = exit_mode::retired;
   return op;
 }
 
 bool is_unchanged(const backend::row& record, const backend::outcome& grant) {
-  // A store of the user's own need not say since when the lease was free.
+  // A user's own store need not report since when the lease was free. The exit
+  // modes are compared then.
   return grant.free_since_us != 0
            ? grant.free_since_us == record.expires_us
            : grant.previous.exit != exit_mode::none
@@ -94,19 +95,20 @@ backend::operation end_grant(const backend::row& record,
   if (found == exit_mode::none)
     return backend::operation::forget(tok);
   if (!mark) {
-    auto op = fleet::mark(tok, found, {});
+    auto op = release_with_history_mark(tok, found, {});
     op.reason = release_reason::unused;
     return op;
   }
-  // Earlier versions pass over such a line, unless it has a detail.
+  // Earlier versions ignore an entry with this ending, unless it has a detail.
   mark->ending = run_ending::scheduled;
   if (auto past = past_of(record, grant.now_us);
       past.standing != unit_standing{})
     mark->standing = std::move(past.standing);
-  // No release can declare that a lease has lapsed.
+  // A release cannot store the exit mode `expired`. So only the note is
+  // written, and the lease is left to lapse again.
   return found == exit_mode::expired
            ? backend::operation::annotate(tok, encode_note(*mark))
-           : fleet::mark(tok, found, *mark);
+           : release_with_history_mark(tok, found, *mark);
 }
 
 } // namespace leasehold::fleet

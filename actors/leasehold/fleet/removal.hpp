@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// That a unit was taken off its list is a mark in its history (ADR 90).
+// The removal of a unit from its pool's list is recorded as a mark in its
+// history, which is an entry without a run (ADR 90).
 #pragma once
 
 #include "leasehold/fleet/view.hpp"
@@ -12,39 +13,44 @@
 namespace leasehold::fleet {
 
 /// What the history of a unit says about the list that it is on.
-struct list_standing {
-  /// A pool has run it, or has put it on its schedule.
+struct list_status {
+  /// A pool has run the unit, or has put it on its schedule.
   bool is_of_pool = false;
-  /// Its removal is recorded, and no pool has had it since.
+  /// The unit's removal is recorded, and no pool has had the unit since.
   bool is_removed = false;
-  /// It has run outside of pools since then.
+  /// The unit has run outside of any pool since its removal.
   bool has_later_run = false;
-  /// Of the newest line that a pool wrote. `list` is 0 for earlier versions.
+  /// From the newest history entry that a pool wrote. `list` is 0 if an earlier
+  /// version wrote that entry.
   std::string pool = {};
   std::string holder_id = {};
   std::uint32_t list = 0;
 };
 
 /// `lines` are as `lines_of` returns them.
-list_standing list_standing_of(std::span<const run_record> lines);
+list_status list_status_of(std::span<const run_record> lines);
 
 /// Whether a member of an earlier version may list units of this pool that no
-/// roster names. It would not take their marks back.
+/// roster names. Such a member would not take back a removal that was recorded
+/// by mistake.
 bool has_earlier_lister(std::span<const member> members, std::string_view pool);
 
-/// Whether the record lacks a mark that would say `is_removed`, and can get it.
-bool lacks_list_mark(const backend::row& record, std::int64_t now_us,
-                     bool is_removed);
+/// Whether the unit's history disagrees with `is_removed`, and can take an
+/// entry that corrects it.
+bool list_status_needs_update(const backend::row& record, std::int64_t now_us,
+                              bool is_removed);
 
-/// Acquires a record that was listed, for a mark or to delete it.
+/// The operation that acquires a listed record, in order to add an entry to its
+/// history or to delete it.
 backend::operation acquire_listed(const backend::row& record,
                                   const std::string& holder_id, duration ttl);
 
-/// Whether that grant has found the record as it was listed.
+/// Whether the grant of `acquire_listed` has found the record unchanged since
+/// it was listed.
 bool is_unchanged(const backend::row& record, const backend::outcome& grant);
 
-/// Ends such a grant, so that the next holder finds the same exit and state.
-/// Writes `mark` if there is one.
+/// Ends a grant of `acquire_listed`, so that the next holder finds the same
+/// exit mode and state as before. Adds `mark` to the history if there is one.
 backend::operation end_grant(const backend::row& record,
                              const std::string& holder_id,
                              const backend::outcome& grant,

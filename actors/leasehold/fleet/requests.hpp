@@ -24,7 +24,7 @@ struct pause_request {
   std::string by{};
   std::string reason{};
 
-  /// Zero = until it is resumed.
+  /// How long the pause lasts; zero = until the work is resumed.
   duration period{0};
 
   /// Also stop running work, and wait up to `timeout` for that.
@@ -41,8 +41,9 @@ struct running_unit {
   std::string work_id{};
   std::string holder_id{};
 
-  /// If not, it is a single run, a plain lease or lock, or a process of an
-  /// older version. Of these only the first obeys wishes.
+  /// Whether the holder is a member of the fleet. If not, it is a single run, a
+  /// plain lease or lock, or a process of an older version. Of these, only a
+  /// single run obeys pauses.
   bool is_member = false;
 };
 
@@ -63,7 +64,7 @@ struct resume_request {
 };
 
 struct resume_report {
-  /// Empty if there was none.
+  /// The wishes that were withdrawn; empty if none matched.
   std::vector<wish> withdrawn{};
 
   /// Pauses that still apply to some work with this prefix.
@@ -72,11 +73,12 @@ struct resume_report {
 
 /// Stops running work so that other holders continue it.
 struct handover_request {
-  /// These units, or else all units of the holder `from`.
+  /// The units to hand over: either these work IDs, or all units of the holder
+  /// `from`.
   std::vector<std::string> work_ids{};
   std::string from{};
 
-  /// This holder gets a head start of 5 s.
+  /// The preferred successor, which gets a head start of 5 s. May be empty.
   std::string to{};
 
   /// Who asks, and why. At most 512 bytes each.
@@ -86,8 +88,8 @@ struct handover_request {
   /// How long the holders may take to release their leases.
   duration timeout = std::chrono::seconds{60};
 
-  /// How long `from` stays drained, unless it is restarted or resumed. Zero =
-  /// until then.
+  /// How long `from` stays drained, unless it is restarted or resumed earlier.
+  /// Zero = no time limit.
   duration drain = std::chrono::hours{1};
   /// First wait up to this long for the runs to end by themselves. Meanwhile
   /// `from` starts nothing.
@@ -95,15 +97,16 @@ struct handover_request {
 };
 
 enum class handover_result : std::uint8_t {
-  /// Another holder has it.
+  /// Another holder has the unit.
   moved,
-  /// Nobody held it.
+  /// Nobody held the unit.
   not_held,
-  /// The holder `to` had it already.
+  /// The holder `to` had the unit already.
   in_place,
   /// The run ended by itself, so there was nothing to continue.
   ended,
-  /// It was released, but no other holder took it. The old one may again.
+  /// The lease was released, but no other holder took it. The old holder may
+  /// take it again.
   no_successor,
   /// The holder renews its lease and has not released it: the work is slow to
   /// stop, or the holder does not obey wishes.
@@ -128,7 +131,7 @@ struct handed_unit {
   /// The successor, if there is one. It may not be the one that was asked for.
   std::string to{};
 
-  /// From the request to the successor's grant.
+  /// The time from the request to the successor's grant.
   duration took{0};
 };
 
@@ -147,7 +150,7 @@ struct trigger_request {
   std::string reason{};
   /// Also wait for the end of the run, however long that takes.
   bool wait = false;
-  /// How long a member may take to start it. With several units, the time
+  /// How long a member may take to start the unit. With several units, the time
   /// counts only while none of them runs.
   duration timeout = std::chrono::seconds{30};
   /// In place of `work_id`: these units, and all with this prefix unless it is
@@ -162,8 +165,9 @@ struct trigger_request {
   bool discards = false;
 };
 
-/// One unit of several. A request for it alone would have failed with `code`
-/// and `detail`, or else reported the rest.
+/// The result for one unit of a trigger for several. `code` and `detail` are
+/// the error that a request for this unit alone would have returned. Without an
+/// error, the other fields are as in trigger_report.
 struct triggered_unit {
   std::string work_id{};
   ec code = ec::none;
@@ -190,7 +194,8 @@ struct trigger_report {
 };
 
 /// Clears the failures of a unit that is not running, which ends a backoff or a
-/// quarantine. Also forgets due times that a wrong clock has settled early.
+/// quarantine. It also forgets future due times that were recorded as done
+/// while the store's clock was ahead.
 struct reset_request {
   std::string work_id{};
   /// Who asks, and why. At most 512 bytes each.
@@ -202,7 +207,8 @@ struct reset_request {
   std::string prefix{};
 };
 
-/// As triggered_unit.
+/// The result for one unit of a reset for several, in the manner of
+/// triggered_unit.
 struct reset_unit {
   std::string work_id{};
   ec code = ec::none;
@@ -216,7 +222,7 @@ struct reset_unit {
 struct reset_report {
   /// False if there was nothing to clear.
   bool is_changed = false;
-  /// The count before.
+  /// The number of failures in a row before the reset.
   std::uint32_t failures = 0;
   /// In byte order of their work IDs.
   std::vector<reset_unit> units{};
@@ -246,9 +252,9 @@ struct cancel_report {
 /// no run, and changes nothing else but the token.
 struct correction_request {
   std::string work_id{};
-  /// The token that its record must have.
+  /// The fencing token that the unit's record must have.
   std::int64_t number = 0;
-  /// Empty clears the checkpoint.
+  /// The new checkpoint. An empty string clears the checkpoint.
   std::string state{};
   /// Who asks, and why. At most 512 bytes each.
   std::string by{};
@@ -256,19 +262,21 @@ struct correction_request {
 };
 
 struct correction_report {
-  /// The new token of its record.
+  /// The new fencing token of the unit's record.
   std::int64_t number = 0;
   /// The due time of the unfinished run that the checkpoint is for; else 0.
   std::int64_t due_us = 0;
-  /// The unit runs afresh and has succeeded, so no run will find it.
+  /// No run will receive this checkpoint, because the unit runs with `afresh`
+  /// and its last run has succeeded.
   bool is_spent = false;
 };
 
 /// Records that units were taken off their list, where no member has done so.
 /// Viewers then expect no more runs of them, until a member lists them again.
 struct removal_request {
-  /// These units, and all that have this prefix and this pool, unless both are
-  /// empty. The latter leaves out what a member lists.
+  /// The units to declare removed: these work IDs and, if `prefix` or `pool` is
+  /// set, all units that match both. That match leaves out units that a member
+  /// lists.
   std::vector<std::string> work_ids{};
   std::string prefix{};
   std::string pool{};
@@ -277,13 +285,14 @@ struct removal_request {
   std::string reason{};
 };
 
-/// `code` is lease_held while it runs, and invalid_argument if it has no record
-/// or a member lists it.
+/// The result for one unit of a removal_request. `code` is lease_held while the
+/// unit runs, and invalid_argument if it has no record or a member lists it.
 struct removed_unit {
   std::string work_id{};
   ec code = ec::none;
   std::string detail{};
-  /// False also if it was removed or retired before.
+  /// Whether this call has recorded the removal. False also if the unit was
+  /// removed or retired before.
   bool is_changed = false;
 };
 

@@ -11,10 +11,11 @@ namespace leasehold::fleet {
 
 namespace {
 
-// Each entry is a name, perhaps `count_mark` and how many names it stands for,
-// and `entry_end`. An empty entry says that some are missing.
+// Each entry of a roster is a name, then optionally `count_separator` and the
+// number of consecutive names that it stands for, and then `entry_end`. An
+// empty entry says that some names are missing.
 constexpr char entry_end = '\x1e';
-constexpr char count_mark = '\x1f';
+constexpr char count_separator = '\x1f';
 
 /// A name, split at its last number.
 struct numbered_name {
@@ -53,7 +54,7 @@ struct numbered_name {
 std::pair<numbered_name, std::uint64_t> take_entry(std::string_view& text) {
   auto entry = text.substr(0, text.find(entry_end));
   text.remove_prefix(std::min(entry.size() + 1, text.size()));
-  auto name = entry.substr(0, entry.find(count_mark));
+  auto name = entry.substr(0, entry.find(count_separator));
   std::uint64_t count = name.empty() ? 0 : 1;
   if (!name.empty() && name.size() < entry.size())
     std::from_chars(entry.data() + name.size() + 1, entry.data() + entry.size(),
@@ -76,8 +77,8 @@ std::string encode_roster(const std::vector<std::string_view>& work_ids) {
     auto entry = names[i].text();
     auto is_plain = entry.find_first_of("\x1e\x1f\n") == std::string::npos;
     if (count > 1)
-      entry.append(1, count_mark).append(std::to_string(count));
-    // A record escapes each percent sign.
+      entry.append(1, count_separator).append(std::to_string(count));
+    // A percent sign takes three bytes in the record, where it is escaped.
     auto size = entry.size() + 1
                 + 2 * static_cast<std::size_t>(std::ranges::count(entry, '%'));
     if (!is_plain || stored_bytes + size >= max_roster_bytes) {
@@ -127,7 +128,9 @@ bool all_in_roster(std::string_view text,
     auto [first, count] = take_entry(text);
     if (count > UINT32_MAX)
       return false;
-    // Names of one length begin with all that the first and the last share.
+    // If the first and the last name of a range have the same length, all names
+    // between them share their common prefix. Check that prefix, and halve the
+    // range if it is not allowed.
     for (std::uint64_t done = 0, step = count; done < count;) {
       auto low = first.text(done);
       auto high = first.text(done + step - 1);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The work IDs of a pool, short enough for a member's record. With them,
-// viewers can name a unit that has never had a lease.
+// A roster is the list of a pool's work IDs, encoded to fit into a member
+// record. With it, the commands that show the fleet can name a unit that has
+// never had a lease.
 #pragma once
 
 #include <cstddef>
@@ -17,23 +18,24 @@ inline constexpr std::size_t max_roster_bytes = 2500;
 struct roster {
   std::vector<std::string> work_ids;
 
-  /// False if some did not fit.
+  /// False if some work IDs did not fit.
   bool is_complete = true;
 };
 
 /// Names that differ only in a consecutive number are stored as a range.
 std::string encode_roster(const std::vector<std::string_view>& work_ids);
 
-/// At most `most` names.
+/// Decodes up to `most` work IDs.
 roster decode_roster(std::string_view text, std::size_t most);
 
 bool is_in_roster(std::string_view text, std::string_view work_id);
 
-/// Whether it has all names of its pool.
+/// Whether the roster names all units of its pool.
 bool is_whole_roster(std::string_view text);
 
-/// Whether `allows` holds for each name, however many there are. If it holds
-/// for some text, it must also hold for every text with that prefix.
+/// Whether `allows` is true for each work ID in the roster. Large ranges are
+/// checked by their common prefixes, so if `allows` is true for some text, it
+/// must also be true for every text that begins with it.
 bool all_in_roster(std::string_view text,
                    const std::function<bool(std::string_view)>& allows);
 

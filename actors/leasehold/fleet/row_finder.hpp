@@ -11,11 +11,11 @@ namespace leasehold::fleet {
 
 inline constexpr std::uint32_t page_rows = 1000;
 
-/// Finds the rows of many work IDs with few lists, skipping long stretches of
-/// other rows.
+/// Finds the rows of many work IDs with few list queries, by skipping long
+/// ranges of other rows.
 class row_finder {
 public:
-  /// The row is null if there is none.
+  /// Receives a work ID and its row, which is null if there is no record.
   using on_row
     = std::function<void(const std::string& work_id, const backend::row*)>;
 
@@ -28,7 +28,8 @@ public:
   /// @pre !done()
   backend::list_query query() const;
 
-  /// Takes the answer to `query`, and reports the work IDs that it settles.
+  /// Takes the answer to `query`, and calls `found` for each work ID that the
+  /// page shows to be present or absent.
   void take(const backend::listing& page, const on_row& found);
 
 private:

@@ -17,10 +17,10 @@ std::uint32_t shard_of(std::string_view id, std::uint32_t shards) noexcept;
 
 /// The state of a shard's record: what its holder reported last.
 struct shard_report {
-  /// The fencing token of the grant that it is about.
+  /// The fencing token of the grant under which the report was written.
   std::int64_t number = 0;
 
-  /// Active entities.
+  /// The number of active entities.
   std::uint64_t entities = 0;
 
   /// Requests under this grant: in all, and within the last `period`.
@@ -28,8 +28,8 @@ struct shard_report {
   std::uint64_t recent = 0;
   duration period{0};
 
-  /// The holder, if rosters name all entities of the shard that are not
-  /// released. Earlier versions keep no rosters.
+  /// The holder's ID if the rosters of active entities name all unreleased
+  /// entities of this shard; else empty. Earlier versions keep no rosters.
   std::string rostered_by{};
 
   friend bool operator==(const shard_report&, const shard_report&) = default;
@@ -37,12 +37,12 @@ struct shard_report {
 
 std::string encode(shard_report x);
 
-/// Nothing unless `state` is that of a shard.
+/// Decodes a shard's report; nothing if `state` is not that of a shard.
 std::optional<shard_report>
 decode_report(const std::optional<std::string>& state);
 
-/// Nothing unless the record is a shard. All counts are 0 unless it is held,
-/// and its holder has reported.
+/// The current report in a record; nothing if the record is not a shard. All
+/// counts are 0 unless the shard is held and its holder has reported.
 std::optional<shard_report> decode_shard(const backend::row& record,
                                          std::int64_t now_us);
 

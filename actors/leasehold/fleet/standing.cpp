@@ -10,7 +10,8 @@ namespace leasehold::fleet {
 
 namespace {
 
-/// Marks keep an exit that a holder has declared.
+/// Describes `run` as the predecessor of the next run. `kept` is the record's
+/// exit mode, which marks preserve if a holder has declared it.
 prior predecessor(const run_record& run, exit_mode kept) {
   auto has_lapsed = run.ended_us > run.seen_us
                     || run.ending == run_ending::crashed
@@ -22,8 +23,9 @@ prior predecessor(const run_record& run, exit_mode kept) {
                                                 : release_reason::none};
 }
 
-/// A process that keeps fewer runs may have cut the standing off. The last
-/// failure, which a record keeps in any case, then stands in for it.
+/// Whether the counts must come from the record's last failure, which a record
+/// keeps in any case. A process that keeps a shorter history may have cut off
+/// all other entries that had counts.
 bool needs_last_failure(const std::vector<run_record>& lines,
                         const backend::row& record) {
   return std::ranges::all_of(lines, [&](const run_record& x) {
@@ -33,7 +35,8 @@ bool needs_last_failure(const std::vector<run_record>& lines,
   });
 }
 
-/// Later lines have counted a run as a crash until its holder reported a loss.
+/// Lowers the counts for the runs in `losses`. Later entries have counted each
+/// as a crash, until its holder reported that it only lost its lease.
 void take_back_losses(unit_past& past, const std::vector<run_record>& losses,
                       bool is_at_mark) {
   for (auto& lost : losses)
@@ -47,7 +50,7 @@ void add_run(unit_past& past, const run_record& run,
   if (run.note.next_us > run.note.due_us)
     past.interval_us = run.note.next_us - run.note.due_us;
   if (run.note.is_afresh && !run.note.standing)
-    turn_to_present(past, run.began_us);
+    catch_up_due_time(past, run.began_us);
   auto has_failed = count_run(past.standing, run);
   past.failed_us = has_failed ? run.updated_us : 0;
   if (run.ending == run_ending::crashed)
@@ -59,14 +62,15 @@ void add_run(unit_past& past, const run_record& run,
   if (is_success(run.ending)) {
     if (run.note.due_us != 0)
       past.done_us = run.note.due_us;
-    // With `history=off`, later runs leave no lines.
+    // With `history=off`, later runs leave no entries, so the record may know
+    // of a later success than this one.
     auto is_last_success
       = record.details.success_began_us < run.ended_us + 1000;
     past.has_spent_state = run.ending == run_ending::succeeded
                            && run.state_bytes != 0 && is_last_success;
     if (past.last && is_failure(past.last->ending)
         && past.last->holder_id != run.holder_id)
-      past.mended = past.last->number;
+      past.succeeded_elsewhere = past.last->number;
   }
   if (is_success(run.ending) && !run.note.is_lock)
     past.unfinished_us = 0;
@@ -81,10 +85,12 @@ void note_end_of_round(unit_past& past, const run_record& line) {
   auto& x = past.standing;
   auto rerun = line.note.rerun;
   past.has_spent_state |= line.ending == run_ending::skipped;
-  // An operator has stored this state for the next run, not for the last round.
+  // An operator's corrected checkpoint is meant for the next run, so it does
+  // not expire with the round that was given up.
   if (line.ending == run_ending::corrected && past.spent_us <= line.seen_us)
     past.spent_us = 0;
-  // After a short `rerun`, the end of a quarantine is still a retry.
+  // The checkpoint is spent `rerun` after the unit was given up. A quarantined
+  // unit with a short `rerun` keeps it, since its next run is still a retry.
   if (past.failed_us != 0 && rerun.count() != 0 && x.has_given_up
       && (x.attempts == 0
           || (x.is_quarantined && rerun >= std::chrono::minutes{1})))
@@ -100,7 +106,8 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
   auto success_us = record.details.success_began_us;
   std::vector<run_record> losses;
   for (auto& run : lines) {
-    // With a closed standing, it had failed before its release was lost.
+    // A run whose counts are final (not `is_open`) had failed before its lease
+    // was lost, so that failure stays counted.
     if (run.ending == run_ending::lost
         && (!run.note.standing || run.note.standing->is_open))
       losses.push_back(run);
@@ -133,19 +140,20 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
   }
   if (!record.state_bytes)
     past.unfinished_us = 0;
-  // Clocks round in their own ways, and the next round starts on time.
+  // Allow a millisecond for rounding between clocks, since the next round
+  // starts exactly at `spent_us`.
   past.has_spent_state |= past.spent_us != 0 && past.spent_us <= now_us + 1000;
   return past;
 }
 
-bool turn_to_present(unit_past& past, std::int64_t now_us) {
+bool catch_up_due_time(unit_past& past, std::int64_t now_us) {
   auto& x = past.standing;
   auto due_us = x.owed_us;
   if (due_us != 0 && due_us < now_us && past.interval_us != 0)
     due_us = now_us - (now_us - due_us) % past.interval_us;
   if (due_us > now_us || due_us <= x.tried_us)
     return false;
-  turn_to(x, due_us);
+  set_tried_time(x, due_us);
   x.is_named = false;
   return true;
 }
@@ -179,9 +187,10 @@ backend::list_query past_query(std::string_view work_id) {
   return query;
 }
 
-backend::operation mark(const token& tok, exit_mode found,
-                        const run_note& note) {
-  // With a reason it is neither a success nor a failure, in any version.
+backend::operation release_with_history_mark(const token& tok, exit_mode found,
+                                             const run_note& note) {
+  // A release with a reason counts as neither a success nor a failure, in any
+  // version.
   auto op = backend::operation::release(
     tok, is_declarable(found) ? found : exit_mode::abandoned);
   op.reason = release_reason::stop;

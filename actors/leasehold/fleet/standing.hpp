@@ -10,75 +10,87 @@ namespace leasehold::fleet {
 
 /// What the record of a unit says of its past.
 struct unit_past {
-  /// With all runs counted that have ended.
+  /// The unit's failure counts and due times, with all ended runs counted.
   unit_standing standing = {};
-  /// The newest run that has ended or has noted its start. No mark.
+  /// The newest run that has ended or has noted its start. Marks (history
+  /// entries without a run) do not count.
   std::optional<run_record> last = {};
-  /// Since when a backoff counts; 0 if none applies.
+  /// When the failure happened from which the backoff counts; 0 if no backoff
+  /// applies.
   std::int64_t failed_us = 0;
-  /// The pool that has put it on its schedule.
+  /// The pool that has put the unit on its schedule.
   std::string pool = {};
-  /// When its newest line was last written.
+  /// When the newest history entry was last written.
   std::int64_t seen_us = 0;
-  /// How many lines have ended, marks included.
+  /// How many history entries have ended, runs and marks alike.
   std::size_t lines = 0;
-  /// The token of the newest line.
+  /// The token of the newest history entry.
   std::int64_t newest = 0;
-  /// The real predecessor of the next run, if marks came after it.
+  /// What to tell the next run about its predecessor, if marks follow the last
+  /// run. The store would report the writer of the last mark instead.
   std::optional<prior> found = {};
   /// When the lease of the last crash lapsed.
   std::int64_t crashed_us = 0;
-  /// The token of the last failed run whose successor succeeded elsewhere.
-  std::int64_t mended = 0;
-  /// No run has begun afresh since a success left a state, a due time was
-  /// skipped, or `rerun` passed after a giving up.
+  /// The token of the last failed run that was followed by a success on another
+  /// holder.
+  std::int64_t succeeded_elsewhere = 0;
+  /// The checkpoint belongs to an earlier round of work, and no run has begun
+  /// afresh since. A round ends when a run succeeds, when a due time is
+  /// skipped, or when `rerun` has passed after the unit was given up.
   bool has_spent_state = false;
-  /// When the state will be spent for that last reason; 0 if never.
+  /// When `rerun` will have passed after the unit was given up, which sets
+  /// `has_spent_state`; 0 if never.
   std::int64_t spent_us = 0;
-  /// Between the due time of the last scheduled run and the next.
+  /// The interval between the due time of the last scheduled run and the next
+  /// due time.
   std::int64_t interval_us = 0;
-  /// If its state is that of unfinished runs: when the first of them began.
+  /// If the checkpoint is from unfinished runs: when the first of them began.
+  /// Otherwise 0.
   std::int64_t unfinished_us = 0;
 
   /// The due time that has succeeded last, if the history has one.
   std::int64_t done_us = 0;
 
-  /// The due time that its state is unfinished for; 0 if there is none.
+  /// The due time of the unfinished run that the checkpoint belongs to; 0 if
+  /// there is none.
   std::int64_t due_of_state() const {
     return unfinished_us != 0 && standing.tried_us != done_us
              ? standing.tried_us
              : 0;
   }
 
-  /// See run_note::discarded_us; 0 if its state is not unfinished.
+  /// Identifies an unfinished checkpoint by its due time, or else by the start
+  /// of its first run; 0 if there is none. See run_note::discarded_us.
   std::int64_t time_of_state() const {
     return due_of_state() != 0 ? due_of_state() : unfinished_us;
   }
 };
 
-/// For a row with its details and history.
+/// Evaluates a row that was listed with its details and history.
 unit_past past_of(const backend::row& record, std::int64_t now_us);
 
-/// For a single run, which knows no schedule: turns to a due time that has come
-/// since the last attempt. Returns whether there is one.
-bool turn_to_present(unit_past& past, std::int64_t now_us);
+/// For a single run, which knows no schedule: if a due time has come since the
+/// last attempt, makes it the time that is tried. Returns whether one has come.
+bool catch_up_due_time(unit_past& past, std::int64_t now_us);
 
-/// The run in its history that has succeeded for this due time, if one has.
+/// The run in the unit's history that has succeeded for this due time, if any.
 std::optional<run_record> success_for(const backend::row& record,
                                       std::int64_t due_us, std::int64_t now_us);
 
-/// Refuses a run for a due time that has such a success.
+/// A veto with not_due if a run has already succeeded for this due time.
 veto refuse_if_done(const backend::row& record, std::int64_t due_us,
                     std::int64_t now_us);
 
 /// Whether the record only says when its unit is to run for the first time.
 bool awaits_first_run(const backend::row& record, std::int64_t now_us);
 
-/// Selects such a row.
+/// The query that lists one unit's row with its details and history, as
+/// `past_of` needs it.
 backend::list_query past_query(std::string_view work_id);
 
-/// Releases a lease whose holder has run no work, and leaves `note` as a mark.
-backend::operation mark(const token& tok, exit_mode found,
-                        const run_note& note);
+/// Releases a lease under which no work has run, with the exit mode that was
+/// `found`. `note` stays in the history as a mark: an entry without a run.
+backend::operation release_with_history_mark(const token& tok, exit_mode found,
+                                             const run_note& note);
 
 } // namespace leasehold::fleet

@@ -30,7 +30,8 @@ bool expects_runs(const run_note& x) {
          || (x.standing && x.standing->owed_us != 0 && !x.pool.empty());
 }
 
-/// How long an attempt must last to outweigh a failure after `length`.
+/// How long a new attempt must run before the unit counts as recovered from a
+/// run that failed after `length`.
 duration time_to_recover(duration length, bool is_repeated) {
   if (length >= long_run)
     return std::chrono::minutes{10};
@@ -38,8 +39,9 @@ duration time_to_recover(duration length, bool is_repeated) {
                     is_repeated ? long_run : most_lateness);
 }
 
-/// A failure stands until a success, or until an attempt has clearly outlasted
-/// it. Stopping an attempt early proves nothing.
+/// Whether the last failure still counts. It does until a success, or until an
+/// attempt has run clearly longer than the failed one. An attempt that was
+/// stopped early proves nothing.
 bool is_failing(const std::vector<run_record>& runs, std::int64_t now_us) {
   std::int64_t longest_us = 0;
   for (auto& x : runs) {
@@ -56,7 +58,8 @@ bool is_failing(const std::vector<run_record>& runs, std::int64_t now_us) {
   return false;
 }
 
-/// Whether its last run has lost its lease. The end of a lock is no concern.
+/// Whether the lease of the unit's last run has lapsed. Uses of the record as a
+/// plain lock do not count.
 bool has_lapsed(const unit_report& x, std::int64_t now_us) {
   auto run = std::ranges::find_if(
     x.runs, [](const run_record& each) { return !each.note.is_lock; });
@@ -147,7 +150,8 @@ std::vector<member_problem> unit_judge::problems(
     found;
   for (auto& who : all_.members)
     for (auto& x : who.problems)
-      // A unit may be missing in one pool because another has it.
+      // A problem about a unit also concerns the pool that has published it:
+      // the unit may be missing there because another pool has it.
       if (concerns(x.pool)
           || ((x.pool.empty() || !x.work_id.empty()) && concerns(who.pool)))
         found[{x.pool, x.text, x.work_id}].insert(who.holder_id);
@@ -168,7 +172,7 @@ std::vector<member_problem> unit_judge::problems(
 }
 
 std::optional<run_note> unit_judge::expectation(unit_report& x,
-                                                const list_standing& listed,
+                                                const list_status& listed,
                                                 const member* lister) const {
   auto end = x.runs.end();
   if (listed.is_removed && lister == nullptr
@@ -176,14 +180,16 @@ std::optional<run_note> unit_judge::expectation(unit_report& x,
     x.is_removed = !listed.has_later_run;
     if (x.is_removed)
       return std::nullopt;
-    // Only what has run outside of its pool counts.
+    // The unit was removed from its pool, so only the runs since that removal
+    // count.
     end = std::ranges::find(x.runs, run_ending::removed, &run_record::ending);
     x.standing.owed_us = 0;
     x.pool.clear();
   }
   auto run = std::find_if(x.runs.begin(), end,
                           [](auto& each) { return expects_runs(each.note); });
-  // A run for a named time knows nothing of the schedule.
+  // The note of a run for a named time lacks the schedule, so use the newest
+  // scheduled run instead.
   if (x.standing.owed_us != 0)
     if (auto own = std::find_if(
           run, end, [](auto& each) { return each.note.next_us != 0; });
@@ -193,7 +199,8 @@ std::optional<run_note> unit_judge::expectation(unit_report& x,
   const auto* live = lister;
   if (auto pool = lister == nullptr ? pools_.find(result.pool) : pools_.end();
       pool != pools_.end() && !result.pool.empty()) {
-    // Earlier versions record no removals, so a roster is all there is.
+    // Earlier versions record no removals. So a unit that their complete
+    // rosters do not name counts as removed.
     if (pool->second.second && listed.list == 0)
       return std::nullopt;
     x.is_unlisted = pool->second.second;
@@ -216,12 +223,13 @@ std::optional<run_note> unit_judge::expectation(unit_report& x,
   if (open_us != 0 && open_us <= live->due_us)
     result.due_us = open_us;
   else if (live->due_us < live->started_us)
-    result.due_us = live->next_us; // A new unit makes up for nothing.
+    // A new unit need not make up for a due time from before the pool's start.
+    result.due_us = live->next_us;
   result.next_us = result.due_us + (live->next_us - live->due_us);
   return result;
 }
 
-void unit_judge::decide(unit_report& x, const list_standing& listed,
+void unit_judge::decide(unit_report& x, const list_status& listed,
                         std::int64_t now_us) const {
   auto named = named_.find(x.work_id);
   const auto* lister = named != named_.end() ? named->second : nullptr;
@@ -269,7 +277,7 @@ void unit_judge::decide(unit_report& x, const list_standing& listed,
   if (x.is_late && x.due_us == 0)
     x.due_us = waits_us;
   auto is_lapsed = !held && has_lapsed(x, now_us);
-  // Earlier versions keep the lease of such a unit.
+  // Earlier versions keep holding the lease of a quarantined unit.
   if (held ? last != nullptr
                && (last->ending == run_ending::quarantined
                    || (x.standing.is_quarantined && !last->note.standing))
@@ -316,7 +324,7 @@ unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
   result.is_lock = !result.runs.empty() && !named_.contains(result.work_id)
                    && std::ranges::all_of(
                      result.runs, [](auto& run) { return run.note.is_lock; });
-  auto listed = list_standing_of(lines_of(record, now_us));
+  auto listed = list_status_of(lines_of(record, now_us));
   result.progress = progress_of(result, record);
   if (auto report = decode_shard(record, now_us)) {
     auto seconds = std::chrono::duration<double>{report->period}.count();

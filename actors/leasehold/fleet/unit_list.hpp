@@ -10,9 +10,9 @@
 
 namespace leasehold::fleet {
 
-/// Answers `query` as if the store had no entities, unless its prefix or work
-/// ID asks for them. Calls `list` once more if a page ends among them, so it
-/// reads at most one page of them.
+/// Answers `query` as if the store had no entities, unless the query's prefix
+/// or work ID asks for them. If a page ends among the entities, the next call
+/// of `list` starts behind them, so at most one page of them is read.
 backend::listing list_without_entities(
   backend::list_query query,
   const std::function<backend::listing(const backend::list_query&)>& list);

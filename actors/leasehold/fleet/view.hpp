@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The members and wishes of a store. Times are microseconds since the Unix
-// epoch by the store's clock. All text comes from other processes: escape it
-// before you show it.
+// The members of a fleet and the wishes (operators' requests) in its store.
+// Times are microseconds since the Unix epoch by the store's clock. All text
+// comes from other processes: escape it before you show it.
 #pragma once
 
 #include "leasehold/backend/store.hpp"
@@ -20,7 +20,8 @@ struct member_problem {
   /// What is wrong, and the next step. It must contain no secrets.
   std::string text{};
 
-  /// What it concerns. Without a pool, it concerns the whole process.
+  /// The pool and the unit that the problem concerns. Without a pool, it
+  /// concerns the whole process.
   std::string pool{};
   std::string work_id{};
 
@@ -50,7 +51,8 @@ struct member {
   std::uint32_t held = 0;
   std::uint32_t room = 0;
 
-  /// Equal for members that have the same units.
+  /// A hash of the pool's work IDs, which is equal for members that have the
+  /// same units.
   std::uint64_t digest = 0;
 
   /// When the pool started, when it last joined, and when it last reported.
@@ -58,7 +60,7 @@ struct member {
   std::int64_t joined_us = 0;
   std::int64_t updated_us = 0;
 
-  /// A drain applies to it, or it is stopping.
+  /// A drain applies to the member, or the member is stopping.
   bool drained = false;
 
   /// When its units are due: `rerun` after a success or, with a schedule, last
@@ -67,37 +69,41 @@ struct member {
   std::int64_t due_us = 0;
   std::int64_t next_us = 0;
 
-  /// Its work IDs in a short form. Only the oldest member with a digest has it.
+  /// The pool's work IDs in a compact encoding. Of the members with the same
+  /// `digest`, only the oldest publishes it.
   std::string roster{};
   /// See schedule::text and schedule::id. Empty and 0 for earlier versions.
   std::string schedule{};
   std::int64_t schedule_id = 0;
   /// The name of the semaphore that limits its pool, if one does.
   std::string semaphore{};
-  /// It takes nothing new, and leaves when its runs have ended. A FLEET tells
-  /// another process only that it is `drained`.
+  /// The member takes no new units, and leaves when its runs have ended. In a
+  /// FLEET's reply to another process, this shows only as `drained`.
   bool stopping = false;
-  /// As in its options. A FLEET tells another process none of these four.
+  /// As in the pool's options. A FLEET's reply to another process leaves out
+  /// the fields from here to `is_succeeding`.
   duration late_after{0};
   bool only_triggered = false;
-  /// How many failures in a row seem to be its own fault, if it takes work
-  /// last.
+  /// How many failures in a row seem to be this member's own fault, so that it
+  /// takes work last; else 0.
   std::uint32_t own_failures = 0;
-  /// No run has failed on it, or only within an hour of a success.
+  /// No run has failed on this member, or the last failure came within an hour
+  /// of a success.
   bool is_succeeding = false;
 
-  // A FLEET tells another process none of the rest.
+  // A FLEET's reply to another process leaves out the remaining fields too.
 
   /// The size of its semaphore; 0 for earlier versions.
   std::uint32_t places = 0;
-  /// Equal for members that started with the same units. Each run notes it. 0
-  /// for earlier versions, which record no removals.
+  /// The ID of the pool's list of units, which is equal for members that
+  /// started with the same units. Each run notes it in the history. It is 0 for
+  /// earlier versions, which record no removals.
   std::uint32_t list = 0;
-  /// How many removals it has recorded.
+  /// How many removals of units from its list the member has recorded.
   std::uint32_t removals = 0;
   std::vector<member_problem> problems{};
-  /// It obeys triggers for a named time and for alarms, and knows the grant of
-  /// an operator. Earlier versions do not.
+  /// The member obeys triggers for a named time and for alarms, and recognises
+  /// a lease that an operator's command holds. Earlier versions do not.
   bool knows_repairs = false;
 
   friend bool operator==(const member&, const member&) = default;
@@ -111,9 +117,9 @@ enum class wish_kind : std::uint8_t {
   /// The pools that holder `subject` was running at `since_us` take only units
   /// that nobody else takes.
   drain,
-  /// A member runs each of `units` now, unless a run has begun after the grant
-  /// that is named there. A single unit is also the `subject`. A unit may be
-  /// the marker of an alarm that is to be tried now.
+  /// A member runs each of `units` now, unless a run has begun since the token
+  /// in its transfer. For a single unit, `subject` is its work ID. A unit may
+  /// also be the marker record of an entity's alarm that is to be tried now.
   trigger,
 };
 
@@ -128,46 +134,49 @@ struct transfer {
   std::string from{};
   std::int64_t number = 0;
 
-  /// The only holder that may take it for now; empty = any other.
+  /// The only holder that may take the lease for now; empty = any but `from`.
   std::string to{};
 
-  // A FLEET tells another process none of the rest.
+  // A FLEET's reply to another process leaves out the remaining fields.
 
-  /// trigger: the time that the run is for, if one is named; and whether it
-  /// discards the state of another time even without `afresh`.
+  /// For a trigger: the time that the run is for, if one is named; and whether
+  /// the run discards the checkpoint of another time even without `afresh`.
   std::int64_t due_us = 0;
   bool discards = false;
 
   friend bool operator==(const transfer&, const transfer&) = default;
 };
 
-/// An operator's request to all processes.
+/// A wish is an operator's request to all processes, such as a pause. It is a
+/// record in the store, which the processes poll and obey.
 struct wish {
   wish_kind kind = wish_kind::pause;
 
-  /// Identifies it among the wishes of its kind.
+  /// Identifies the wish among those of its kind: see wish_kind.
   std::string subject{};
 
   std::string by{};
   std::string reason{};
   std::int64_t since_us = 0;
 
-  /// 0 = until it is withdrawn.
+  /// When the wish ends; 0 = when it is withdrawn.
   std::int64_t until_us = 0;
 
-  /// pause: running work is stopped too. drain: the holder starts nothing.
+  /// For a pause: running work is stopped too. For a drain: the holder starts
+  /// nothing at all.
   bool stop = false;
 
-  /// handover, trigger: by work ID.
+  /// For a handover or a trigger: the units, by work ID.
   std::map<std::string, transfer, std::less<>> units{};
-  /// pause: `subject` is a whole work ID.
+  /// For a pause: `subject` is a whole work ID, and not a prefix.
   bool is_exact = false;
 
   friend bool operator==(const wish&, const wish&) = default;
 };
 
-/// `paused by "ann" since 2027-01-05T10:00:00.000Z until ...: "migration"`.
-/// Safe to print; a long name or reason is cut.
+/// Describes a wish for people, as in
+/// `paused by "ann" since 2027-01-05T10:00:00.000Z until ...: "migration"`. The
+/// text is safe to print; a long name or reason is cut.
 std::string describe(const wish& x);
 
 /// The live members, oldest first, and the wishes in force.
@@ -180,7 +189,8 @@ struct view {
 /// Selects the records that `to_view` needs.
 backend::list_query view_query();
 
-/// Ignores other rows, and records that it cannot read.
+/// Decodes the members and wishes in `records`. It ignores other rows, and
+/// records that it cannot read.
 view to_view(const backend::listing& records);
 
 /// The pause that applies to a unit, preferably one that stops it; or null.
@@ -189,8 +199,8 @@ const wish* pause_of(const view& all, std::string_view work_id);
 /// The handover that names a unit, or null.
 const wish* handover_of(const view& all, std::string_view work_id);
 
-/// Says with which member of its pool `who` disagrees about the schedule; empty
-/// if with none. Safe to print.
+/// A message that names a member of the same pool whose schedule differs from
+/// that of `who`; empty if there is none. Safe to print.
 std::string schedule_conflict(const view& all, const member& who);
 
 /// The holder of a lease, and its contact address.

@@ -58,21 +58,22 @@ void view_poller::tick() {
   if (is_poll)
     poll_at_ = io_.next_poll(poll_);
   reading_ = true;
-  io_.get_look(terms,
-               [this, is_poll, checks = std::exchange(checks_, {})](auto& got) {
-                 take(got, is_poll);
-                 for (auto& then : checks)
-                   then();
-                 reading_ = false;
-                 tick();
-               });
+  io_.get_snapshot(
+    terms, [this, is_poll, checks = std::exchange(checks_, {})](auto& got) {
+      take(got, is_poll);
+      for (auto& then : checks)
+        then();
+      reading_ = false;
+      tick();
+    });
 }
 
 internal::look_request view_poller::terms_for(bool is_poll) const {
   auto fresh = outdated_ + moment{1};
   if (!is_poll)
     return {false, last_serial_, fresh};
-  // An actor that was held up must not act on what the others saw long ago.
+  // An actor that was delayed must not act on an old snapshot, so accept none
+  // that is more than half a poll old.
   return {prefix_ != wish_prefix, last_serial_,
           std::max({fresh, poll_at_, io_.now() - poll_ / 2})};
 }

@@ -10,25 +10,27 @@
 
 namespace leasehold::fleet {
 
-/// Keeps a view up to date, from the looks that its process shares.
+/// Keeps a view of the fleet up to date, from the snapshots that all pollers of
+/// the process share.
 class view_poller {
 public:
   struct news {
-    const look& got;
+    const snapshot& got;
     /// Members were read too, not only wishes.
     bool is_poll;
-    /// The wishes before, if they have changed; else null.
+    /// The previous wishes, if the wishes have changed; else null.
     const std::vector<wish>* former;
-    /// See look_reply.
+    /// See look_reply::tidies.
     bool tidies = false;
   };
 
-  /// Polls list `prefix`. `on_read` is called after each read, even one that
-  /// failed.
+  /// Each poll lists the records under `prefix`. `on_read` is called after each
+  /// read, even one that failed.
   view_poller(port& io, std::string_view prefix, duration poll,
               std::function<void(const news&)> on_read);
 
-  /// As of the last poll or change of wishes. Valid until the next read.
+  /// The view as of the last poll or change of wishes. The reference is valid
+  /// until the next read.
   const view& seen() const {
     return *seen_;
   }
@@ -36,7 +38,7 @@ public:
   /// An estimate of the store's time. @pre A read has succeeded.
   std::int64_t store_now() const;
 
-  /// Polls from one interval on, until `stop`.
+  /// Starts polling, within one interval from now, until `stop` is called.
   void start();
 
   void stop();
@@ -47,8 +49,9 @@ public:
   /// Calls `then` after a read of the wishes that begins after this call.
   void check(std::function<void()> then);
 
-  /// Whether the work of a grant may start, by the last read. It may not if
-  /// that met an outage; a store that cannot list wishes has none.
+  /// Whether the work of a grant may start, according to the last read. It may
+  /// not if that read met an outage. A store that cannot list wishes counts as
+  /// having none.
   veto verdict(std::string_view work_id, std::string_view holder_id) const;
 
   void tick();
@@ -62,7 +65,7 @@ private:
   std::string_view prefix_;
   duration poll_;
   std::function<void(const news&)> on_read_;
-  /// Mostly a part of a look, which all readers share.
+  /// Usually points into a snapshot, which all pollers share.
   std::shared_ptr<const view> seen_ = std::make_shared<view>();
   /// The store's clock minus that of the actor.
   std::int64_t clock_offset_us_ = 0;
@@ -70,7 +73,8 @@ private:
   std::string last_detail_;
   moment poll_at_ = not_planned;
   std::uint64_t last_serial_ = 0;
-  /// Looks that began up to this time are too old for a call that was made.
+  /// Snapshots that began up to this time are too old for the last call of
+  /// `refresh` or `check`.
   moment outdated_ = long_ago;
   bool reading_ = false;
   std::vector<std::function<void()>> checks_;

@@ -82,7 +82,8 @@ bool is_invited(const view& all, std::string_view work_id,
   if (found == nullptr || obstacle(all, work_id, holder_id) != nullptr)
     return false;
   auto& x = found->units.find(work_id)->second;
-  // The shares of the others grow by that of a drained holder.
+  // A handover from a drained holder needs no exception from the shares, since
+  // the other members' shares grow by that holder's share.
   return !x.to.empty()
          || !(has_drained_pool(all, x.from)
               || has_drained_pool(all, holder_id));

@@ -15,7 +15,8 @@ bool are_peers(const member& x, const member& y);
 
 bool is_drained(const view& all, const member& who);
 
-/// For viewers: a drain ends when its member restarts, though its record stays.
+/// For display: drops the drains whose member has restarted. A restart ends a
+/// drain, though the drain's record stays in the store.
 void drop_spent_drains(view& all);
 
 /// The wish that keeps a holder from starting a unit, or null.
@@ -34,7 +35,7 @@ bool is_evacuated(const view& all, std::string_view work_id);
 bool is_invited(const view& all, std::string_view work_id,
                 std::string_view holder_id);
 
-/// Why work must not start or go on. No code means that it may.
+/// Why work must not start or go on. With the code `none`, it may.
 struct veto {
   ec code = ec::none;
   std::string detail{};

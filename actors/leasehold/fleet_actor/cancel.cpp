@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An operator's call to give a run up. It has the unit handed over to itself,
-// and then leaves a mark. So members need to know nothing new, and until that
-// mark the run only resumes if the caller dies.
+// An operator's call to give a run up. The call has the unit handed over to
+// itself, and then records the cancellation in the unit's history. So members
+// need to understand only handovers. If the caller dies before it has recorded
+// the cancellation, the run just resumes.
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/standing.hpp"
@@ -35,7 +36,9 @@ unit_standing without_open_run(const unit_past& past) {
     if (last.due_us == x.tried_us && last.next_us != 0)
       settle_missed(x, last.due_us, last.next_us);
     else
-      x.covered_us = x.missed_us = x.tried_us; // Only a pool knows the next.
+      // Only a pool knows the next due time, so leave it to the pool to settle
+      // this one.
+      x.covered_us = x.missed_us = x.tried_us;
   }
   if (!x.is_quarantined)
     clear_failures(x);
@@ -83,7 +86,9 @@ private:
     auto record = read();
     auto past = past_of(record, steps_.now_us());
     const auto* who = member_for(all, unit_judge{all}, record.work_id, &record);
-    // A pool notes `rerun` unless it has a schedule or waits for triggers.
+    // Whether the unit would stay idle after the cancellation. Without a live
+    // member, the last run's note tells: a pool notes `rerun` unless it has a
+    // schedule or waits for triggers.
     auto rests = who != nullptr
                    ? who->next_us != 0 || who->only_triggered
                    : past.standing.owed_us != 0
@@ -97,7 +102,7 @@ private:
     for (auto& x : all.members)
       if (who != nullptr && are_peers(x, *who) && x.next_us != 0
           && x.schedule_id == 0)
-        require_repairs(all, x, "a due time that is given up");
+        require_recent_members(all, x, "a due time that is given up");
   }
 
   cancel_report give_up() {
@@ -109,14 +114,15 @@ private:
       auto past = past_of(record, steps_.now_us());
       auto is_taken = is_held(record, steps_.now_us());
       auto is_open = has_open_run(past);
-      // Nor does it cancel a later due time than the one that it has found.
+      // Cancel nothing if no run is open any more, or if the open run is for
+      // another due time than the one that was found first.
       if (is_open ? past.standing.tried_us
                       != tried_us.value_or(past.standing.tried_us)
                   : !is_taken || tried_us)
         return {};
       if (is_open)
         tried_us = past.standing.tried_us;
-      if (!is_taken && leave_mark(record, past, report))
+      if (!is_taken && write_history_mark(record, past, report))
         return report;
       if (steps_.now_us() >= end_us)
         throw blocking::failure{
@@ -141,8 +147,8 @@ private:
                    "the run may be stopped all the same, and then resumes");
   }
 
-  bool leave_mark(const backend::row& record, const unit_past& past,
-                  cancel_report& report) {
+  bool write_history_mark(const backend::row& record, const unit_past& past,
+                          cancel_report& report) {
     auto lease = steps_.borrow(record, by_);
     if (!lease)
       return false;
@@ -150,11 +156,11 @@ private:
     report.due_us = owes_tried_time(past.standing) ? past.standing.tried_us
                                                    : past.last->note.due_us;
     steps_.warn_on_failure("it may be cancelled all the same: see its history");
-    steps_.leave_mark(*lease, {.ending = run_ending::cancelled,
-                               .by = by_,
-                               .reason = request_.reason,
-                               .due_us = report.due_us,
-                               .standing = without_open_run(past)});
+    steps_.write_history_mark(*lease, {.ending = run_ending::cancelled,
+                                       .by = by_,
+                                       .reason = request_.reason,
+                                       .due_us = report.due_us,
+                                       .standing = without_open_run(past)});
     return true;
   }
 

@@ -143,7 +143,7 @@ pause(backend::store& store, const pause_request& request, const waiter& wait) {
     await_ends(request.finish);
     // The pause may have been resumed or replaced meanwhile.
     if (request.stop && !written.stop && !running.empty()
-        && steps.stands(written)) {
+        && steps.is_still_in_force(written)) {
       written.stop = true;
       steps.write(
         written,

@@ -25,11 +25,12 @@ correction_report replace_state(session steps,
       || record->exit == exit_mode::none)
     refuse_as_changed(request);
   auto now_us = steps.now_us();
-  // If this call were killed, such a member would run the unit again.
+  // If this call were killed midway, a member of an earlier version would run
+  // the retired unit again.
   if (record->exit == exit_mode::retired) {
     auto all = to_view(steps.list(view_query()));
     if (auto* who = member_for(all, unit_judge{all}, request.work_id, &*record))
-      require_repairs(all, *who, "a correction of retired work");
+      require_recent_members(all, *who, "a correction of retired work");
   }
   run_note note{.ending = run_ending::corrected,
                 .by = name_or_operator(request.by),
@@ -39,12 +40,14 @@ correction_report replace_state(session steps,
     refuse_as_changed(request);
   record->state_bytes = request.state.size();
   auto past = past_of(*record, now_us);
-  // Or else the new state would pass for the progress of the last run.
+  // Compare with the old checkpoint now, or the new one would count as progress
+  // that the last run has made.
   note_progress(past.standing, state_digest(lease->found.state));
   if (past.standing != unit_standing{})
     note.standing = past.standing;
   note.due_us = past.due_of_state();
-  // The history names the operator before the state changes.
+  // Write the operator's name into the history before the checkpoint changes,
+  // in case this call is cut off.
   auto early = note;
   early.detail = "the command was cut off, perhaps before it stored it";
   auto got
@@ -57,7 +60,7 @@ correction_report replace_state(session steps,
   else
     steps.warn_on_failure("the checkpoint may be stored: see its history");
   steps.or_throw(got);
-  steps.leave_mark(*lease, note);
+  steps.write_history_mark(*lease, note);
   return {lease->tok.number(), note.due_us,
           past.last && past.last->note.is_afresh && past.unfinished_us == 0};
 }

@@ -169,8 +169,9 @@ private:
     });
   }
 
-  /// Polls more often before an expiry, so that a renewal is seen in time, and
-  /// after a release, since no notice announces the successor.
+  /// Sets the time of the next poll. Polls come more often before an expiry, so
+  /// that a renewal is seen in time. They also do after a release, since the
+  /// store sends no notice when a successor acquires the lease.
   void plan(const std::string& id, const watch& x) {
     auto now = io_->now();
     auto pause = !x.last_sent          ? x.poll

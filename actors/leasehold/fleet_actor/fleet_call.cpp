@@ -12,8 +12,9 @@ namespace leasehold::fleet {
 using fleet_call_impl = fleet_call_actor::extend_with<
   typed_actor<caf::result<void>(internal::wake)>>;
 
-/// Runs a blocking function of control.hpp in lockstep, and is its store and
-/// its clock. Each wait is a message or a timer, so virtual time applies too.
+/// Serves one request by running a blocking function of control.hpp on a thread
+/// that takes turns with this actor. The actor is that function's store and
+/// clock. Each wait is a message or a timer, so it works in virtual time too.
 class fleet_call : public fleet_call_impl::base, private backend::store {
 public:
   fleet_call(caf::actor_config& cfg, backend_actor target, duration timeout,
@@ -57,7 +58,8 @@ private:
                                                              const Request&,
                                                              const waiter&),
                             const Request& request) {
-    // The promise is made last, so that CAF answers if no thread can start.
+    // The promise is filled in last, so that CAF still answers the request if
+    // the thread cannot start.
     auto promise = std::make_shared<caf::typed_response_promise<Report>>();
     body_.emplace([this, call, request, promise]() mutable {
       blocking::result<Report> got{blocking::failure{}};
@@ -75,7 +77,8 @@ private:
       };
     });
     auto result = *promise = make_response_promise<Report>();
-    // The handle also keeps this actor alive while it rests.
+    // The handle in this callback also keeps the actor alive while it waits
+    // between polls.
     on_stop_.emplace(stop_, [self = fleet_call_impl{this}] {
       post_anon(self, internal::wake{});
     });
@@ -98,7 +101,8 @@ private:
 
   // -- on the thread of the function ------------------------------------------
 
-  /// Has the actor take `step`, and waits until that leads to `proceed`.
+  /// Has the actor run `step`, and blocks this thread until the actor calls
+  /// `proceed`.
   void await_step(std::function<void()> step) {
     if (!io_)
       return;
@@ -147,7 +151,8 @@ private:
 
 fleet_call_actor spawn_fleet_call(caf::actor_system& sys, backend_actor store,
                                   duration timeout, std::stop_token stop) {
-  // A handover must renew its wish while the scheduler is busy.
+  // The actor gets its own thread, because a handover must renew its wish even
+  // while the scheduler is busy.
   return internal::spawn_placed<fleet_call>(
     sys, internal::own_thread, std::move(store), timeout, std::move(stop));
 }

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The caller of a handover directs it: it rewrites a short-lived wish as units
-// move. So holders keep no state for it, and it ends when its caller dies.
+// The caller of a handover directs it, by rewriting a short-lived wish in the
+// store as units move. So holders keep no state for a handover, and it ends
+// when its caller dies.
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
@@ -21,7 +22,8 @@ namespace {
 
 constexpr duration wish_life = 10s;
 
-// How long a released unit waits for the named successor, and then for any.
+// How long a released unit waits for the named successor, and then as long
+// again for any successor.
 constexpr duration head_start = 5s;
 
 class handover {
@@ -39,8 +41,8 @@ public:
     let_finish();
     if (!wish_.units.empty()) {
       auto done = attempt([this] { return direct(); });
-      // Not try_to_withdraw, since `wish_` has changed since it was written.
-      // If this fails, the wish lapses.
+      // try_to_withdraw would not recognise the stored wish, since `wish_` has
+      // changed since it was written. If the withdrawal fails, the wish lapses.
       (void)attempt([this] {
         steps_.withdraw(wish_);
         return true;
@@ -140,7 +142,8 @@ private:
           if (x != nullptr && x->number == open.number
               && is_held(*x, steps_.now_us()))
             return;
-          // A broken lease has a new token, but no new holder.
+          // A lease that an operator has broken has a new token but no new
+          // holder, and counts as lapsed too.
           auto has_lapsed
             = x != nullptr
               && ((x->exit == exit_mode::none && !is_held(*x, steps_.now_us()))
@@ -154,7 +157,7 @@ private:
       }
       return true;
     });
-    if (drain_.stop && steps_.stands(drain_)) {
+    if (drain_.stop && steps_.is_still_in_force(drain_)) {
       drain_.stop = false;
       steps_.write(drain_, request_.drain, drain_warning_);
     }
@@ -200,7 +203,8 @@ private:
     auto held = is_held(*x, now_us);
     if (x->holder_id != open.from
         && x->details.reason != release_reason::unused) {
-      // A holder other than the named successor may be about to release it.
+      // A holder other than the named successor may be about to give the lease
+      // back, so it counts only after a second.
       if (open.to.empty() || open.to == x->holder_id || !held
           || duration{now_us - x->acquired_us} >= 1s)
         conclude(x->previous_exit == exit_mode::expired
@@ -208,7 +212,8 @@ private:
                    : handover_result::moved,
                  true);
     } else if (held) {
-      // Its next run may have begun before the wish was written.
+      // The old holder may have begun another run before the wish was written,
+      // so the wish must follow its new token.
       changed_ = std::exchange(open.number, x->number) != x->number || changed_;
       if (now_us - wish_.since_us >= request_.timeout.count())
         conclude(x->updated_us > wish_.since_us ? handover_result::ignored
@@ -230,7 +235,7 @@ private:
 
   session steps_;
   const handover_request& request_;
-  /// Names the units that have no result yet.
+  /// The handover wish. It names the units that have no result yet.
   wish wish_;
   wish drain_;
   bool changed_ = false;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A FLEET sends to its subscribers for as long as they live. So a watch is a
-// subscriber that passes messages on, and is cancelled by ending that.
+// A FLEET sends to its subscribers for as long as they live. So a watch
+// subscribes a relay actor that forwards the messages, and is cancelled by
+// ending that relay.
 #include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet_actor.hpp"
@@ -19,7 +20,8 @@ public:
 
   void cancel() {
     std::unique_lock guard{mtx};
-    // They may end actors, so they are dropped without the lock.
+    // Dropping these references may end actors, so that happens outside the
+    // lock.
     std::tuple last{std::exchange(relay, nullptr), std::exchange(whom, nullptr),
                     std::exchange(control, nullptr)};
     guard.unlock();

@@ -12,8 +12,9 @@ namespace {
 
 using internal::due_text;
 
-/// A job that another one triggers has that job's due times. So a date means
-/// the time for which it has last run on that day.
+/// Resolves a date for a unit without a schedule, to the due time for which it
+/// has last run on that day. A job that another job triggers has the due times
+/// of that job.
 std::int64_t time_on_day(std::int64_t time_us,
                          const std::vector<run_record>& runs) {
   constexpr auto day_us = duration{std::chrono::days{1}}.count();
@@ -91,7 +92,7 @@ veto name_time(const trigger_request& request, const view& all,
   if (who == nullptr)
     return {ec::invalid_argument, "no running pool is known to have " + title
                                     + "; start its pool, or use run --due"};
-  require_repairs(all, *who, "a run for a named time");
+  require_recent_members(all, *who, "a run for a named time");
   if (record.number != 0 && !record.history)
     reject(
       "this store keeps no history, and so no due times; apply its schema");
@@ -109,7 +110,8 @@ veto name_time(const trigger_request& request, const view& all,
       why.code != ec::none)
     return why;
   auto past = past_of(record, all.now_us);
-  // Whoever holds it now may yet change what is checked here.
+  // The present holder may yet change what is checked here. So its run counts
+  // as the next run, which ends the trigger.
   if (is_held(record, all.now_us))
     call.number = record.number - 1;
   call.discards = request.discards && past.unfinished_us != 0;

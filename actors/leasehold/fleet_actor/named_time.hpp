@@ -8,8 +8,9 @@
 
 namespace leasehold::fleet {
 
-/// Adds the time to `call`, or returns why not. `who` may be null, and `record`
-/// empty. The answer holds until the next run begins, which ends the trigger.
+/// Adds the time that `request` names to `call`, or returns why the unit cannot
+/// run for it. `who` may be null, and `record` may be empty. The answer holds
+/// until the unit's next run begins, which ends the trigger.
 veto name_time(const trigger_request& request, const view& all,
                const member* who, const std::string& work_id,
                const backend::row& record, transfer& call);

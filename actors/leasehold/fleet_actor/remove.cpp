@@ -33,8 +33,8 @@ public:
     std::size_t listed = 0;
     steps_.each_past({ids.begin(), ids.end()}, [&](auto& id, auto* record) {
       auto found = record != nullptr
-                     ? list_standing_of(lines_of(*record, steps_.now_us()))
-                     : list_standing{};
+                     ? list_status_of(lines_of(*record, steps_.now_us()))
+                     : list_status{};
       if (!named.contains(id) && !is_selected(record, found))
         return;
       const auto* lister = lister_of(id, record, found, all, judge);
@@ -71,14 +71,16 @@ private:
   }
 
   const member* lister_of(const std::string& id, const backend::row* record,
-                          const list_standing& found, const view& all,
+                          const list_status& found, const view& all,
                           const unit_judge& judge) const {
     if (auto pos = judge.named().find(id); pos != judge.named().end())
       return pos->second;
     if (record == nullptr || !judge.may_be_run(id))
       return nullptr;
-    // Beyond the rosters: the list that had it last would have recorded its
-    // removal. That may have failed for a unit in trouble.
+    // No roster names the unit, but a member may have more units than its
+    // roster. A member with the unit's last list would have recorded a removal,
+    // so it still has the unit. For a unit in trouble, that recording may have
+    // failed.
     auto pos = std::ranges::find_if(all.members, [&found](const member& x) {
       return x.pool == found.pool && x.list == found.list;
     });
@@ -88,15 +90,14 @@ private:
     return is_trouble(unit.condition) || unit.is_unlisted ? nullptr : &*pos;
   }
 
-  bool is_selected(const backend::row* record,
-                   const list_standing& found) const {
+  bool is_selected(const backend::row* record, const list_status& found) const {
     if (record == nullptr || kind_of(*record) == record_kind::place)
       return false;
     return request_.pool.empty() || found.pool == request_.pool;
   }
 
   removed_unit remove(const std::string& id, const backend::row* record,
-                      const list_standing& found, const unit_judge& judge) {
+                      const list_status& found, const unit_judge& judge) {
     if (record == nullptr)
       return {id, ec::invalid_argument,
               "there is no record of " + printable(id) + "; check its name"};
@@ -105,7 +106,7 @@ private:
              "schema, or forget "
              + printable(id) + " instead");
     auto now_us = steps_.now_us();
-    if (!lacks_list_mark(*record, now_us, true))
+    if (!list_status_needs_update(*record, now_us, true))
       return {id};
     auto holder = internal::operator_holder(by_, record->exit);
     auto got = steps_.apply(acquire_listed(*record, holder, writer_ttl));
@@ -129,8 +130,9 @@ private:
     return mark ? removed_unit{.work_id = id, .is_changed = true} : busy;
   }
 
-  /// A member whose roster leaves a unit out takes its mark back, once it has
-  /// read the record. A trigger that every run has answered makes it do that.
+  /// Makes the members read the records of the removed units, by a trigger that
+  /// starts no run because its tokens are 0. A member that lists such a unit
+  /// beyond its roster then takes the removal back.
   void tell_members() {
     hint_.by = by_;
     hint_.reason = "no run starts; members look at a declared removal";

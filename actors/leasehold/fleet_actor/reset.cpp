@@ -10,7 +10,8 @@ namespace leasehold::fleet {
 
 namespace {
 
-/// The standing after a reset; nothing if that would change nothing.
+/// The unit's failure counts and due times after a reset; nothing if a reset
+/// would change nothing.
 std::optional<unit_standing> cleared(const backend::row& record,
                                      std::int64_t now_us, reset_unit& report) {
   auto past = past_of(record, now_us);
@@ -19,13 +20,14 @@ std::optional<unit_standing> cleared(const backend::row& record,
   auto is_ahead = !x.settled.empty() && x.settled.back().second > now_us;
   if (x.failures == 0 && !x.has_given_up && past.failed_us == 0 && !is_ahead)
     return std::nullopt;
-  forgive(x);
+  clear_failure_record(x);
   if (is_ahead)
     x.settled.clear();
   return x;
 }
 
-/// Leaves the mark, unless the unit is running or retired.
+/// Records the reset in the unit's history, unless the unit is running or
+/// retired.
 void write_reset(session& steps, run_note note, exit_mode found,
                  reset_unit& report) {
   auto& id = report.work_id;
@@ -45,7 +47,7 @@ void write_reset(session& steps, run_note note, exit_mode found,
                                           steps.or_throw(got).number, 0);
   for (auto& record : steps.list(past_query(id)).rows)
     note.standing = cleared(record, steps.now_us(), report);
-  steps.leave_mark({tok, got.previous}, note);
+  steps.write_history_mark({tok, got.previous}, note);
   report.is_changed = true;
 }
 
@@ -60,8 +62,8 @@ std::vector<reset_unit> reset_each(session steps,
   run_note note{.ending = run_ending::reset,
                 .by = name_or_operator(request.by),
                 .reason = request.reason};
-  // Members that have given a unit up for themselves do not poll its record. A
-  // trigger that every run has answered makes them read it.
+  // A member that has given a unit up does not poll its record. This trigger
+  // makes it read the record, and starts no run because its tokens are 0.
   wish hint{wish_kind::trigger, {}, note.by, "it was reset"};
   std::vector<reset_unit> result;
   steps.each_past({ids.begin(), ids.end()}, [&](auto& id, auto* record) {

@@ -27,7 +27,7 @@ void session::raise(ec code, ec also, const std::string& detail) const {
   throw blocking::failure{code, also, std::move(text)};
 }
 
-bool session::stands(const wish& x) {
+bool session::is_still_in_force(const wish& x) {
   return std::ranges::count(to_view(list(view_query())).wishes, x) > 0;
 }
 
@@ -78,8 +78,8 @@ void session::each_unit(const std::string& prefix,
 }
 
 void session::write(wish& x, duration period, const std::string& warning) {
-  // A pool that has seen the lock lapse may still delete the record with its
-  // token.
+  // Write again if the lock has lapsed meanwhile: a pool that has seen it lapse
+  // may still delete the record under that token.
   for (int tries = 0; tries < 3; ++tries) {
     auto tok = lock(x);
     auto locked_us = tok.expires_us() - writer_ttl.count();
@@ -94,7 +94,8 @@ void session::write(wish& x, duration period, const std::string& warning) {
 void session::withdraw(const wish& x) {
   auto tok = lock(x);
   unlock(tok, std::nullopt, warning_);
-  // Not every role may delete, and an empty record is no wish.
+  // The deletion may fail, since not every database role may delete. That does
+  // no harm, because an empty record is no wish.
   apply(backend::operation::forget(tok));
 }
 
@@ -126,13 +127,14 @@ std::optional<borrowed_lease> session::borrow(const backend::row& record,
   return std::nullopt;
 }
 
-void session::leave_mark(const borrowed_lease& lease, const run_note& note) {
-  or_throw(apply(mark(lease.tok, lease.found.exit, note)));
+void session::write_history_mark(const borrowed_lease& lease,
+                                 const run_note& note) {
+  or_throw(apply(release_with_history_mark(lease.tok, lease.found.exit, note)));
 }
 
 void session::try_to_withdraw(const wish& x) {
   (void)attempt([&] {
-    if (x.since_us != 0 && stands(x))
+    if (x.since_us != 0 && is_still_in_force(x))
       withdraw(x);
     return true;
   });
@@ -156,7 +158,7 @@ token session::lock(const wish& x) {
 
 bool session::unlock(const token& tok, std::optional<std::string> state,
                      const std::string& warning) {
-  // Of the wishes, sweeps delete only those that are retired.
+  // A withdrawn wish is retired, because sweeps delete only retired wishes.
   auto mode = state ? exit_mode::finished : exit_mode::retired;
   auto got
     = apply(backend::operation::checkpoint(tok, writer_ttl, std::move(state)));
@@ -208,13 +210,13 @@ const member* member_for(const view& all, const unit_judge& judge,
     return pos->second;
   if (record == nullptr)
     return nullptr;
-  auto listed = list_standing_of(lines_of(*record, all.now_us));
+  auto listed = list_status_of(lines_of(*record, all.now_us));
   auto pos = std::ranges::find(all.members, listed.pool, &member::pool);
   return listed.is_of_pool && pos != all.members.end() ? &*pos : nullptr;
 }
 
-void require_repairs(const view& all, const member& who,
-                     std::string_view what) {
+void require_recent_members(const view& all, const member& who,
+                            std::string_view what) {
   for (auto& x : all.members)
     if (!x.knows_repairs && are_peers(x, who))
       reject("member " + printable(x.holder_id) + " of pool "

@@ -12,13 +12,16 @@
 
 namespace leasehold::fleet {
 
-/// A pool that only checks a unit gives it back within this time.
+/// A pool that acquires a lease only to check the unit releases it within this
+/// time.
 inline constexpr duration longest_check = std::chrono::seconds{1};
 
-/// Every member reads a trigger with each poll.
+/// The most units in one trigger. The limit exists because every member reads
+/// the whole trigger with each poll.
 inline constexpr std::size_t most_triggered = 10'000;
 
-/// A free lease that an operator has taken, to leave a mark.
+/// A free lease that an operator's call has acquired, to add an entry to the
+/// unit's history.
 struct borrowed_lease {
   token tok;
   prior found;
@@ -54,37 +57,41 @@ public:
   void each_held(const std::string& prefix,
                  const std::function<void(const backend::row&)>& visit);
 
-  /// From now on, each failure of the store also says this.
+  /// From now on, `text` is appended to the message of each failure of the
+  /// store.
   void warn_on_failure(std::string text) {
     warning_ = std::move(text);
   }
 
-  /// Makes `x` last for `period` from now, or for ever if that is zero. Sets
-  /// its times; `since_us` only once. Failures say `warning` from the moment
-  /// at which `x` may be stored.
+  /// Stores the wish `x`, to last for `period` from now, or for ever if that is
+  /// zero. Sets `x.until_us`, and `x.since_us` if that is 0. From the moment at
+  /// which the wish may be stored, failures include the text `warning`.
   void write(wish& x, duration period, const std::string& warning);
 
   void withdraw(const wish& x);
 
-  /// Pauses between polls; longer for more rows.
+  /// Sleeps between two polls, and longer if they read more `rows`.
   void rest(std::size_t rows = 0);
 
   /// Whether a wish that was written is still in force, unchanged.
-  bool stands(const wish& x);
+  bool is_still_in_force(const wish& x);
 
-  /// Does not throw.
+  /// Executes one operation. Unlike the other steps, it returns a failure
+  /// instead of throwing it.
   backend::outcome apply(const backend::operation& op);
 
-  /// Repeats an acquire while the lease is held, for so long at most.
+  /// Repeats an acquire while another holder has the lease, for at most
+  /// `limit`.
   backend::outcome acquire_within(const backend::operation& op, duration limit);
 
-  /// Takes the lease of a record that was free. Nothing if another holder has
-  /// had it since it was listed.
+  /// Acquires the lease of a record that was listed as free. Returns nothing if
+  /// another holder has had the lease since.
   std::optional<borrowed_lease> borrow(const backend::row& record,
                                        const std::string& by);
 
-  /// Releases it with the exit that it had, and leaves `note` as a mark.
-  void leave_mark(const borrowed_lease& lease, const run_note& note);
+  /// Releases a borrowed lease with the exit mode that it had, and adds `note`
+  /// to the history as a mark (an entry without a run).
+  void write_history_mark(const borrowed_lease& lease, const run_note& note);
 
   /// Withdraws a wish that was written, unless it has been replaced. If that
   /// fails, the wish lapses.
@@ -103,7 +110,8 @@ private:
   /// Acquires the record of a wish, waiting for other writers.
   token lock(const wish& x);
 
-  /// Returns false if the lock had lapsed before the state was stored.
+  /// Stores `state` in the wish's record and releases it. Returns false if the
+  /// lock had lapsed before the state was stored.
   bool unlock(const token& tok, std::optional<std::string> state,
               const std::string& warning);
 
@@ -116,7 +124,7 @@ private:
 /// Throws invalid_argument.
 [[noreturn]] void reject(std::string detail);
 
-/// Accepts empty text, and what may be an identifier.
+/// Throws invalid_argument unless `text` is empty or a valid identifier.
 void check_text(const char* what, const std::string& text);
 
 void check_period(const char* what, duration x);
@@ -131,9 +139,10 @@ const member* member_for(const view& all, const unit_judge& judge,
                          const std::string& work_id,
                          const backend::row* record);
 
-/// Rejects the request if `who` or one of its peers would not understand
-/// `what`.
-void require_repairs(const view& all, const member& who, std::string_view what);
+/// Rejects the request if `who` or one of its peers is of an earlier version,
+/// which would not understand the feature `what`.
+void require_recent_members(const view& all, const member& who,
+                            std::string_view what);
 
 /// Whether a trigger or a reset is for several units.
 template <class Request>
@@ -141,7 +150,8 @@ bool is_for_several(const Request& x) {
   return !x.work_ids.empty() || !x.prefix.empty();
 }
 
-/// Checks such a request, and returns the units that it names.
+/// Validates a trigger or reset request, and returns the work IDs that it
+/// names.
 template <class Request>
 std::set<std::string> checked_names(const Request& x) {
   std::set names(x.work_ids.begin(), x.work_ids.end());
@@ -155,10 +165,12 @@ std::set<std::string> checked_names(const Request& x) {
   return names;
 }
 
-/// The `subject` of a trigger for these units. It begins with the first.
+/// The `subject` for a trigger of the units in `x`. It begins with the first
+/// work ID.
 std::string trigger_subject(const wish& x);
 
-/// Returns what `steps` returns or throws.
+/// Calls `steps`, and returns its result or the blocking::failure that it
+/// throws.
 template <class F>
 auto attempt(F steps) -> blocking::result<decltype(steps())> {
   try {

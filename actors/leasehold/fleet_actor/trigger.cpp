@@ -33,7 +33,8 @@ public:
     auto named = checked_names(request_);
     std::optional<unit_judge> judge{std::in_place, all};
     auto alarms = find_alarms(steps_, *judge, named, request_.prefix);
-    // A named time waits for its turn, and is checked anew after each run.
+    // A trigger for a named time waits while other runs are in its way, and is
+    // checked anew after each of them.
     auto end_us = all.now_us + request_.timeout.count();
     auto is_busy
       = [](auto& x) { return x.second.report.code == ec::lease_held; };
@@ -70,7 +71,7 @@ public:
 private:
   struct followed {
     triggered_unit report;
-    /// The token of its record at the request.
+    /// The token of the unit's record at the time of the request.
     std::int64_t found = 0;
     /// When a run was last seen.
     std::int64_t seen_us = 0;
@@ -107,7 +108,8 @@ private:
     steps_.each_past({ids.begin(), ids.end()}, [&](auto& id, auto* found) {
       auto record = found != nullptr ? *found : backend::row{};
       auto& x = units_[id] = {check(all, judge, id, record), record.number};
-      // Any other holder may only use it as a lock.
+      // Only a member's lease counts as a run that answers the trigger. Any
+      // other holder may just be using the record as a lock.
       auto is_running
         = is_held(record, steps_.now_us()) && is_member(all, record.holder_id);
       transfer call{.number = record.number - (is_running ? 1 : 0)};
@@ -131,7 +133,8 @@ private:
     if (record.exit == exit_mode::retired)
       return {id, ec::invalid_argument,
               title + " is retired; forget its record to run it again"};
-    // The pool of a unit that has a record may be restarting.
+    // A unit that has a record is accepted even if no member lists it, since
+    // its pool may be restarting.
     if (record.number == 0 && !judge.may_be_run(id))
       return {id, ec::invalid_argument,
               "no running pool has the unit " + title
@@ -180,7 +183,8 @@ private:
       if (std::ranges::none_of(units_,
                                [](auto& x) { return x.second.awaits_start(); }))
         return;
-      // The rest may be waiting for the room that these runs take up.
+      // Extend the timeout while runs are going on: the remaining units may be
+      // waiting for the room that those runs take up.
       until_us = std::max<std::int64_t>(until_us, seen_us_ + limit_us);
       // Another caller may have replaced the wish, and then withdrawn it.
       if (polls % 20 == 0
@@ -223,7 +227,8 @@ private:
         report.note.detail = "it was cancelled by " + printable(run.note.by);
         x.has_ended = true;
       }
-      // Each run for a named time notes its start.
+      // Skip marks, and grants that may only be a pool's check of the unit. A
+      // real run for a named time always notes its start.
       if (is_mark(run.ending)
           || (run.ended_us == 0 && !run.note.standing
               && (call.due_us != 0
@@ -252,7 +257,8 @@ private:
 
   session steps_;
   const trigger_request& request_;
-  /// Only runs with greater tokens than those in its units answer the request.
+  /// The trigger. Only a run with a greater token than the one in the unit's
+  /// transfer answers it.
   wish call_;
   std::map<std::string, followed> units_;
   /// When a run of any unit was last seen.

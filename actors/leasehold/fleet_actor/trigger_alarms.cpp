@@ -5,7 +5,8 @@ namespace leasehold::fleet {
 
 namespace {
 
-// An alarm that fails is in the list `wake` only while its pause is shorter.
+// The marker of a failing alarm is in the list `wake` only while the alarm's
+// backoff is shorter than this. Later it is in the list `retry`.
 constexpr duration longest_early_pause = std::chrono::seconds{15};
 
 std::string type_of_entity(const std::string& name) {
@@ -58,7 +59,8 @@ std::set<std::string> entities_with_retries(session& steps,
   return result;
 }
 
-/// Follows the alarms that a wish names, until they have begun or ended.
+/// Writes a trigger for failing alarms, and polls them until their handlers
+/// have begun or ended.
 class alarm_call {
 public:
   alarm_call(session& steps, const trigger_request& request,
@@ -99,7 +101,7 @@ private:
       } else if (server == all.members.end()) {
         report.detail = "no process serves " + printable(name) + "; start one";
       } else {
-        require_repairs(all, *server, "a trigger for an alarm");
+        require_recent_members(all, *server, "a trigger for an alarm");
         report.code = ec::deadline_exceeded;
         report.detail = "no server tried the alarm of " + printable(name)
                         + " within " + format_duration(request_.timeout)
@@ -120,7 +122,8 @@ private:
       auto count = open_.size();
       each_alarm(steps_, std::set{open_},
                  std::bind_front(&alarm_call::follow, this));
-      // The rest may be waiting for the room that these have taken up.
+      // Extend the trigger while alarms make progress: the remaining ones may
+      // have been waiting for their turn.
       if (open_.size() < count && !open_.empty()
           && wish_.until_us - steps_.now_us() < request_.timeout.count() / 2)
         steps_.write(wish_, request_.timeout, warning);
@@ -165,7 +168,8 @@ std::optional<entity_alarms> find_alarms(session& steps,
                                          const unit_judge& judge,
                                          std::set<std::string>& names,
                                          const std::string& prefix) {
-  // Each shard has a record from its first holder on.
+  // A type of entities is recognised by the record of its shard 0, which exists
+  // once that shard has had a holder.
   std::map<std::string, bool> has_shards;
   auto may_be_entity = [&](const std::string& name) {
     auto type = type_of_entity(name);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The part of a trigger that has the failing alarms of entities tried now.
+// The part of a trigger that makes entities retry their failing alarms now.
 #pragma once
 
 #include "leasehold/fleet/entity_records.hpp"
@@ -10,11 +10,12 @@
 
 namespace leasehold::fleet {
 
-/// By "TYPE:ID".
+/// The alarms of entities, by "TYPE:ID".
 using entity_alarms = std::map<std::string, alarm_record>;
 
-/// Takes the entities out of `names`, and returns their alarms, with the
-/// failing ones under `prefix`. Nothing if the request is about no entities.
+/// Removes the names of entities from `names`. Returns their alarms, and the
+/// failing alarms under `prefix`. Returns nothing if the request concerns no
+/// entities.
 std::optional<entity_alarms> find_alarms(session& steps,
                                          const unit_judge& judge,
                                          std::set<std::string>& names,

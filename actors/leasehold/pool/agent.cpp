@@ -17,9 +17,10 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// In polls: how long the first member waits for others, how long the members
-// must stay the same before work moves, how long a free unit is left to others,
-// and how long a member's record outlives it.
+// Times, counted in polls of the fleet. `gather`: how long the first member
+// waits for others. `settle`: how long the members must stay the same before
+// work moves. `takeover`: how long a free unit is left to others. `record`: the
+// bounds of how long a member's record outlives the member.
 constexpr int gather_polls = 3;
 constexpr int settle_polls = 5;
 constexpr int takeover_polls = 10;
@@ -31,12 +32,12 @@ constexpr int most_record_polls = 10;
 constexpr duration greedy_gather = 250ms;
 constexpr std::uint32_t greedy_first_units = 8;
 
-// For this long a unit that failed here takes up room, so that no work is
-// interrupted for the sake of a broken machine.
+// A unit that has failed here counts against this member's free room for this
+// long. So other members interrupt no work to hand it to a broken machine.
 constexpr duration failure_memory = 5min;
 
-// So long after its last failure, a member that takes work last tries a unit
-// as the others do, to show that it is mended.
+// A member that keeps failing takes work last. This long after its last
+// failure, it tries one unit normally, to find out whether it works again.
 constexpr duration trial_pause = 30s;
 
 // How often successors try units that are being handed over.
@@ -115,7 +116,8 @@ void agent::count_remaining() {
   self_.held = static_cast<std::uint32_t>(std::ranges::count_if(
     permits_.units, [](auto& x) { return x.state.has_grant(); }));
   self_.room = 0;
-  // This makes earlier versions take over its share too.
+  // Members of earlier versions ignore `stopping`. A low `max_held` makes them
+  // take over this member's share too.
   self_.max_held = std::max(self_.held, 1u);
 }
 
@@ -204,10 +206,10 @@ void agent::admit(unit& x) {
     return;
   }
   auto& all = view_poller_.seen();
-  auto is_barred = obstacle(all, *x.id, how_.holder_id) != nullptr;
-  if (is_barred)
-    planner_.on_barred(x);
-  if (is_barred || !planner_.allows(x)) {
+  auto is_blocked = obstacle(all, *x.id, how_.holder_id) != nullptr;
+  if (is_blocked)
+    planner_.on_blocked(x);
+  if (is_blocked || !planner_.allows(x)) {
     permits_.step(x, unit_events::bar{});
     return;
   }
@@ -226,7 +228,8 @@ void agent::on_tally(const unit& x, internal::run_tally tally) {
   else if (tally != none && how_.failures)
     track_.on_failure(*x.id, x.number, tally == unstarted, x.granted_at,
                       io_.now());
-  // Until the next poll, it could fail many more units.
+  // Check at once whether the failures are this member's own fault, or it could
+  // fail many more units before the next poll.
   if (tally >= failed && polled_us_ && !self_.stopping
       && self_.own_failures == 0) {
     track_.review(view_poller_.seen(), self_, io_.now());
@@ -237,14 +240,14 @@ void agent::on_tally(const unit& x, internal::run_tally tally) {
 
 void agent::review(unit& x) {
   auto& all = view_poller_.seen();
-  auto is_barred
+  auto is_blocked
     = [&] { return obstacle(all, *x.id, how_.holder_id) != nullptr; };
   if (x.state.phase == unit_phase::barred || x.state.phase == unit_phase::ready
       || (x.state.phase == unit_phase::parked
-          && (!permits_.limit || is_barred()))) {
+          && (!permits_.limit || is_blocked()))) {
     admit(x);
   } else if (x.state.phase == unit_phase::acquiring) {
-    if (x.state.waits && (permits_.limit || is_barred()))
+    if (x.state.waits && (permits_.limit || is_blocked()))
       orders_.emplace_back(orders::recall{x.index});
   } else if (x.state.phase == unit_phase::running && !all.wishes.empty()) {
     auto notice = handover_poll + (store_notifies_ ? 0s : how_.wanted.poll);
@@ -265,7 +268,8 @@ void agent::on_grant(const internal::slot_asks& what) {
   if (ignores_rerun_)
     warn("rerun applies to each process, not to each unit", what.due_ignored,
          std::string{explain(what.due_ignored)});
-  // The caller of a handover withdraws it as soon as it sees the grant.
+  // Check for a handover to this member now: its caller withdraws the wish as
+  // soon as it sees the grant.
   granted.pinned = is_named_successor(granted);
   planner_.check(granted, what);
 }
@@ -294,8 +298,8 @@ void agent::answer_grant(orders::answer what) {
 bool agent::on_sleep(const internal::slot_sleeps& what) {
   auto& x = permits_.units[what.index];
   auto is_held = what.cause == ec::lease_held;
-  auto seen
-    = std::exchange(x.seen, is_held ? sighting::elsewhere : sighting::none);
+  auto seen = std::exchange(x.seen, is_held ? availability::elsewhere
+                                            : availability::none);
   if (!is_outage(what.cause))
     x.is_refused = what.cause == ec::store_failed;
   if (what.cause == ec::work_failed)
@@ -305,7 +309,8 @@ bool agent::on_sleep(const internal::slot_sleeps& what) {
   if (!parks && !is_planned && what.pause > 0s)
     return true;
   admit(x);
-  if (parks && seen != sighting::freed && x.state.phase == unit_phase::ready)
+  if (parks && seen != availability::freed
+      && x.state.phase == unit_phase::ready)
     permits_.step(x, unit_events::park{});
   return false;
 }
@@ -313,7 +318,7 @@ bool agent::on_sleep(const internal::slot_sleeps& what) {
 void agent::may_be_free(unit& x) {
   x.freed_at = io_.now();
   if (x.state.is_active())
-    x.seen = sighting::freed;
+    x.seen = availability::freed;
   else if (x.state.phase == unit_phase::parked)
     admit(x);
 }
@@ -339,7 +344,8 @@ void agent::on_read(const view_poller::news& what) {
     on_failure(what.got.records);
     return;
   }
-  // A store may answer reads while it refuses writes.
+  // Reads alone may miss an outage, since a store may answer them while writes
+  // fail. So the writes of the member record count too.
   planner_.note_outage(membership_.outage_at());
   planner_.note_time(view_poller_.store_now());
   if (what.former != nullptr) {
@@ -389,7 +395,8 @@ void agent::on_failure(const backend::listing& got) {
 
 void agent::on_membership(const backend::outcome& got) {
   refused_ = is_refusal(got.code);
-  // A table of plain locks has no members, which is no news to most pools.
+  // A table of plain locks refuses member records with invalid_argument. A
+  // greedy pool, which is the default, needs no warning about that.
   if (refused_ && (got.code != ec::invalid_argument || !is_greedy()))
     warn("the pool cannot become a member and takes all units that it gets",
          got.code, got.detail);
@@ -463,7 +470,9 @@ void agent::replan() {
     if (x.state.has_ended() || x.state.stop)
       continue;
     ++self_.units;
-    // The others look for free units only if the members' counts leave a gap.
+    // A stuck or interrupted unit does not count as held. The other members
+    // scan for free units only if the members' counts show that some are not
+    // held.
     auto is_stuck = x.state.is_stuck();
     self_.held
       += x.state.has_grant() && x.state.veto == ec::none && !is_stuck ? 1u : 0u;
@@ -476,7 +485,8 @@ void agent::replan() {
   self_.own_failures = track_.own_failures();
   self_.is_succeeding = track_.is_succeeding();
   scan_.comes_last = track_.takes_work_last();
-  // The shares of the others grow, also in earlier versions.
+  // A member that takes work last publishes a low `max_held`. That enlarges the
+  // shares of the others, even if they run an earlier version.
   self_.max_held = scan_.comes_last ? std::max(self_.held, 1u) : how_.max_held;
   auto before = std::exchange(
     plan_, plan_share(view_poller_.seen(), self_, how_.wanted.share, gave_us_));
@@ -497,7 +507,8 @@ void agent::replan() {
   scan_.plan(waiting, plan_.held_by_others, plan_.members, self_.held < most);
   for (auto& x : permits_.units)
     if (x.state.is_wanted()
-        && (x.seen == sighting::elsewhere || waiting <= plan_.held_by_others)
+        && (x.seen == availability::elsewhere
+            || waiting <= plan_.held_by_others)
         && !std::exchange(x.told_elsewhere, true))
       how_.wanted.observer->on_elsewhere(*x.id);
 }
@@ -615,7 +626,7 @@ void agent::follow_timetable() {
 }
 
 void agent::plan_anew(unit& x) {
-  planner_.call(x);
+  planner_.invalidate(x);
   if (x.state.is_waiting())
     admit(x);
 }
@@ -629,11 +640,12 @@ void agent::follow_handovers() {
       if (x == nullptr || each.kind != wish_kind::handover)
         continue;
       ++count;
-      // Being named ends the backoff after a failure, once.
+      // A handover that names this member as the successor ends the unit's
+      // backoff after a failure, once.
       if (what.to == how_.holder_id && x->number < what.number
           && std::exchange(x->failed_at, long_ago) != long_ago
           && x->state.is_waiting())
-        x->seen = sighting::elsewhere;
+        x->seen = availability::elsewhere;
       if (x->state.phase == unit_phase::running)
         review(*x);
       else if (x->state.phase == unit_phase::acquiring && x->state.waits
@@ -641,7 +653,7 @@ void agent::follow_handovers() {
         awaited.push_back(id);
       else if (x->state.phase == unit_phase::parked
                || (x->state.phase == unit_phase::resting
-                   && x->seen == sighting::elsewhere))
+                   && x->seen == availability::elsewhere))
         admit(*x);
     }
   }
@@ -654,7 +666,8 @@ void agent::follow_handovers() {
 void agent::follow_trigger(const std::string& work_id) {
   if (kind_of(work_id) == record_kind::marker)
     return;
-  // An operator may have declared it removed.
+  // An operator may have declared the unit removed, because the roster was too
+  // short to name it. Such a declaration must be taken back.
   if (!is_whole_roster(self_.roster))
     removals_.recheck(work_id);
   if (auto* x = permits_.find(work_id))

@@ -14,9 +14,10 @@
 
 namespace leasehold::fleet {
 
-/// The part of a POOL that makes it a member: applies shares, wishes and the
-/// schedule to its units. It only decides when a slot tries and stops, so no
-/// mistake here can give a unit two holders.
+/// The part of a POOL that makes it a member of the fleet. It applies the
+/// pool's share, operators' wishes and the schedule to the units. It only
+/// decides when a slot tries its lease and when it stops, so no mistake here
+/// can give a unit two holders.
 class agent {
 public:
   struct settings {
@@ -41,32 +42,35 @@ public:
 
   void start();
 
-  /// Tells the others that it takes nothing new. Running work still obeys
-  /// wishes.
+  /// Tells the other members that this one takes no new units. Running work
+  /// still obeys wishes.
   void stop();
 
-  /// Leaves, and returns whether that is done or no longer worth waiting for.
-  /// A mark that is being written outlasts an outage, unless `is_hurried`.
-  /// `has_unreleased`: the wait for some release was given up.
+  /// Leaves the fleet, and returns whether that is done or not worth a further
+  /// wait. Unless `is_hurried`, it waits through an outage for history entries
+  /// that are being written. `has_unreleased` means that the wait for some
+  /// release was given up.
   bool finish(bool is_hurried, bool has_unreleased);
 
   bool has_finished() const {
     return !running_;
   }
 
-  /// For a POOL that ends without `finish`.
+  /// The operations that remove the member record, for a POOL that ends without
+  /// `finish`.
   std::vector<backend::operation> leave_operations() {
     return membership_.leave_operations();
   }
 
   void tick();
 
-  /// After each call, and each answer of the store.
+  /// What the agent wants the POOL to do. The POOL collects this after each
+  /// call to the agent, and after each answer of the store.
   std::vector<orders::any> take_orders();
 
   void on_freed(const std::vector<std::string>& work_ids);
 
-  /// A running pool has got a unit.
+  /// A unit was added to the running pool.
   void on_added(const std::string& work_id) {
     removals_.recheck(work_id);
   }
@@ -78,15 +82,15 @@ public:
 
   // -- its slots --------------------------------------------------------------
 
-  /// Queues a unit for a permit, unless something bars it.
+  /// Queues a unit for a permit, unless a wish or the planner holds it back.
   void admit(unit& x);
 
-  /// For an attempt that begins now.
+  /// The due rule to send with an acquire of this unit that begins now.
   backend::due_rule rule_for(const unit& x) const {
     return planner_.rule_for(x);
   }
 
-  /// Its slot has ended.
+  /// Drops what is known about a unit whose slot has ended.
   void forget(const unit& x) {
     planner_.forget(x);
     track_.forget(*x.id);
@@ -96,7 +100,8 @@ public:
 
   void follow_trigger(const std::string& work_id);
 
-  /// Applies the wishes and the limit to a unit in any phase.
+  /// Applies the wishes and the limit of the pool's share to a unit in any
+  /// phase.
   void review(unit& x);
 
   void on_grant(const internal::slot_asks& what);
@@ -116,19 +121,23 @@ private:
 
   void on_membership(const backend::outcome& got);
 
-  /// Waits for the other members, at the start and after an outage.
+  /// Waits for the other members to show up before this one takes its share: at
+  /// the start, and after an outage.
   void gather();
 
-  /// Counts the units, and sets the limit.
+  /// Counts the units, computes this member's share, and sets the limit on
+  /// permits from it.
   void replan();
 
   /// Counts the runs that a stopping pool still has.
   void count_remaining();
 
-  /// Adds the due times and the roster to the member record, for viewers.
+  /// Adds the due times and the roster (the encoded list of work IDs) to the
+  /// member record, for the commands that show the fleet.
   void describe_work();
 
-  /// Adds what keeps it from its work to that record.
+  /// Adds the problems that keep this member from its work to the member
+  /// record.
   void describe_problems();
 
   void set_limit(std::optional<std::uint32_t> limit);
@@ -179,11 +188,12 @@ private:
   moment stopped_at_ = long_ago;
   bool running_ = false;
   bool gathering_ = false;
-  /// The store refuses its member record, so other members do not see it.
+  /// The store refuses to write the member record, so other members do not see
+  /// this one.
   bool refused_ = false;
   bool has_conflict_ = false;
   bool store_notifies_ = false;
-  /// The store has lacked something that the pool needs.
+  /// The planner has needed a unit's history, and the store kept none.
   bool has_missed_history_ = false;
   bool ignores_rerun_ = false;
   std::set<std::string> warned_;

@@ -53,7 +53,7 @@ unit* dispatcher::next() {
     return nullptr;
   auto& x = units[queue_.begin()->second];
   step(x, unit_events::permit{.waits = max_held_ == 0 && !limit});
-  x.seen = sighting::none;
+  x.seen = availability::none;
   x.told_elsewhere = false;
   return &x;
 }

@@ -17,37 +17,42 @@ namespace leasehold::fleet {
 namespace unit_events = internal::unit_events;
 using internal::unit_phase;
 
-/// The latest news of a unit since its last permit.
-enum class sighting : std::uint8_t {
+/// What the pool has last learned about a unit's lease since the unit's last
+/// permit.
+enum class availability : std::uint8_t {
   none,
-  /// It was released during the attempt.
+  /// The lease was released while this pool was trying to acquire it.
   freed,
-  /// Another holder has it.
+  /// Another holder has the lease.
   elsewhere,
 };
 
 /// A unit as its POOL knows it: its state, and the history that decides when it
 /// gets a permit and whether it is handed over.
 struct unit {
-  /// A key of `index_of`; null if this index is vacant.
+  /// The work ID, which points to a key of dispatcher::index_of. Null if this
+  /// index is vacant.
   const std::string* id = nullptr;
   std::uint32_t index = 0;
-  /// Only the dispatcher changes it. It lags behind that of an active SLOT.
+  /// Only the dispatcher changes the state. While the unit is active, this copy
+  /// lags behind the state in its SLOT.
   internal::unit_state state{.phase = unit_phase::stopped};
-  sighting seen = sighting::none;
-  /// The observer has heard that another holder has it.
+  availability seen = availability::none;
+  /// The observer has been told that another holder has the unit.
   bool told_elsewhere = false;
-  /// An operator has sent its run here.
+  /// An operator has handed the current run to this member, so it is not moved
+  /// away to even out the shares.
   bool pinned = false;
   bool has_slot = false;
-  /// The store has answered its last attempt with an error that will last.
+  /// The store has answered the unit's last acquire with a permanent error.
   bool is_refused = false;
   std::uint64_t turn = 0;
-  /// Of its ID; 0 once it is retired or removed.
+  /// A hash of the work ID; 0 once the unit is retired or removed.
   std::uint64_t digest = 0;
   /// The fencing token of its last grant.
   std::int64_t number = 0;
-  /// The epoch in which it was last handed over for the balance.
+  /// The share_plan::epoch in which the unit was last handed over to even out
+  /// the shares.
   std::uint64_t given_in = 0;
   moment added{0};
   moment granted_at{0};
@@ -56,8 +61,9 @@ struct unit {
   moment failed_at = long_ago;
 };
 
-/// Hands out the permits of a pool: in order, and within max_held and the limit
-/// that its share sets. Changes take effect with `next`.
+/// Hands out the permits of a pool, each of which lets one unit try its lease
+/// and run. Units get them in order, within max_held and within the limit that
+/// the pool's share sets. Changes take effect with the next call of `next`.
 class dispatcher {
 public:
   /// `on_illegal` must end the SLOT of a unit that took an illegal step.
@@ -67,27 +73,30 @@ public:
     // nop
   }
 
-  /// By index.
+  /// The units, by their index.
   std::vector<unit> units;
   std::unordered_map<std::string, std::uint32_t> index_of;
 
-  /// Unlike max_held it counts units that have yielded, and yields to urgent
-  /// ones.
+  /// The number of permits that the pool's share allows; absent = no limit.
+  /// Unlike max_held, it also counts units that have yielded their permit, and
+  /// urgent units may exceed it.
   std::optional<std::uint32_t> limit;
 
-  /// Null unless the unit has a SLOT.
+  /// The unit with this work ID; null unless it has a SLOT.
   unit* find(const std::string& work_id);
 
-  /// A new SLOT has started, and rests.
+  /// Resets a unit whose new SLOT has started, to the phase `resting`.
   void open(unit& x);
 
-  /// A unit without a SLOT has been found retired.
+  /// Retires a unit that has no SLOT, because its record says that it is
+  /// retired.
   static void retire(unit& x) {
     x.state = {.phase = unit_phase::retired};
     x.digest = 0;
   }
 
-  /// Moves a unit, and with it its permit and its place in the queue.
+  /// Applies an event to a unit's state, and updates the count of permits and
+  /// the queue to match.
   internal::unit_effect step(unit& x, const unit_events::any& event);
 
   /// Whether `next` would give a permit.
@@ -102,7 +111,7 @@ private:
   std::uint32_t permits_ = 0;
   std::uint32_t yielded_ = 0;
   std::uint64_t last_turn_ = 0;
-  /// Indexes, the urgent ones first.
+  /// The indexes of the units that wait for a permit, the urgent ones first.
   std::map<std::pair<bool, std::uint64_t>, std::uint32_t> queue_;
 };
 

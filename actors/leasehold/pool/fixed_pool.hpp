@@ -14,10 +14,10 @@ caf::error prepare_pool(const caf::actor_system& sys, pool_options& options);
 /// @pre `check(options)` finds nothing.
 pool_actor spawn_fixed_pool(caf::actor_system& sys, pool_options options);
 
-/// The first work ID that breaks the rules of identifiers.
+/// An error for the first work ID that is no valid identifier.
 caf::error check_each_work_id(const std::vector<std::string>& work_ids);
 
-/// The first problem with a list of work IDs by itself.
+/// An error if the list is empty, or has an invalid or a duplicate work ID.
 caf::error check_work_ids(const std::vector<std::string>& work_ids);
 
 } // namespace leasehold::internal

@@ -12,12 +12,12 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Scans that find no free unit back off, so that the fleet reads one row per
-// this interval. They stay at most half the takeover delay apart.
+// Scans that find no free unit back off, until the whole fleet reads one row in
+// this interval. The pause between scans is at most half the takeover delay.
 constexpr duration per_row = 50us;
 
-// The counts of the others can hide a free unit, so scan at this interval
-// anyway.
+// The members' counts of held units can hide a free unit, so scan at this
+// interval even if all units seem held.
 constexpr duration routine_interval = 60s;
 
 } // namespace
@@ -98,7 +98,7 @@ void free_unit_scan::classify(unit& x, const backend::row* record,
                                -max_duration, max_duration);
     if (is_held(*record, now_us)) {
       permits_.step(x, unit_events::park{});
-      x.seen = sighting::elsewhere;
+      x.seen = availability::elsewhere;
       if (has_room_)
         next_at_ = std::min(next_at_, expiry + 1ms);
       return;
@@ -128,7 +128,8 @@ void free_unit_scan::classify(unit& x, const backend::row* record,
 void free_unit_scan::finish() {
   finder_.reset();
   pause_ = found_.empty() ? std::min(pause_ * 2, max_duration) : how_.idle;
-  // In random order, or all members would race for the same units.
+  // Queue the free units in random order, or all members would race for the
+  // same ones.
   for (; !found_.empty(); found_.pop_back()) {
     std::swap(found_.back(), found_[how_.random->next() % found_.size()]);
     if (auto& x = permits_.units[found_.back()];

@@ -11,9 +11,10 @@
 
 namespace leasehold::fleet {
 
-/// Finds free units for a pool with a limit. Such a pool cannot wait for all of
-/// its units, since it might get them all, so it reads their rows instead:
-/// often while it has room, and otherwise when a unit seems to have no holder.
+/// Finds free units for a pool whose share limits it. Such a pool cannot wait
+/// for the leases of all its units, since it might get them all. So it lists
+/// their rows instead: often while it has room, and otherwise when a unit seems
+/// to have no holder.
 class free_unit_scan {
 public:
   struct settings {
@@ -30,17 +31,20 @@ public:
   void plan(std::uint32_t waiting, std::uint64_t held_by_others,
             std::uint32_t members, bool has_room);
 
-  /// Units may have become free, or room for them.
+  /// Scans as soon as possible, because units may have become free, or the pool
+  /// may have more room.
   void hurry();
 
-  /// The others have had no chance to take units before `when`.
+  /// Counts the takeover delay from `when`, because the other members have had
+  /// no chance to take units before then.
   void delay_takeovers_from(moment when) {
     takeovers_from_ = when;
   }
 
   void tick();
 
-  /// The other members get twice as long to take a free unit.
+  /// This member takes work last: it leaves a free unit to the others for twice
+  /// the takeover delay.
   bool comes_last = false;
 
 private:

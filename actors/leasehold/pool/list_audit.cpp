@@ -12,7 +12,8 @@ namespace leasehold::fleet {
 
 namespace {
 
-// Histories may be long.
+// The pages are small, because each row comes with its history, which may be
+// long.
 constexpr std::uint32_t audit_page_rows = 256;
 
 } // namespace
@@ -35,17 +36,17 @@ list_audit::take(const backend::listing& page,
   for (const auto& x : page.rows) {
     if (is_listed(x.work_id)) {
       take_own(x, page.now_us);
-      if (lacks_list_mark(x, page.now_us, false))
+      if (list_status_needs_update(x, page.now_us, false))
         marked.push_back(x.work_id);
     } else if (x.exit != exit_mode::retired) {
       auto lines = lines_of(x, page.now_us);
-      auto found = list_standing_of(lines);
+      auto found = list_status_of(lines);
       if (found.pool != self_.pool || found.list == 0 || found.is_removed)
         continue;
       auto first = std::find_if(lines.rbegin(), lines.rend(), [&](auto& line) {
         return line.note.list == found.list;
       });
-      strays_.push_back(
+      dropped_units_.push_back(
         {x.work_id, found.list, found.holder_id, first->began_us});
     }
   }
@@ -69,20 +70,23 @@ void list_audit::take_own(const backend::row& record, std::int64_t now_us) {
   }
 }
 
-/// If not, it belongs to members with a list of their own, which may be gone.
-bool list_audit::is_replaced(const stray& x) const {
+/// Whether this member's list has replaced the list that had the unit. If not,
+/// the unit belongs to members with a different list, which may be gone.
+bool list_audit::is_replaced(const dropped_unit& x) const {
   if (x.holder_id == self_.holder_id || x.list == self_.list)
     return true;
-  // This also covers a machine that goes back to an earlier list.
+  // On the same machine, the unit's list is replaced if it had the unit after
+  // this list's last run. That covers a rollback to an earlier list too.
   if (internal::machine_of(x.holder_id)
       == internal::machine_of(self_.holder_id))
     return x.since_us > known_us_;
   return known_us_ == 0 && predecessors_.contains(x.list);
 }
 
-std::vector<list_audit::stray> list_audit::take_strays() {
-  std::erase_if(strays_, [this](const stray& x) { return !is_replaced(x); });
-  return std::exchange(strays_, {});
+std::vector<list_audit::dropped_unit> list_audit::take_dropped_units() {
+  std::erase_if(dropped_units_,
+                [this](const dropped_unit& x) { return !is_replaced(x); });
+  return std::exchange(dropped_units_, {});
 }
 
 } // namespace leasehold::fleet

@@ -10,20 +10,22 @@
 
 namespace leasehold::fleet {
 
-/// Finds the units that were taken off a pool's list with a restart. No running
-/// member has seen that, so a new one reads it from the histories of all work.
+/// Finds the units that were taken off a pool's list while the pool was
+/// restarted. No running member has seen such a removal, so a new member looks
+/// for it in the histories of all units.
 class list_audit {
 public:
-  struct stray {
+  struct dropped_unit {
     std::string work_id;
-    /// The list that had it last.
+    /// The ID of the list that had the unit last: see member::list.
     std::uint32_t list = 0;
-    /// Who ran it last, and when that list first had it.
+    /// The holder that ran the unit last, and when that list first had the
+    /// unit.
     std::string holder_id;
     std::int64_t since_us = 0;
   };
 
-  /// `self` has a pool, a holder, a list and a start.
+  /// In `self`, only `pool`, `holder_id`, `list` and `started_us` are needed.
   explicit list_audit(member self);
 
   bool done() const {
@@ -32,30 +34,34 @@ public:
 
   backend::list_query query() const;
 
-  /// Returns those of its own units on the page whose removal is recorded.
+  /// Takes the answer to `query`. Returns the units on the page that this
+  /// member lists although their history says that they were removed.
   std::vector<std::string>
   take(const backend::listing& page,
        const std::function<bool(const std::string&)>& is_listed);
 
-  /// The lists that had some of its units before it started.
+  /// The IDs of the lists that had some of this member's units before it
+  /// started.
   const std::set<std::uint32_t>& predecessors() const {
     return predecessors_;
   }
 
-  /// The units that its list has left out. @pre done()
-  std::vector<stray> take_strays();
+  /// The units that an earlier list had, and this member's list lacks.
+  /// @pre done()
+  std::vector<dropped_unit> take_dropped_units();
 
 private:
   void take_own(const backend::row& record, std::int64_t now_us);
 
-  bool is_replaced(const stray& x) const;
+  bool is_replaced(const dropped_unit& x) const;
 
   member self_;
   std::string cursor_;
   std::set<std::uint32_t> predecessors_;
-  std::vector<stray> strays_;
-  /// When its own list last had a unit that no other has had since. 0 if there
-  /// is none, and so its list is new.
+  std::vector<dropped_unit> dropped_units_;
+  /// The latest start of a run under this member's list, among the units that
+  /// no other list has had since. 0 if there is none, which means that the list
+  /// is new.
   std::int64_t known_us_ = 0;
   bool is_done_ = false;
 };

@@ -24,7 +24,7 @@ membership::membership(port& io, duration ttl, random_source_ptr random,
   // nop
 }
 
-void membership::update(const member& self, const look& got, bool tidies) {
+void membership::update(const member& self, const snapshot& got, bool tidies) {
   self_ = self;
   leaving_ = false;
   if (is_busy())
@@ -39,10 +39,13 @@ void membership::update(const member& self, const look& got, bool tidies) {
     join(stale.empty() ? "" : stale[random_->next() % stale.size()].work_id());
     return;
   }
-  // After the store's clock went back, this record would outlive a crash.
+  // The store's clock has gone back, so this record would stay valid long after
+  // a crash. Give it up, and join again.
   if (left > ttl_ + clock_tolerance)
     return leave();
-  // A report revives a record that has lapsed. The others need time to do so.
+  // Writing the record renews it, even if it has lapsed. A member whose own
+  // record has lapsed deletes no others, since their members need time to renew
+  // them too.
   if (self_ != reported_ || left <= ttl_ * 2 / 3)
     report();
   if (tidies && left > duration::zero())
@@ -112,7 +115,7 @@ void membership::report() {
     });
 }
 
-void membership::tidy(const look& got) {
+void membership::tidy(const snapshot& got) {
   if (got.stale.empty() || io_.now() < tidy_at_)
     return;
   tidy_at_ = io_.now() + after_refusal;
@@ -153,7 +156,8 @@ void membership::preserve(const backend::listing& records) {
 }
 
 void membership::leave() {
-  // In two requests, so that a refused deletion cannot undo the release.
+  // The release and the deletion go in two requests, so that a refused deletion
+  // cannot undo the release.
   auto ops = leave_operations();
   if (ops.empty())
     return;

@@ -11,35 +11,39 @@
 
 namespace leasehold::fleet {
 
-/// Whether the store does not allow a member's record, as opposed to an outage
-/// or a lost race.
+/// Whether an error means that the store does not allow a member record, as
+/// opposed to an outage or a lost race.
 inline bool is_refusal(ec code) noexcept {
   return code == ec::store_failed || code == ec::invalid_argument
          || code == ec::state_too_large;
 }
 
-/// The record of one member. It guards no work, so it needs no window and does
-/// not go through the LEASE: observers see only the leases of their units.
+/// Keeps the record of one member in the store. That record guards no work, so
+/// it needs no window. It does not go through the LEASE, so that observers see
+/// only the leases of their units.
 class membership {
 public:
-  /// `tell` gets the outcome of each attempt to join, of each refused report
-  /// and of the first good one after it, and an ok after leaving.
+  /// `tell` gets the outcome of each attempt to join, of each update that the
+  /// store refuses, and of the first successful update after a refusal. After
+  /// leaving, it gets a success.
   membership(port& io, duration ttl, random_source_ptr random,
              std::function<void(const backend::outcome&)> tell);
 
-  /// Empty while it is no member.
+  /// The token of the member record; empty while the pool is not a member.
   const token& record() const {
     return record_;
   }
 
-  /// After each poll: joins, reports changes, keeps the record alive, and
-  /// deletes lapsed records.
-  void update(const member& self, const look& got, bool tidies);
+  /// Call it after each poll. It joins the fleet, stores changes of `self`, and
+  /// renews the record. With `tidies`, it also deletes lapsed records.
+  void update(const member& self, const snapshot& got, bool tidies);
 
-  /// Reports a change without waiting for a poll, if it is a member.
+  /// Stores a change of `self` without waiting for a poll, if the pool is a
+  /// member.
   void report_now(const member& self);
 
-  /// Ends the membership; the release notice tells the others.
+  /// Ends the membership. The other members learn of that from the store's
+  /// notice of the release.
   void leave();
 
   /// The operations that `leave` sends, for an actor that cannot wait for the
@@ -50,29 +54,31 @@ public:
     return in_flight_ > 0;
   }
 
-  /// Since when the store has owed it an answer; now if it owes none.
+  /// Since when a request to the store has been unanswered; now if none is.
   moment silent_since() const {
     return is_busy() ? asked_at_ : io_.now();
   }
 
-  /// When a report last failed to reach the store.
+  /// When an update of the record last failed to reach the store.
   moment outage_at() const {
     return outage_at_;
   }
 
 private:
-  /// Reuses a lapsed record if there is one, so that records do not pile up
-  /// where nobody may delete them.
+  /// Acquires a member record. It reuses the lapsed record `leftover` unless
+  /// that is empty, so that records do not pile up where nobody may delete
+  /// them.
   void join(const std::string& leftover);
 
   void count_request();
 
   void report();
 
-  void tidy(const look& got);
+  void tidy(const snapshot& got);
 
-  /// Releases a wish whose writer was cut off, so that the sweeps of older
-  /// versions and of users' stores do not take it for a lapsed lease.
+  /// Releases the record of a wish whose writer was cut off before the release.
+  /// The sweeps of older versions and of users' own stores would otherwise take
+  /// it for a lapsed lease.
   void preserve(const backend::listing& records);
 
   port& io_;

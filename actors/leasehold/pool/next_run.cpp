@@ -14,13 +14,17 @@ namespace {
 
 // With `missed: skip`, a run may begin this late, or half an interval.
 constexpr duration start_tolerance = 1min;
-// A clock that is far behind for a moment must not reopen old gaps.
+// When the store's clock goes back, due times that were passed over become due
+// again, but only within this distance. A clock that is far behind for a moment
+// must not reopen old ones.
 constexpr duration reopening_reach = 7 * 24h;
-// Past the deadline, a run that was stopped goes on only within this time.
+// After the deadline, a run that was stopped is resumed only within this time
+// of its stop.
 constexpr duration resume_tolerance = 5min;
 constexpr std::uint32_t most_counted_skips = 100;
 
-/// The steps that return bool return true once they have decided.
+/// Computes the result of `plan_run`. A step that returns bool returns true if
+/// it has decided, so that the later steps are skipped.
 class run_planning {
 public:
   run_planning(const run_rules& rules, const unit_facts& facts)
@@ -28,7 +32,8 @@ public:
     out_.note.pool = rules.pool.name;
     out_.note.late_after = rules.pool.late_after;
     out_.has_spent_state = facts.past.has_spent_state;
-    // No success since the record was read.
+    // The store is to refuse the acquire if another run has succeeded since the
+    // record was read.
     if (auto began_us = facts.details.success_began_us; began_us < facts.now_us)
       out_.rule.at_us = began_us + 1;
   }
@@ -50,17 +55,18 @@ private:
   using action = next_run::action;
 
   bool is_forced() const {
-    return facts_.is_called || x_.is_triggered;
+    return facts_.has_trigger || x_.is_triggered;
   }
 
   bool wait(std::int64_t until_us, bool is_watched) {
     out_.until_us = until_us;
-    // The report of a loss may reopen what was given up.
+    // Keep polling after a crash: its holder may yet report that it only lost
+    // its lease, and a due time that was given up is then open again.
     out_.is_watched = is_watched || !x_.crashed_attempts.empty();
     return true;
   }
 
-  bool leave_mark(run_ending ending, std::string detail) {
+  bool write_history_mark(run_ending ending, std::string detail) {
     out_.act = action::mark;
     out_.note.ending = ending;
     out_.note.detail = std::move(detail);
@@ -71,7 +77,8 @@ private:
 
   bool apply_policy() {
     if (x_.state != 0 && x_.failures != 0 && facts_.state == 0) {
-      // Only a grant shows whether the last run has made progress.
+      // Whether the last run has made progress shows only in the checkpoint,
+      // which comes with a grant. So acquire the lease, and decide then.
       out_.act = action::run;
       return true;
     }
@@ -82,7 +89,9 @@ private:
       return false;
     if (auto& last = facts_.past.last; last && facts_.past.failed_us != 0) {
       auto failure = last_note();
-      // Or else a unit whose pauses outlast its interval would never give up.
+      // Once the next due time has come, failures in a row use up the attempts
+      // too. Otherwise a unit whose backoff outlasts its interval would never
+      // be given up.
       auto policy = rules_.policy;
       if (failure.next_us != 0 && x_.failures >= policy.attempts
           && facts_.now_us - x_.offset.count() >= failure.next_us)
@@ -106,38 +115,44 @@ private:
     out_.note = last;
     out_.note.pool = rules_.pool.name;
     out_.note.skipped = 0;
-    return leave_mark(run_ending::gave_up, last.detail);
+    return write_history_mark(run_ending::gave_up, last.detail);
   }
 
   bool is_within(duration time, std::int64_t from_us) const {
     return internal::end_of_pause(from_us, time, facts_.now_us) > facts_.now_us;
   }
 
-  /// A holder that was cut off looks crashed until it reaches the store again.
+  /// Whether to wait before giving up after a crash. A holder that was cut off
+  /// seems to have crashed, until it reaches the store again and reports the
+  /// loss.
   bool awaits_report(const run_note& failure) const {
     auto would_miss = rules_.pool.missed == missed_mode::skip
                       && failure.next_us != 0
                       && facts_.now_us >= failure.next_us;
-    return rests_on_crashes(x_) && !would_miss
-           && is_within(rules_.report_time,
-                        std::max(facts_.past.crashed_us, facts_.in_touch_us));
+    return includes_crashes(x_) && !would_miss
+           && is_within(
+             rules_.report_time,
+             std::max(facts_.past.crashed_us, facts_.reachable_since_us));
   }
 
-  /// The fault may be this member's, so it must not be the one to give up.
+  /// Whether this member leaves the unit's last attempt to the others. The
+  /// failures may be this member's fault, so it must not be the one to give the
+  /// unit up.
   bool leaves_attempt_to_others() const {
     auto is_extra = is_forced() && x_.owed_us != 0
                     && (x_.is_named || out_.note.due_us < x_.owed_us);
     if (!facts_.has_other_member
         || !(is_extra
-             || is_last_attempt(facts_.is_called ? unit_standing{} : x_,
+             || is_last_attempt(facts_.has_trigger ? unit_standing{} : x_,
                                 rules_.policy)))
       return false;
     auto has_failed_here = x_.failed_on == holder_digest(rules_.holder_id)
                            && x_.attempts != 0 && !is_forced();
     auto from_us = std::max(
-      facts_.suspect_us,
+      facts_.own_failure_us,
       has_failed_here ? std::max(retry_us(), facts_.past.seen_us) : 0);
-    // Before a deadline, an attempt here is better than none.
+    // Wait at most half the time to the deadline, since an attempt on this
+    // member is better than none.
     auto time
       = std::min(last_attempt_wait, duration{deadline_us() - from_us} / 2);
     return from_us != 0 && is_within(time, from_us);
@@ -152,7 +167,9 @@ private:
     if (has_ended_round_)
       pause = rules_.pool.schedule ? 0s : std::max(pause, rules_.rerun);
     else if (last->ending == run_ending::crashed && x_.failures <= 1)
-      return 0; // More likely the fault of a machine than of the unit.
+      // A first crash is more likely the fault of a machine than of the unit,
+      // so there is no backoff.
+      return 0;
     if (last->holder_id == rules_.holder_id)
       pause += rules_.head_start;
     return internal::end_of_pause(facts_.past.failed_us, pause, facts_.now_us);
@@ -176,9 +193,9 @@ private:
     out_.is_urgent = is_forced()
                      || (last && last->ending == run_ending::failed
                          && last->holder_id != rules_.holder_id);
-    if (facts_.is_called || x_.attempts == 0)
+    if (facts_.has_trigger || x_.attempts == 0)
       clear_attempts(x_);
-    if (facts_.is_called) {
+    if (facts_.has_trigger) {
       clear_failures(x_);
       x_.is_triggered = true;
     }
@@ -186,20 +203,21 @@ private:
 
   // -- a time that an operator has named --------------------------------------
 
-  /// The named time that the next run is for; 0 if there is none. A plain
-  /// trigger repeats one that was given up, unless the unit `is_due`.
+  /// The time, named by an operator, that the next run is for; 0 if there is
+  /// none. A trigger without a time repeats a named time that was given up,
+  /// unless the unit `is_due` anyway.
   std::int64_t named_time(bool is_due) const {
     if (facts_.named_us != 0)
       return facts_.named_us;
     auto goes_on
       = x_.is_triggered || x_.attempts != 0
-        || (facts_.is_called && !is_due && !facts_.past.has_spent_state);
+        || (facts_.has_trigger && !is_due && !facts_.past.has_spent_state);
     return x_.is_named && goes_on ? x_.tried_us : 0;
   }
 
   bool aim_at_named_time(std::int64_t time_us) {
     out_.has_spent_state = x_.tried_us != time_us;
-    turn_to_named(x_, out_.note.due_us = time_us, facts_.past.failed_us != 0);
+    set_named_time(x_, out_.note.due_us = time_us, facts_.past.failed_us != 0);
     return false;
   }
 
@@ -207,7 +225,8 @@ private:
 
   bool follow_rerun() {
     has_ended_round_ = x_.has_given_up && x_.attempts == 0;
-    // A run that has begun on a schedule outlasts the removal of that schedule.
+    // The schedule was removed after a run for one of its due times had begun.
+    // That run goes on, as if an operator had named its time.
     if (x_.owed_us != 0 && x_.tried_us == x_.owed_us && x_.covered_us == 0) {
       x_.is_named = true;
       x_.is_triggered = x_.is_triggered || x_.attempts == 0;
@@ -229,10 +248,12 @@ private:
   }
 
   bool await_trigger() {
-    // With a record, operators find it even if the roster is too long for it.
+    // Give the unit a record, so that operators find it even if the member's
+    // roster has no room for its name.
     if (facts_.has_history && facts_.past.lines == 0 && !facts_.past.last)
-      return leave_mark(run_ending::scheduled, {});
-    // It is watched, so that a member takes over from a holder that crashes.
+      return write_history_mark(run_ending::scheduled, {});
+    // The record is polled during the wait, so that this member can take over
+    // from a holder that crashes.
     return x_.attempts == 0 && !facts_.owes_retry && wait(never_us, true);
   }
 
@@ -243,7 +264,8 @@ private:
         * static_cast<std::int64_t>(
           spread == 0 ? 0 : internal::digest_of(facts_.work_id) % spread);
     now_us_ = facts_.now_us - x_.offset.count();
-    // A trigger that names the time that is owed ends the delay of the jitter.
+    // A trigger that names the pending due time cuts the unit's jitter delay
+    // short.
     if (x_.owed_us <= facts_.now_us
         && (facts_.named_us == x_.owed_us
             || (x_.is_triggered && x_.tried_us == x_.owed_us)))
@@ -259,7 +281,8 @@ private:
     if (auto at_us = std::exchange(x_.covered_us, 0); at_us >= x_.owed_us)
       settle(x_, std::max(x_.owed_us, times.latest(at_us)), times.next(at_us));
     note_missed_time();
-    // The time that is due anyway gets an ordinary run.
+    // A named time gets a run of its own, unless it is the time that is due
+    // anyway, which gets an ordinary run.
     if (auto time_us = named_time(x_.owed_us <= now_us_);
         time_us != 0 && (time_us != due_us_ || x_.owed_us > due_us_)) {
       x_.schedule = former;
@@ -267,11 +290,12 @@ private:
     }
     auto is_changed = former != 0 ? former != times.id()
                                   : times.latest(x_.owed_us) != x_.owed_us;
-    // It came on the schedule while the clock was ahead.
+    // The unit was put on the schedule while the store's clock was ahead. Move
+    // its starting point back to the present.
     if (x_.tried_us == 0 && x_.settled.size() == 1
         && x_.settled[0].first > next_us_)
       x_.settled[0] = {due_us_, due_us_};
-    join_stretches(times);
+    merge_settled_ranges(times);
     if (is_changed && x_.owed_us > now_us_)
       return change(times);
     if (auto open_us = first_open(times, next_us_);
@@ -288,7 +312,8 @@ private:
     return false;
   }
 
-  /// Earlier versions do not note which due time they have given up.
+  /// Fills in `missed_us` for a record of an earlier version, which does not
+  /// note the due time that it has given up.
   void note_missed_time() {
     if (x_.missed_us == 0 && x_.has_given_up && !x_.is_named
         && x_.tried_us < x_.owed_us
@@ -298,8 +323,9 @@ private:
                        : x_.tried_us;
   }
 
-  /// Whether a run for an earlier due time would still be going on, had nobody
-  /// moved it. It then finishes first.
+  /// Whether a run for an earlier due time would still be going on, had it not
+  /// been stopped or moved. Such a run is finished before the next due time is
+  /// taken.
   bool is_earlier_run_cut_short() const {
     auto& last = facts_.past.last;
     if (!last || facts_.named_us != 0 || last->note.next_us == 0
@@ -358,10 +384,11 @@ private:
   }
 
   bool is_early() {
-    // A trigger makes up for the due time that was missed.
+    // A trigger before the next due time runs the unit for the due time that it
+    // has missed, if there is one.
     if (is_forced() && x_.missed_us != 0 && x_.missed_us < x_.owed_us) {
       out_.has_spent_state = x_.tried_us != x_.missed_us;
-      turn_to(x_, out_.note.due_us = x_.missed_us);
+      set_tried_time(x_, out_.note.due_us = x_.missed_us);
       out_.note.next_us = x_.owed_us;
     }
     x_.is_named = x_.is_named && !is_forced();
@@ -372,21 +399,21 @@ private:
 
   bool aim_at_due_time() {
     out_.has_spent_state |= facts_.has_history && x_.tried_us != due_us_;
-    turn_to(x_, due_us_);
+    set_tried_time(x_, due_us_);
     x_.is_named = false;
     x_.owed_us = out_.note.due_us = due_us_;
     out_.note.next_us = next_us_;
     return false;
   }
 
-  /// Nothing is known to be owed. The record may still show that an earlier
-  /// version has run the unit by this schedule.
+  /// Puts a unit on the schedule whose history names no pending due time. Its
+  /// record may still show that an earlier version has run it by this schedule.
   bool begin(const schedule& times) {
     if (facts_.refused_us == due_us_) {
       if (!facts_.has_history)
         return is_early();
       settle(x_, due_us_, next_us_);
-      return leave_mark(run_ending::scheduled, {});
+      return write_history_mark(run_ending::scheduled, {});
     }
     out_.asks_store = true;
     out_.rule.at_us = due_us_;
@@ -397,10 +424,10 @@ private:
     if (!facts_.has_history)
       return is_past_deadline() ? is_early() : aim_at_due_time();
     settle(x_, times.latest(due_us_ - 1), due_us_);
-    return leave_mark(run_ending::scheduled, {});
+    return write_history_mark(run_ending::scheduled, {});
   }
 
-  void join_stretches(const schedule& times) {
+  void merge_settled_ranges(const schedule& times) {
     auto& all = x_.settled;
     for (auto i = all.size(); i > 1; --i) {
       if (times.next(all[i - 2].second) < all[i - 1].first)
@@ -410,8 +437,8 @@ private:
     }
   }
 
-  /// The first due time from `time_us` on that is not settled. Nothing is owed
-  /// from before the first stretch.
+  /// The first due time from `time_us` on that is neither done nor given up.
+  /// Due times before the first range in `settled` need no run.
   std::int64_t first_open(const schedule& times, std::int64_t time_us) const {
     if (!x_.settled.empty())
       time_us = std::max(time_us, x_.settled.front().first);
@@ -423,14 +450,15 @@ private:
 
   bool move_to(std::int64_t time_us, const std::string& cause) {
     auto before = std::exchange(x_.owed_us, time_us);
-    return leave_mark(run_ending::scheduled,
-                      cause + "; due at " + rfc3339(time_us)
-                        + (before == time_us
-                             ? " as before"
-                             : " instead of " + rfc3339(before)));
+    return write_history_mark(run_ending::scheduled,
+                              cause + "; due at " + rfc3339(time_us)
+                                + (before == time_us
+                                     ? " as before"
+                                     : " instead of " + rfc3339(before)));
   }
 
-  /// If the new schedule moves the coming run into the past, it keeps its time.
+  /// Moves the pending due time to a changed schedule. If the new schedule
+  /// would move the coming run into the past, that run keeps its time.
   bool change(const schedule& times) {
     auto has_passed = due_us_ > facts_.past.seen_us;
     auto time_us = has_passed && was_known() ? due_us_
@@ -469,9 +497,9 @@ private:
     if (!is_settled)
       x_.missed_us = due_us_;
     x_.owed_us = first_open(times, next_us_);
-    return leave_mark(run_ending::skipped, is_settled
-                                             ? "the store's clock jumped ahead"
-                                             : "no run began in time");
+    return write_history_mark(run_ending::skipped,
+                              is_settled ? "the store's clock jumped ahead"
+                                         : "no run began in time");
   }
 
   const run_rules& rules_;
@@ -480,7 +508,8 @@ private:
   next_run out_;
   /// The last failure has used up the attempts.
   bool has_ended_round_ = false;
-  /// The time less the unit's jitter, and the due times around it.
+  /// The store's time minus the unit's jitter, and the due times before and
+  /// after it.
   std::int64_t now_us_ = 0;
   std::int64_t due_us_ = 0;
   std::int64_t next_us_ = 0;

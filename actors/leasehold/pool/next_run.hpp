@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// When a unit runs next, by its schedule, its failures and triggers. A pure
-// function; times are the store's.
+// Decides when a unit runs next, from its schedule, its failures and operators'
+// triggers. This is a pure function, and all times are on the store's clock.
 #pragma once
 
 #include "leasehold/fleet/options.hpp"
@@ -13,10 +13,11 @@ namespace leasehold::fleet {
 
 inline constexpr auto never_us = std::numeric_limits<std::int64_t>::max();
 
-/// How long a member leaves a last attempt to the others.
+/// How long a member that may be at fault leaves a unit's last attempt to the
+/// other members.
 inline constexpr duration last_attempt_wait = std::chrono::minutes{10};
 
-/// The same for all units of a pool.
+/// The inputs of `plan_run` that are the same for all units of a pool.
 struct run_rules {
   const options& pool;
   std::string_view holder_id;
@@ -25,12 +26,12 @@ struct run_rules {
   failure_policy policy;
   /// How much longer than the others a member waits after its own failure.
   duration head_start;
-  /// How long a holder that looks crashed gets to report a loss, before its
-  /// unit is given up.
+  /// How long a holder that seems to have crashed gets to report that it has
+  /// only lost its lease, before its unit is given up.
   duration report_time{0};
 };
 
-/// What is known of one unit.
+/// The inputs of `plan_run` that concern one unit.
 struct unit_facts {
   std::string_view work_id;
   std::int64_t now_us = 0;
@@ -38,28 +39,31 @@ struct unit_facts {
   bool has_history = true;
   unit_past past = {};
   backend::row_details details = {};
-  /// The digest of its state; 0 if that is not known.
+  /// The digest of the unit's checkpoint; 0 if that is not known.
   std::uint32_t state = 0;
   /// Since when the pool has had the unit.
   std::int64_t known_us = 0;
   /// The last due time that the store has refused as done or missed.
   std::int64_t refused_us = 0;
-  /// It was found due in time, and has only waited for its turn since.
+  /// The unit was found due in time, and has only waited for a permit since.
   bool is_queued = false;
-  /// A trigger is waiting for a run.
-  bool is_called = false;
-  /// See transfer::discards and transfer::due_us.
+  /// An operator's trigger names the unit, and no run has answered it yet.
+  bool has_trigger = false;
+  /// The options of that trigger: see transfer::discards and transfer::due_us.
   bool discards = false;
   std::int64_t named_us = 0;
-  /// The due time for which other units in the same queue have begun.
+  /// The due time for which other units that share the pool's queue have begun
+  /// to run.
   std::int64_t batch_us = 0;
   /// Since when this member has reached the store without an outage.
-  std::int64_t in_touch_us = 0;
-  /// Another member has the unit, and takes work.
+  std::int64_t reachable_since_us = 0;
+  /// Another member lists the unit too, and takes work.
   bool has_other_member = false;
-  /// The last failure of any unit here, if this member takes work last.
-  std::int64_t suspect_us = 0;
-  /// Without a history: it has failed here, and has attempts left.
+  /// If this member takes work last because it keeps failing: the time of its
+  /// last failure with any unit. Otherwise 0.
+  std::int64_t own_failure_us = 0;
+  /// Only for a store without history: the unit has failed on this member, and
+  /// has attempts left.
   bool owes_retry = false;
 };
 
@@ -67,20 +71,24 @@ struct next_run {
   enum class action : std::uint8_t { wait, run, mark };
 
   action act = action::wait;
-  /// wait, run: when to decide again.
+  /// For `wait` and `run`: when to decide again.
   std::int64_t until_us = never_us;
-  /// wait: an operator may end it early, so its record must be polled.
+  /// For `wait`: an operator may end the wait early, so the unit's record must
+  /// be polled.
   bool is_watched = false;
-  /// run: even beyond the pool's share.
+  /// For `run`: the unit may run even beyond the pool's share.
   bool is_urgent = false;
-  /// The standing has no due time, so the store decides by `rule`.
+  /// The unit's history names no due time, so the store decides by `rule`
+  /// whether the unit is due.
   bool asks_store = false;
   bool is_quarantined = false;
-  /// run: spares the members that come too late a grant.
+  /// For `run`: sent with the acquire, so that the store refuses members that
+  /// come after the work is done.
   backend::due_rule rule = {};
-  /// Of the start of the run, or of the mark.
+  /// What to write into the history: with the start of the run, or as a mark
+  /// (an entry without a run).
   run_note note = {};
-  /// run: see slot_start.
+  /// For `run`: see the fields of the same names in slot_start.
   bool has_spent_state = false;
   bool discards_state = false;
 };

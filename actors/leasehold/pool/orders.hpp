@@ -15,7 +15,7 @@ struct recall {
   std::uint32_t index = 0;
 };
 
-/// Answers slot_asks: the work starts unless `why` has a code.
+/// Answers slot_asks. The work starts, unless `why` has an error code.
 struct answer {
   std::uint32_t index = 0;
   veto why;

@@ -9,13 +9,13 @@ namespace leasehold::fleet {
 
 namespace {
 
-std::int64_t expiry_of(const look& got, const member& who) {
+std::int64_t expiry_of(const snapshot& got, const member& who) {
   const auto& rows = got.records.rows;
   auto pos = std::ranges::lower_bound(rows, who.id, {}, &backend::row::work_id);
   return pos == rows.end() ? 0 : pos->expires_us;
 }
 
-void add_member(other_list& to, const member& x, const look& got) {
+void add_member(other_list& to, const member& x, const snapshot& got) {
   to.pool = x.pool;
   to.digest = x.digest;
   if (!x.roster.empty())
@@ -30,7 +30,7 @@ void add_member(other_list& to, const member& x, const look& got) {
 
 } // namespace
 
-other_lists::news other_lists::update(const look& got, const member& self) {
+other_lists::news other_lists::update(const snapshot& got, const member& self) {
   news result;
   auto before = std::exchange(lists_, {});
   auto counts = std::exchange(removals_, {});
@@ -38,7 +38,7 @@ other_lists::news other_lists::update(const look& got, const member& self) {
   for (const auto& x : members) {
     if (x.removals != 0)
       removals_[x.number] = x.removals;
-    // Its own record may still show its former list.
+    // Skip this member's own record too, which may still show its former list.
     if (x.id == self.id || (x.pool == self.pool && x.digest == self.digest))
       continue;
     result.has_removals |= x.removals != 0 && x.removals != counts[x.number];
@@ -46,7 +46,8 @@ other_lists::news other_lists::update(const look& got, const member& self) {
   }
   for (auto& [name, x] : lists_) {
     auto former = before.extract(name);
-    // No member has the roster while it passes from one to another.
+    // Only one member of a list publishes its roster. Keep the former roster
+    // while that job passes to another member.
     if (former && x.roster.empty())
       x.roster = former.mapped().roster;
     if (!x.roster.empty())

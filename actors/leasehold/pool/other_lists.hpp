@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/fleet/look.hpp"
+#include "leasehold/fleet/snapshot.hpp"
 
 #include <map>
 #include <set>
@@ -11,37 +11,42 @@
 
 namespace leasehold::fleet {
 
-/// The members of one pool that have the same units.
+/// The members of one pool that have the same list of units.
 struct other_list {
   std::string pool = {};
   std::uint64_t digest = 0;
-  /// Its roster names all of its units.
+  /// Whether `roster` names all units of the list.
   bool is_whole = false;
   std::string roster = {};
-  /// The `member::list` of each, and the work IDs of their records.
+  /// The `member::list` of each of these members, and the work IDs of their
+  /// member records.
   std::set<std::uint32_t> lists = {};
   std::set<std::string> records = {};
-  /// Of the youngest, and of the last that has reported.
+  /// The latest start, the latest update and the latest expiry among the
+  /// records of these members.
   std::int64_t started_us = 0;
   std::int64_t updated_us = 0;
   std::int64_t expires_us = 0;
-  /// Once they are gone: the record of the last one did not lapse.
+  /// Set once the members are gone: the last of them has left before its record
+  /// lapsed.
   bool has_left_in_order = false;
 };
 
-/// Follows the lists of units that differ from a member's own.
+/// Keeps track of the other members' lists of units, where they differ from
+/// this member's list.
 class other_lists {
 public:
   struct news {
     bool has_changed = false;
     /// A member has recorded removals.
     bool has_removals = false;
-    /// The lists whose members have ended, rather than changed their units.
+    /// The lists that are gone because their members have ended, and not
+    /// because those have changed their units.
     std::vector<other_list> gone = {};
   };
 
-  /// After each poll.
-  news update(const look& got, const member& self);
+  /// Call it after each poll. Returns what has changed since the last call.
+  news update(const snapshot& got, const member& self);
 
   using key = std::pair<std::string, std::uint64_t>;
 
@@ -51,7 +56,7 @@ public:
 
 private:
   std::map<key, other_list> lists_;
-  /// `member::removals`, by the token of the record.
+  /// Each member's count `member::removals`, by the token of its record.
   std::map<std::int64_t, std::uint32_t> removals_;
 };
 

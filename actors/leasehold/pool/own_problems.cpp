@@ -13,7 +13,7 @@ namespace {
 constexpr std::size_t most_problems = 8;
 constexpr std::size_t most_problem_bytes = 400;
 
-/// The first of some units, and their number.
+/// Names a group of units in a message: by the first work ID, and their number.
 struct unit_group {
   const std::string* first = nullptr;
   std::size_t count = 0;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What keeps a member from its work, for its record.
+// Finds the problems that keep a member from its work, which it publishes in
+// its member record.
 #pragma once
 
 #include "leasehold/fleet/view.hpp"
@@ -10,15 +11,17 @@
 
 namespace leasehold::fleet {
 
-/// Whether a unit is the first place of its own pool's semaphore. Its run would
-/// have to acquire that lease twice.
+/// Whether a unit has the same work ID as place 1 of its own pool's semaphore.
+/// A run of that unit would have to acquire the same lease twice.
 bool is_own_first_place(const member& self, std::string_view work_id);
 
-/// Adds the units that collide with a place, and those that the store refuses.
+/// Adds a problem for the units whose work ID is that of a semaphore's place,
+/// and one for the units whose lease the store refuses.
 void add_unit_problems(std::vector<member_problem>& to, const view& all,
                        const member& self, const dispatcher& permits);
 
-/// Cuts the list and its texts, since every member reads them each second.
+/// Limits the number of problems and the length of their texts, since every
+/// member reads them each second.
 void limit_problems(std::vector<member_problem>& all);
 
 } // namespace leasehold::fleet

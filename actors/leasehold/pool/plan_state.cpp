@@ -13,8 +13,9 @@ std::optional<plan_state> next_plan_state(plan_state x, plan_event event) {
   auto is_busy = is_read || x.stage == marking;
   auto in_doubt = is_busy ? x.stage : unknown;
   switch (event) {
-    case plan_event::look:
-      return only_if(!is_busy, {.stage = reading, .is_called = x.is_called});
+    case plan_event::begin_read:
+      return only_if(!is_busy,
+                     {.stage = reading, .has_trigger = x.has_trigger});
     case plan_event::mark:
       return only_if(is_read, {marking});
     case plan_event::wait:
@@ -27,13 +28,13 @@ std::optional<plan_state> next_plan_state(plan_state x, plan_event event) {
                                .is_urgent = event == plan_event::urge,
                                .is_queued = true});
     case plan_event::call:
-      return plan_state{.stage = in_doubt, .is_called = true};
-    case plan_event::bar:
+      return plan_state{.stage = in_doubt, .has_trigger = true};
+    case plan_event::block:
       return x.stage == allowed ? plan_state{} : x;
     case plan_event::refuse:
-      return plan_state{.stage = x.stage, .is_called = x.is_called};
+      return plan_state{.stage = x.stage, .has_trigger = x.has_trigger};
     case plan_event::rest:
-      return plan_state{.stage = in_doubt, .is_called = x.is_called};
+      return plan_state{.stage = in_doubt, .has_trigger = x.has_trigger};
   }
   return std::nullopt;
 }

@@ -9,47 +9,47 @@
 namespace leasehold::fleet {
 
 enum class plan_stage : std::uint8_t {
-  /// Its record must be read before the next attempt.
+  /// The unit's record must be read before its next attempt.
   unknown,
   reading,
-  /// A mark is being written.
+  /// A mark (a history entry without a run) is being written.
   marking,
   waiting,
-  /// It may try its lease.
+  /// The unit may try to acquire its lease.
   allowed,
 };
 
 enum class plan_event : std::uint8_t {
   // From the planner.
-  look,
+  begin_read,
   mark,
   wait,
-  /// It may try once its present holder is done.
+  /// The unit may try its lease once the present holder is done.
   stand_by,
   allow,
-  /// It may try even beyond the pool's share.
+  /// The unit may try its lease even beyond the pool's share.
   urge,
   // From the agent. These are legal in every stage.
-  /// A trigger names it, or the timetable has changed.
+  /// A trigger names the unit, or the timetable has changed.
   call,
-  /// A wish holds it back.
-  bar,
-  /// Its attempt has found another holder.
+  /// A wish, such as a pause, holds the unit back.
+  block,
+  /// The unit's attempt has found that another holder has the lease.
   refuse,
-  /// Its attempt has ended in any other way.
+  /// The unit's attempt has ended in any other way.
   rest,
 };
 
 struct plan_state {
   plan_stage stage = plan_stage::unknown;
   bool is_urgent = false;
-  /// It was found due and free, and has only waited for its turn since.
+  /// The unit was found due and free, and has only waited for a permit since.
   bool is_queued = false;
   /// A trigger has come since the record was read.
-  bool is_called = false;
+  bool has_trigger = false;
 };
 
-/// Nothing if the step is illegal.
+/// The state after `event`; nothing if that event is illegal in this state.
 std::optional<plan_state> next_plan_state(plan_state x, plan_event event);
 
 } // namespace leasehold::fleet

@@ -13,17 +13,19 @@ namespace {
 
 // Up to so many records are read one by one, and more in pages.
 constexpr std::size_t few_records = 8;
-// Polls of waiting units read one row per this interval at most.
+// The polls of waiting units read at most one row in this interval.
 constexpr duration per_watched_row = 2ms;
 constexpr duration longest_watch_pause = 30s;
-// A smaller step back of the store's clock may be a slow answer.
+// If the store's clock seems to go back by less than this, the cause may be a
+// slow answer.
 constexpr duration least_clock_step = 10s;
 // See run_rules::report_time, which is the ttl within these limits.
 constexpr duration least_report_time = 5s;
 constexpr duration most_report_time = 30s;
 
-/// Whether only the record's own line has the quarantine. A grant to a process
-/// that keeps no history would drop it; an unused one saves it.
+/// Whether the quarantine is noted only with the record's current grant, and
+/// not yet in its stored history. A grant to a process that keeps no history
+/// would then lose it. An unused grant from this process saves it.
 bool has_unsaved_quarantine(const backend::row& record, std::int64_t now_us) {
   auto lines = lines_of(record, now_us);
   return !lines.empty() && lines[0].number == record.number
@@ -32,7 +34,8 @@ bool has_unsaved_quarantine(const backend::row& record, std::int64_t now_us) {
              || lines[0].ending == run_ending::gave_up);
 }
 
-/// Adds the triggers that no run up to the token `last` has answered.
+/// Adds to `facts` the operators' triggers that no run up to the token `last`
+/// has answered.
 void add_triggers(const view& all, std::int64_t last, unit_facts& facts) {
   for (auto& each : all.wishes) {
     auto pos = each.kind == wish_kind::trigger ? each.units.find(facts.work_id)
@@ -40,10 +43,11 @@ void add_triggers(const view& all, std::int64_t last, unit_facts& facts) {
     if (pos == each.units.end() || last > pos->second.number)
       continue;
     auto& call = pos->second;
-    // Only a history could tell a successor which time the state is for.
+    // Ignore a trigger for a named time if there is no history. Only the
+    // history could tell a successor which time the checkpoint is for.
     if (call.due_us != 0 && !facts.has_history)
       continue;
-    facts.is_called = true;
+    facts.has_trigger = true;
     if (call.due_us != 0) {
       facts.named_us = call.due_us;
       facts.discards = call.discards;
@@ -70,7 +74,7 @@ bool planner::allows(const unit& x) {
     return true;
   auto stage = entries_[*x.id].state.stage;
   if (stage == plan_stage::unknown)
-    look(*x.id);
+    queue_read(*x.id);
   return stage == plan_stage::allowed;
 }
 
@@ -127,22 +131,23 @@ bool planner::on_sleep(const unit& x, const internal::slot_sleeps& what) {
   if (what.cause == ec::not_due && known.asked_us != 0)
     known.refused_us = known.asked_us;
   step(*x.id, plan_event::rest);
-  // Its record shows whether another member has done better.
+  // Start a read of the record, which shows whether the unit has succeeded on
+  // another member after it failed here.
   if (how_.track.follows(*x.id))
     allows(x);
-  return has_failed || known.state.is_called;
+  return has_failed || known.state.has_trigger;
 }
 
-void planner::on_barred(const unit& x) {
+void planner::on_blocked(const unit& x) {
   if (entries_.contains(*x.id))
-    step(*x.id, plan_event::bar);
+    step(*x.id, plan_event::block);
   else
     allows(x);
   if (how_.pool.schedule && pause_of(how_.fleet.seen(), *x.id) != nullptr)
     entries_[*x.id].paused_us = store_now();
 }
 
-void planner::call(const unit& x) {
+void planner::invalidate(const unit& x) {
   auto rule = rule_for(x);
   auto& known = entries_[*x.id];
   known.rule = rule;
@@ -165,19 +170,19 @@ void planner::note_time(std::int64_t now_us) {
   auto went_back = skew_us_ && now_us < store_now() - least_clock_step.count();
   skew_us_ = now_us - io_.now().count();
   while (went_back && !alarms_.empty())
-    look(std::string{alarms_.begin()->second});
+    queue_read(std::string{alarms_.begin()->second});
 }
 
 void planner::tick() {
   while (!alarms_.empty() && alarms_.begin()->first <= store_now())
-    look(std::string{alarms_.begin()->second});
+    queue_read(std::string{alarms_.begin()->second});
   if (!is_reading_ && !watched_.empty() && io_.now() >= watch_at_) {
     auto rows = static_cast<std::int64_t>(std::exchange(rows_read_, 0));
     watch_at_ = io_.now()
                 + std::max(how_.pool.poll, std::min(per_watched_row * rows,
                                                     longest_watch_pause));
     for (auto& id : std::exchange(watched_, {}))
-      look(id);
+      queue_read(id);
   }
   if (!alarms_.empty())
     io_.wake_at(
@@ -212,7 +217,8 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
     if (!is_retired)
       facts.details = record->details;
     lacks_history_ = !record->history;
-    // Lines from before the history was turned off stay in the record.
+    // A record keeps its entries from before the history was turned off. So
+    // also check that the last failure here has left an entry.
     if (grant != nullptr && !grant->is_new)
       drops_history_
         = record->history
@@ -228,7 +234,8 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
     if (facts.past.last && is_success(facts.past.last->ending))
       known.rests_until = long_ago;
   }
-  // A retired unit gets no marks: its work learns of the retirement.
+  // A retired unit is treated as having no history, so that it gets no marks.
+  // Its work learns of the retirement instead.
   facts.has_history = !lacks_history_ && !drops_history_ && !is_retired;
   if (!facts.has_history)
     facts.past = {};
@@ -249,10 +256,10 @@ void planner::add_pool_facts(const unit& x, const entry& known,
   auto store_time
     = [&](moment when) { return facts.now_us - (io_.now() - when).count(); };
   facts.known_us = store_time(x.added);
-  facts.in_touch_us = store_time(std::max(x.added, outage_at_));
+  facts.reachable_since_us = store_time(std::max(x.added, outage_at_));
   facts.has_other_member = how_.track.has_other_member(*x.id);
   if (how_.track.takes_work_last())
-    facts.suspect_us = store_time(how_.track.failed_at());
+    facts.own_failure_us = store_time(how_.track.failed_at());
   if (!how_.has_queue)
     return;
   if (auto& last = facts.past.last;
@@ -271,7 +278,8 @@ bool planner::is_at(const std::string& id, plan_stage stage) const {
 void planner::step(const std::string& id, plan_event event) {
   auto& known = entries_[id];
   auto after = next_plan_state(known.state, event);
-  // Such a unit is read again, and no work starts without a check.
+  // After an illegal step, the unit's record is read again. No work starts
+  // without a check under the lease in any case.
   if (!after) {
     internal::broken("the planner takes only legal steps", id);
     watched_.insert(id);
@@ -283,7 +291,7 @@ void planner::step(const std::string& id, plan_event event) {
   watched_.erase(id);
 }
 
-void planner::look_at(const std::string& id, std::int64_t time_us) {
+void planner::read_again_at(const std::string& id, std::int64_t time_us) {
   entries_[id].until_us = time_us;
   if (time_us != never_us)
     alarms_.emplace(time_us, id);
@@ -292,20 +300,21 @@ void planner::look_at(const std::string& id, std::int64_t time_us) {
 void planner::wait(const std::string& id, std::int64_t until_us,
                    bool is_watched) {
   step(id, plan_event::wait);
-  look_at(id, until_us);
+  read_again_at(id, until_us);
   if (is_watched && watched_.empty())
     watch_at_ = std::max(watch_at_, io_.now() + how_.pool.poll);
   if (is_watched)
     watched_.insert(id);
 }
 
-void planner::look(const std::string& id) {
-  step(id, plan_event::look);
-  looks_.emplace(id, [this, id](auto* record, auto& got) {
+void planner::queue_read(const std::string& id) {
+  step(id, plan_event::begin_read);
+  reads_.emplace(id, [this, id](auto* record, auto& got) {
     auto* x = permits_.find(id);
     if (x == nullptr || !is_at(id, plan_stage::reading))
       return;
-    // Without a schedule, a pool can do without lists.
+    // If the store refuses lists, a pool without a schedule goes on as if the
+    // unit had no record.
     if (got.code != ec::none && (how_.pool.schedule || is_outage(got.code)))
       wait(id, never_us, true);
     else
@@ -320,12 +329,13 @@ void planner::take(unit& x, const backend::row* record) {
   auto facts = facts_of(x, record, nullptr);
   auto plan = plan_run(rules(), facts);
   auto& known = entries_[id];
-  // Its attempt ends its slot, and need not wait for a due time or a trigger.
+  // An attempt on a retired unit only ends its slot, so it need not wait for a
+  // due time or a trigger.
   if (how_.skips_retired && record != nullptr
       && record->exit == exit_mode::retired)
     plan = {.act = action::run, .is_urgent = true};
   else if (auto left = known.rests_until - io_.now();
-           !facts.has_history && !facts.is_called && left > 0s)
+           !facts.has_history && !facts.has_trigger && left > 0s)
     plan = {.until_us = facts.now_us + left.count(),
             .is_watched = true,
             .is_quarantined = left > max_duration / 2};
@@ -342,12 +352,12 @@ void planner::take(unit& x, const backend::row* record) {
   known.asked_us = plan.asks_store ? plan.rule.at_us : 0;
   if (plan.act == action::mark && !(is_taken && facts.past.last)) {
     step(id, plan_event::mark);
-    return unmarked_.push_back(id);
+    return awaiting_history_mark_.push_back(id);
   }
   step(id, is_taken         ? plan_event::stand_by
            : plan.is_urgent ? plan_event::urge
                             : plan_event::allow);
-  look_at(id, plan.until_us);
+  read_again_at(id, plan.until_us);
   known.told_us = 0;
   if (!needs_entries() && facts.has_history && !plan.is_urgent
       && plan.note.standing == unit_standing{})
@@ -360,8 +370,8 @@ void planner::take(unit& x, const backend::row* record) {
 void planner::read_next() {
   if (is_reading_)
     return;
-  acquire_for_marks();
-  auto& queue = checks_.empty() ? looks_ : checks_;
+  acquire_for_history_marks();
+  auto& queue = checks_.empty() ? reads_ : checks_;
   if (queue.empty())
     return;
   is_reading_ = true;

@@ -17,10 +17,10 @@ namespace leasehold::fleet {
 
 class row_finder;
 
-/// Holds back the units of a pool that are not due, back off or are
-/// quarantined. It reads a record to learn when to try, and again under the
-/// lease, where no other member can interfere. A unit that has no schedule and
-/// whose last run succeeded costs no read.
+/// Holds back the units of a pool that are not due, are backing off or are
+/// quarantined. It reads a unit's record to learn when to try the lease. It
+/// reads the record again under the lease, where no other member can interfere.
+/// A unit that has no schedule and whose last run succeeded costs no read.
 class planner {
 public:
   struct settings {
@@ -34,7 +34,7 @@ public:
     const duration& backoff;
     /// Null if failures are not counted.
     std::function<failure_policy()> failures;
-    /// Units may have to wait for their turn.
+    /// The pool has max_held, so due units may have to wait for a permit.
     bool has_queue;
     track_record& track;
     bool skips_retired = false;
@@ -42,7 +42,8 @@ public:
     std::function<std::uint32_t()> list;
   };
 
-  /// What it has found out since the agent last asked.
+  /// What the planner has found out since the agent last called
+  /// `take_findings`.
   struct findings {
     /// The indexes of units for which `allows` has turned true.
     std::vector<std::uint32_t> allowed;
@@ -58,31 +59,34 @@ public:
 
   bool is_urgent(const unit& x) const;
 
-  /// For an attempt that begins now.
+  /// The due rule to send with an acquire of this unit that begins now.
   backend::due_rule rule_for(const unit& x) const;
 
-  /// Decides again, under the lease.
+  /// Decides again whether the unit may run, now that its lease is granted. The
+  /// result appears in `findings::checked`.
   void check(const unit& x, const internal::slot_asks& grant);
 
   findings take_findings() {
     return std::exchange(found_, {});
   }
 
-  /// Nothing has vetoed its grant.
+  /// The unit's work starts, since nothing has vetoed its grant.
   void on_start(const unit& x);
 
-  /// Returns whether the planner decides how long the unit rests.
+  /// The unit's attempt has ended. Returns true if the planner, and not the
+  /// slot's pause, decides when it is tried again.
   bool on_sleep(const unit& x, const internal::slot_sleeps& what);
 
-  /// A wish holds the unit back. It is put on its schedule all the same.
-  void on_barred(const unit& x);
+  /// A wish holds the unit back. A new unit is still put on its schedule.
+  void on_blocked(const unit& x);
 
-  /// A trigger names the unit, or the timetable has changed.
-  void call(const unit& x);
+  /// Has the unit's record read again, because a trigger names the unit or the
+  /// timetable has changed.
+  void invalidate(const unit& x);
 
   void forget(const unit& x);
 
-  /// After each answer of the store.
+  /// Takes the store's time from an answer of the store.
   void note_time(std::int64_t now_us);
 
   void note_outage(moment when) {
@@ -91,26 +95,29 @@ public:
 
   void tick();
 
-  /// See run_rules.
+  /// See run_rules::head_start.
   duration head_start{0};
 
-  /// A mark holds its unit without a LEASE, so this repeats its calls in an
-  /// outage `until` then. For not_planned, only once an outcome is unknown.
-  void insist(std::vector<backend::operation> ops, moment until,
-              const port::on_outcomes& then);
+  /// Executes `ops`, and repeats them during an outage up to the time `until`.
+  /// History marks need this, because they hold a lease without the LEASE actor
+  /// and its retries. With `not_planned`, the repeats begin only after an
+  /// unknown outcome.
+  void execute_with_retries(std::vector<backend::operation> ops, moment until,
+                            const port::on_outcomes& then);
 
-  /// As of its last read.
+  /// Whether the store keeps no history of runs, as of the last read.
   bool lacks_history() const {
     return lacks_history_ || drops_history_;
   }
 
-  /// On each tick, also after the pool has stopped: see `insist`.
+  /// Repeats the calls of `execute_with_retries` that are due. Call it on each
+  /// tick, also after the pool has stopped.
   void repeat_calls();
 
-  /// A pool that stops writes no more marks.
+  /// Set when the pool stops. The planner then begins no more history marks.
   bool is_stopping = false;
 
-  /// Whether it holds leases, to write marks.
+  /// Whether the planner holds or is acquiring leases, to write history marks.
   bool is_busy() const {
     return writing_ > 0;
   }
@@ -121,24 +128,26 @@ private:
     backend::due_rule rule = {};
     /// The due time that `rule` leaves to the store's decision, if any.
     std::int64_t asked_us = 0;
-    /// When a pause last held it back.
+    /// When an operator's pause last held the unit back.
     std::int64_t paused_us = 0;
     std::int64_t until_us = never_us;
-    /// The end of the wait that the observer has heard of.
+    /// The `until_us` of the last wait that was reported to the observer.
     std::int64_t told_us = 0;
     std::int64_t refused_us = 0;
-    /// The digest of the state that the run with this token has left.
+    /// `digest` is that of the checkpoint which the run with the token
+    /// `digest_of` has left.
     std::uint32_t digest = 0;
     std::int64_t digest_of = 0;
-    /// For a store without history: the last run here, and the end of its
-    /// backoff.
+    /// For a store without history: the token of the last run on this member,
+    /// and the end of the backoff after it.
     std::int64_t started = 0;
     moment rests_until = long_ago;
     /// The token of the last run that has failed here.
     std::int64_t failed = 0;
   };
 
-  /// Gets null if there is no record, or if the list has failed.
+  /// Receives a unit's row. The row is null if there is no record, or if the
+  /// list has failed.
   using on_row
     = std::function<void(const backend::row*, const backend::listing&)>;
   using read_queue = std::multimap<std::string, on_row>;
@@ -153,33 +162,37 @@ private:
 
   run_rules rules() const;
 
-  /// Whether it decides about all units, and not only those that have failed.
+  /// Whether the planner decides about all units, and not only about those that
+  /// have failed.
   bool needs_entries() const;
 
-  /// Answers of the store may outlast the SLOT that they were meant for.
+  /// Whether the unit is still known and in this stage. An answer of the store
+  /// may arrive after the unit's SLOT has ended.
   bool is_at(const std::string& id, plan_stage stage) const;
 
   void step(const std::string& id, plan_event event);
-  void look_at(const std::string& id, std::int64_t time_us);
+  void read_again_at(const std::string& id, std::int64_t time_us);
   void wait(const std::string& id, std::int64_t until_us, bool is_watched);
-  void look(const std::string& id);
+  void queue_read(const std::string& id);
   void take(unit& x, const backend::row* record);
 
   void read_next();
   void read_page(const std::shared_ptr<read_queue>& batch,
                  const std::shared_ptr<row_finder>& finder);
 
-  // -- marks.cpp --------------------------------------------------------------
+  // -- history_marks.cpp ------------------------------------------------------
 
-  /// Finds out whether the store would keep a mark. One that it drops would
-  /// look like an attempt to its due rule.
+  /// Finds out with a scratch record whether the store would keep a history
+  /// mark. If the store dropped the mark, its due rule would take the mark's
+  /// grant for an attempt.
   void probe_history();
   void end_probe();
-  void acquire_for_marks();
-  void write_mark(const token& tok, const prior& found);
+  void acquire_for_history_marks();
+  void write_history_mark(const token& tok, const prior& found);
 
-  /// Has the record read again: at once, or with the next poll.
-  void end_mark(const std::string& id, bool at_once);
+  /// Ends the writing of a mark, and has the unit's record read again: at once,
+  /// or with the next poll.
+  void end_history_mark(const std::string& id, bool at_once);
 
   port& io_;
   dispatcher& permits_;
@@ -191,24 +204,25 @@ private:
   std::vector<std::function<void()>> repeats_;
   moment repeat_at_ = not_planned;
   std::map<std::string, entry> entries_;
-  /// The waiting units by `until_us`, and those that are polled meanwhile.
+  /// The waiting units, ordered by `until_us`; and the units whose records are
+  /// polled while they wait.
   std::set<std::pair<std::int64_t, std::string>> alarms_;
   std::set<std::string> watched_;
   moment watch_at_ = long_ago;
   std::size_t rows_read_ = 0;
-  /// Reads under a lease go first.
+  /// The pending reads. Those in `checks_` happen under a lease, and go first.
   read_queue checks_;
-  read_queue looks_;
+  read_queue reads_;
   bool is_reading_ = false;
-  /// The units that need a mark.
-  std::vector<std::string> unmarked_;
+  /// The units for which a history mark is to be written.
+  std::vector<std::string> awaiting_history_mark_;
   std::size_t writing_ = 0;
-  /// The store's clock less ours; absent before its first answer.
+  /// The store's clock minus ours; absent before the store's first answer.
   std::optional<std::int64_t> skew_us_;
   int spoiled_probes_ = 0;
   bool has_probed_ = false;
   bool lacks_history_ = false;
-  /// The store drops each run when the next begins.
+  /// The store drops each run from the history when the next run begins.
   bool drops_history_ = false;
 };
 

@@ -21,7 +21,8 @@ pool::pool(caf::actor_config& cfg, pool_options options)
   : pool_impl::base(cfg),
     permits_(options.max_held,
              [this](const fleet::unit& x) {
-               // It is replaced as after a crash.
+               // After an illegal step, end the SLOT. It is replaced as after a
+               // crash.
                send_exit(slots_[x.index].actor, fail(ec::work_threw));
              }),
     watches_(this), outlives_units_(options.outlives_units) {
@@ -76,7 +77,7 @@ const char* pool::name() const {
 
 pool::behavior_type pool::make_behavior() {
   watches_.add(this, shared_->lease, [this](const caf::error&) {
-    // Without it no slot will ever run again.
+    // Without the LEASE, no slot will ever run again.
     lease_is_gone_ = true;
     if (running_)
       stop(stop_mode::stop);
@@ -137,8 +138,8 @@ void pool::on_exit() {
   scan_.reset();
   agent_.reset();
   io_.reset();
-  // Not an exit message: it would end a SLOT before its worker, or before the
-  // answer to its acquire, and nobody would give back what that brings.
+  // Send slot_stop, and not an exit message. That would end a SLOT before its
+  // worker ends or its acquire is answered, and nobody would release the lease.
   for (auto& x : slots_) {
     if (x.actor)
       post_anon(x.actor, slot_stop{});
@@ -186,7 +187,8 @@ void pool::begin_run() {
 
 void pool::stop(stop_mode how) {
   stopping_ = true;
-  // First, so that the others make room for its units.
+  // The agent stops first, so that the other members make room for this pool's
+  // units.
   if (agent_)
     agent_->stop();
   if (how == stop_mode::now)
@@ -209,7 +211,7 @@ void pool::wind_down(const caf::error& reason) {
   if (running_)
     stop(stop_mode::stop);
   else if (!place_repeats_)
-    quit(reason); // It has never run.
+    quit(reason); // The pool has never run.
   else
     finish_if_all_ended();
 }
@@ -276,7 +278,8 @@ void pool::request_permit(fleet::unit& x) {
 
 void pool::hand_out_permits(std::shared_ptr<semaphore_place> place) {
   obey_agent();
-  // After a run, other waiters have their turn.
+  // Release the semaphore's place after a run, so that other waiters get their
+  // turn. Only an unused place is passed to the next unit.
   if (place
       && (place->is_used || !place->held.window->held() || stopping_
           || !permits_.has_next()))
@@ -359,7 +362,8 @@ void pool::obey(const fleet::orders::revive& order) {
   agent_->follow_trigger(work_id);
 }
 
-// If an observer throws in the slot, CAF 1.1 would end a named sender too.
+// The message has no sender: if an observer throws in the slot, CAF 1.1 would
+// end the sender too.
 void pool::obey(const fleet::orders::recall& x) {
   post_anon(slots_[x.index].actor, slot_recall{ec::lease_held});
 }
@@ -404,7 +408,8 @@ void pool::finish_if_all_ended() {
     result.retired += x.state.phase == unit_phase::retired ? 1 : 0;
     result.dead += x.state.phase == unit_phase::dead ? 1 : 0;
   }
-  // One that has no caller would keep this actor alive after its delivery.
+  // Move the promise out. A promise without a caller would keep this actor
+  // alive even after its delivery.
   auto promise = std::exchange(promise_, {});
   if (lease_is_gone_)
     promise.deliver(gone_error());

@@ -48,46 +48,51 @@ private:
   /// same while its unit is in the pool.
   struct slot_entry {
     slot_impl actor;
-    /// Not empty while it is being removed.
+    /// The calls that wait for this unit's removal. Empty unless it is being
+    /// removed.
     std::vector<std::shared_ptr<removal>> leaving;
-    /// It was added again before its removal had ended.
+    /// The unit was added again before its removal had ended.
     bool returns = false;
-    /// It gets a SLOT once `scan_` has read its record.
+    /// The unit gets a SLOT once `scan_` has read its record.
     bool is_unread = false;
-    /// The scan has found it retired.
+    /// The scan has found the unit retired.
     bool was_retired = false;
-    /// The place of its attempt and its run.
+    /// The place of the semaphore that the unit's current attempt or run uses.
     std::shared_ptr<semaphore_place> place;
   };
 
-  /// In `alarms_`: the pause after a failed request for a place.
+  /// The key in `alarms_` for the pause after a failed request for a place of
+  /// the semaphore.
   static constexpr auto place_alarm = std::numeric_limits<std::uint32_t>::max();
 
   // -- its runs, permits and places: pool.cpp ---------------------------------
 
   caf::result<pool_result> run();
 
-  /// Begins a run that has no units yet.
+  /// Puts the pool into the running state, without starting any unit yet.
   void begin_run();
 
   void stop(stop_mode how);
   void wind_down(const caf::error& reason);
   bool is_hurried() const;
 
-  /// Why it will never run a unit again, if that is so.
+  /// Why the pool will never run a unit again; no error if it still may.
   caf::error why_over() const;
 
-  /// Whether an exit still waits for releases that have outlasted their SLOTs.
+  /// Whether the exiting pool still waits for releases that have outlasted
+  /// their SLOTs.
   bool awaits_releases();
 
   void follow(std::uint32_t index, unit_events::follow report, run_tally tally);
   void on_sleep(const slot_sleeps& x);
   void request_permit(fleet::unit& x);
 
-  /// With a semaphore, each permit takes a place: `place`, or a new one.
+  /// Lets queued units try their leases. With a semaphore, each permit needs
+  /// one of its places: `place`, or a newly requested one.
   void hand_out_permits(std::shared_ptr<semaphore_place> place = nullptr);
 
-  /// The POOL outlasts the release, since its process may end with it.
+  /// Releases a place of the semaphore. The POOL does not end before that
+  /// release, since its process may exit with it.
   void vacate(semaphore_place& place);
 
   void request_place();
@@ -109,13 +114,15 @@ private:
   caf::result<removed_work> remove(const remove_work& request);
   caf::result<replaced_work_ids> replace(const replace_work_ids& request);
 
-  /// Returns `why`, and logs it if nobody will hear of it.
+  /// Returns the error `why`, and logs it if the request has no sender to
+  /// receive it.
   caf::error refuse(caf::error why);
 
-  /// False also for a unit that is on its way out.
+  /// Whether the pool has the unit. False for a unit that is being removed.
   bool has_unit(const std::string& work_id) const;
 
-  /// Adds a unit that it does not have, and enlists it unless it is stopped.
+  /// Adds a unit that the pool does not have, and starts it unless the pool is
+  /// stopped.
   void put(const std::string& work_id);
 
   /// Removes units that are in `permits_`, each named once. Calls `answer` when
@@ -123,13 +130,15 @@ private:
   void withdraw(const std::vector<std::uint32_t>& indexes, stop_mode how,
                 std::function<void(const caf::error&)> answer);
 
-  /// Makes room for another unit.
+  /// Frees the index of a removed unit for reuse.
   void erase(std::uint32_t index);
 
-  /// Makes a unit without a SLOT a part of this run.
+  /// Makes a unit without a SLOT take part in the pool's current run. It gets
+  /// its SLOT at once, or after `scan_` has read its record.
   void enlist(std::uint32_t index);
 
-  /// After the last of several calls of `enlist`.
+  /// Call it after a series of `enlist` calls. It starts the scan of those
+  /// units.
   void end_enlisting();
 
   void on_scan(std::vector<fleet::retired_scan::finding>& found);
@@ -141,33 +150,36 @@ private:
   std::optional<fleet::actor_port<pool_impl>> io_;
   /// Absent if the pool is no member of a fleet.
   std::optional<fleet::agent> agent_;
-  /// Absent unless it skips retired units, and is a member.
+  /// Absent unless the pool skips retired units and is a member of a fleet.
   std::optional<fleet::retired_scan> scan_;
   bool subscribed_ = false;
-  /// Its ticket is set from the request until the next may be made.
+  /// The request for a place of the semaphore. Its ticket is not 0 from the
+  /// time it is sent until another request may be made.
   acquire_request place_request_;
   bool is_place_delayed_ = false;
   std::size_t vacating_ = 0;
-  /// For the releases of places. stop_mode::now gives them up. Null before the
-  /// first run.
+  /// Controls the retries of the releases of places, which stop_mode::now gives
+  /// up. Null before the pool's first run.
   repeats_ptr place_repeats_;
   std::shared_ptr<const slot_options> shared_;
   watches watches_;
   std::vector<slot_entry> slots_;
   /// Indexes without a unit.
   std::vector<std::uint32_t> vacant_;
-  /// The units that have a SLOT or are unread.
+  /// The number of units that have a SLOT or wait for `scan_`.
   std::uint32_t alive_ = 0;
   bool outlives_units_;
   bool running_ = false;
-  /// From a stop until the next run_pool.
+  /// True from a stop until the next run_pool.
   bool stopping_ = false;
-  /// New units have begun this run, and no run_pool has joined it.
+  /// Added units have restarted the idle pool, and no run_pool request waits
+  /// for this run's result.
   bool is_resumed_ = false;
   bool lease_is_gone_ = false;
   /// Set by an exit message.
   caf::error exit_reason_;
-  /// A list may be sent again and again, but is logged only once.
+  /// The last error that `refuse` has logged. A bad list may be sent again and
+  /// again, but is logged only once.
   std::string last_refusal_;
   bool has_asked_for_releases_ = false;
   bool are_releases_over_ = false;

@@ -17,8 +17,9 @@ void complain(const std::string& text) {
   std::fprintf(stderr, "%s\n", text.c_str());
 }
 
-/// Makes the stop token of each run fire with `stop`, without a turn of its
-/// slot: workers that wait for their tokens may occupy the whole scheduler.
+/// Wraps `work`, so that `stop` triggers the stop token of each run directly.
+/// The slots may get no turn to do that, since workers that wait for their
+/// tokens may occupy all threads of the scheduler.
 worker_factory stopped_by(std::stop_token stop, worker_factory work) {
   return [stop = std::move(stop),
           work = std::move(work)](caf::actor_system& sys, assignment job) {
@@ -33,7 +34,7 @@ worker_factory stopped_by(std::stop_token stop, worker_factory work) {
 }
 
 /// Runs a pool until it has ended. `listen` is called with a function that
-/// stops it, and what it returns lives until then.
+/// stops the pool, and its result is kept alive while the pool runs.
 template <class Listen>
 caf::expected<pool_result> run_pool_here(caf::actor_system& sys,
                                          pool_options options, Listen listen) {
@@ -51,13 +52,14 @@ caf::expected<pool_result> run_pool_here(caf::actor_system& sys,
   });
   // No timeout: work may take days.
   auto answer = post(self, run_pool{}).request(*pool, caf::infinite);
-  // An earlier stop found nothing running.
+  // A stop that came before run_pool had no effect, so repeat it.
   if (stopping.stop_requested())
     post_anon(*pool, stop_pool{});
   // NOLINTNEXTLINE(performance-move-const-arg): CAF 1.x needs an rvalue.
   std::move(answer).receive([&](const pool_result& got) { result = got; },
                             [&](const caf::error& why) { result = why; });
-  // It ends after the releases that an outage has delayed.
+  // Wait for the pool's exit, which follows the releases that an outage has
+  // delayed.
   self->send_exit(*pool, caf::exit_reason::user_shutdown);
   self->wait_for(*pool);
   return result;

@@ -17,11 +17,13 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// How long the others get to follow a reload, and a restart.
+// How long the other members get to drop a unit too: after a reload of the
+// list, and after a restart.
 constexpr duration longest_reload = 1min;
 constexpr duration longest_deploy = 1h;
 
-// After so many polls, the rosters show who has got a unit at the same moment.
+// After this many polls, the rosters show whether another member has gained a
+// unit at the moment when this one dropped it.
 constexpr int roster_polls = 2;
 
 constexpr duration audit_page_pause = 20ms;
@@ -69,7 +71,7 @@ void removals::on_removed(const std::string& work_id) {
   }
 }
 
-void removals::on_poll(const look& got) {
+void removals::on_poll(const snapshot& got) {
   const auto& self = how_.self;
   has_finished_ = false;
   if (digests_.empty() || digests_.back() != self.digest)
@@ -82,7 +84,8 @@ void removals::on_poll(const look& got) {
   if (audit_)
     gone_.insert(gone_.end(), news.gone.begin(), news.gone.end());
   queue_unclaimed(news.has_changed);
-  // The others may not have known all that this list has.
+  // Another member may have recorded the removal of a unit without knowing that
+  // this member lists it. So check all listed units again.
   needs_recheck_ |= news.has_removals && !self.roster.empty();
   if (needs_recheck_ && io_.now() >= recheck_at_) {
     needs_recheck_ = false;
@@ -101,7 +104,8 @@ void removals::finish() {
   audit_at_ = not_planned;
   gone_.clear();
   queue_.clear();
-  // Those that lag may be ending at this moment too.
+  // Units that only members with an older list still have are recorded as
+  // removed now, since those members may be ending at this moment too.
   std::erase_if(dropped_, [this](auto& entry) {
     auto& x = entry.second;
     return is_list_in_doubt || x.claimed == claim::foreign
@@ -141,7 +145,8 @@ void removals::note_losses(const std::vector<other_list>& gone) {
   for (const auto& other : gone)
     std::erase_if(dropped_, [&](auto& entry) {
       auto& x = entry.second;
-      // Only a deploy explains a list that was changed by a restart.
+      // If a restart has changed the list, only an orderly exit of the former
+      // members shows a deploy. Otherwise their units are lost, not removed.
       auto is_replaced
         = (is_former_list(other, x) && (x.list == 0 || other.has_left_in_order))
           || other.updated_us < how_.self.started_us;
@@ -163,7 +168,8 @@ void removals::queue_unclaimed(bool have_lists_changed) {
       pos = dropped_.erase(pos);
       continue;
     }
-    // A member that does list the unit takes the mark back.
+    // The wait for a possible claim is limited. A member that does list the
+    // unit takes the recorded removal back.
     auto has_waited
       = x.list == 0 && x.claimed == claim::possible && age > longest_reload;
     if ((x.claimed == claim::none || has_waited) && now >= x.read_at
@@ -184,8 +190,9 @@ void removals::plan_audit(const view& all) {
     if (x.pool != self.pool || x.digest != self.digest || x.list == 0
         || x.started_us >= self.started_us)
       continue;
-    // It goes on with their list, which reloads may have changed. One member
-    // audits that for all.
+    // Adopt the list ID of an older member with the same units, since reloads
+    // may have changed the units behind that ID. One member's audit serves all
+    // of them.
     list_ = x.list;
     is_needed = is_needed && (x.stopping || x.holder_id == self.holder_id);
   }
@@ -195,7 +202,8 @@ void removals::plan_audit(const view& all) {
                         .holder_id = self.holder_id,
                         .started_us = self.started_us,
                         .list = list_});
-  // The first units may be followed by more, and their runs come first.
+  // Start the audit one poll later: more units may be added, and their runs go
+  // first.
   io_.wake_at(audit_at_ = io_.now() + how_.poll);
 }
 
@@ -229,7 +237,7 @@ void removals::end_audit() {
   if (!audit_)
     return;
   predecessors_ = audit_->predecessors();
-  for (auto& x : audit_->take_strays())
+  for (auto& x : audit_->take_dropped_units())
     if (!is_listed(x.work_id))
       dropped_.try_emplace(std::move(x.work_id),
                            dropped{.since = io_.now(), .list = x.list});
@@ -238,7 +246,7 @@ void removals::end_audit() {
   queue_unclaimed(false);
 }
 
-// -- the marks ----------------------------------------------------------------
+// -- the history entries ------------------------------------------------------
 
 void removals::go_on() {
   if (is_working_ || queue_.empty())
@@ -258,7 +266,7 @@ void removals::read_page(const std::shared_ptr<row_finder>& finder,
   io_.list(std::move(query), [this, finder, found = std::move(found)](
                                const backend::listing& page) mutable {
     finder->take(page, [&](const std::string& id, const backend::row* record) {
-      if (needs_mark(id, record, page) && record != nullptr)
+      if (needs_list_update(id, record, page) && record != nullptr)
         found.push_back(*record);
     });
     if (finder->done())
@@ -268,25 +276,27 @@ void removals::read_page(const std::shared_ptr<row_finder>& finder,
   });
 }
 
-bool removals::needs_mark(const std::string& work_id,
-                          const backend::row* record,
-                          const backend::listing& page) {
+bool removals::needs_list_update(const std::string& work_id,
+                                 const backend::row* record,
+                                 const backend::listing& page) {
   auto is_removed = dropped_.contains(work_id);
   if (page.code != ec::none) {
     postpone(work_id, page.code);
     return false;
   }
-  auto is_needed = record != nullptr && (is_removed || is_listed(work_id))
-                   && lacks_list_mark(*record, page.now_us, is_removed);
+  auto is_needed
+    = record != nullptr && (is_removed || is_listed(work_id))
+      && list_status_needs_update(*record, page.now_us, is_removed);
   if (is_needed && is_removed) {
-    // Another pool has taken it over.
-    auto found = list_standing_of(lines_of(*record, page.now_us));
+    // Record no removal if another pool has taken the unit over.
+    auto found = list_status_of(lines_of(*record, page.now_us));
     is_needed = !found.is_of_pool || found.pool == how_.self.pool;
   }
   if (!is_needed) {
     dropped_.erase(work_id);
   } else if (is_held(*record, page.now_us)) {
-    // A run of its own takes a mark back.
+    // Try again later, unless this member is running the unit: that run takes a
+    // recorded removal back by itself.
     if (is_removed || record->holder_id != how_.self.holder_id)
       postpone(work_id, ec::lease_held);
     return false;
@@ -318,7 +328,7 @@ void removals::acquire(rows found) {
     ops.push_back(acquire_listed(x, how_.self.holder_id, how_.ttl));
     ops.back().request = internal::new_request_id(*how_.random);
   }
-  planner_.insist(
+  planner_.execute_with_retries(
     std::move(ops), not_planned,
     [this, found = std::move(found)](auto& grants) { write(found, grants); });
 }
@@ -348,8 +358,8 @@ void removals::write(const rows& found,
   };
   if (ops.empty())
     return end();
-  planner_.insist(std::move(ops), io_.now() + how_.ttl,
-                  [end](auto&) { end(); });
+  planner_.execute_with_retries(std::move(ops), io_.now() + how_.ttl,
+                                [end](auto&) { end(); });
 }
 
 } // namespace leasehold::fleet

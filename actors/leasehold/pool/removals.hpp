@@ -13,14 +13,15 @@
 
 namespace leasehold::fleet {
 
-/// Records that units have left a pool's list, and takes that back for units
-/// that it has (ADR 90). While another member may list a unit, it waits. If
-/// that member then vanishes, the unit is lost and not removed, unless the
-/// member had an older form of this list.
+/// Records in a unit's history that it was taken off the pool's list, and takes
+/// that back for units that the pool lists again (ADR 90). It waits while
+/// another member may still list the unit. If that member then vanishes, the
+/// unit counts as lost and not as removed, unless the member had an older
+/// version of this pool's list.
 class removals {
 public:
   struct settings {
-    /// As the agent keeps it.
+    /// This member's own record, which the agent keeps up to date.
     const member& self;
     duration ttl;
     duration poll;
@@ -29,41 +30,48 @@ public:
 
   removals(port& io, const dispatcher& permits, planner& marks, settings how);
 
-  /// For `member::list`. It is 0 until the pool has units, and then stays.
+  /// The ID of this pool's list, for `member::list`. It is 0 until the pool has
+  /// units, and does not follow later changes of them.
   std::uint32_t list();
 
-  /// For `member::removals`.
+  /// The number of removals recorded, for `member::removals`.
   std::uint32_t count() const {
     return count_;
   }
 
-  /// Meanwhile it records no removals.
+  /// The pool's list of units may be wrong. While this is set, no removals are
+  /// recorded.
   bool is_list_in_doubt = false;
 
-  /// The pool has got a unit, or something may have marked one that it has.
+  /// Has a listed unit's record read, to take back a recorded removal. Call it
+  /// when the unit is added, or when somebody may have declared it removed.
   void recheck(const std::string& work_id);
 
   void on_removed(const std::string& work_id);
 
-  void on_poll(const look& got);
+  void on_poll(const snapshot& got);
 
   void tick();
 
-  /// The pool ends, so it records at once what it can.
+  /// The pool is ending, so the removals that need no further wait are recorded
+  /// at once.
   void finish();
 
-  /// Whether it has removals to record before the pool ends.
+  /// Whether removals are still being recorded, for which an ending pool waits.
   bool is_busy() const {
     return is_working_ && (is_writing_ || !dropped_.empty());
   }
 
 private:
-  /// Whether other members have a unit. The later ones weigh more.
+  /// Whether other members still list a unit that this member has dropped. A
+  /// later value takes precedence over an earlier one.
   enum class claim : std::uint8_t {
     none,
-    /// Their list is a form of this one, and too long for their roster.
+    /// They may list it: they have an older version of this list, and their
+    /// roster is too short to name all units.
     possible,
-    /// It is a form of this one, so they are likely to follow.
+    /// They list it in an older version of this list, so they are likely to
+    /// drop it too.
     lagging,
     foreign,
   };
@@ -72,9 +80,10 @@ private:
   struct dropped {
     moment since{0};
     moment read_at = long_ago;
-    /// The list that had it, if the audit has found it; else 0.
+    /// The ID of the list that had the unit, if the list_audit has found the
+    /// unit; else 0.
     std::uint32_t list = 0;
-    /// Absent until the next poll.
+    /// Whether other members list the unit; absent until the next poll.
     std::optional<claim> claimed = {};
   };
 
@@ -87,7 +96,8 @@ private:
 
   bool is_former_list(const other_list& other, const dropped& x) const;
 
-  /// Gives up the units that these members have taken with them.
+  /// Records no removal for the units that these vanished members still listed,
+  /// since those units are lost and not removed.
   void note_losses(const std::vector<other_list>& gone);
 
   void queue_unclaimed(bool have_lists_changed);
@@ -99,14 +109,15 @@ private:
   void go_on();
   void read_page(const std::shared_ptr<row_finder>& finder, rows found);
 
-  /// Whether the unit gets a mark now.
-  bool needs_mark(const std::string& work_id, const backend::row* record,
-                  const backend::listing& page);
+  /// Whether to write an entry into the unit's history now, saying that it was
+  /// removed or is listed again.
+  bool needs_list_update(const std::string& work_id, const backend::row* record,
+                         const backend::listing& page);
 
   void acquire(rows found);
   void write(const rows& found, const std::vector<backend::outcome>& grants);
 
-  /// Comes back to the unit, unless `why` will last.
+  /// Tries the unit again later, unless the error `why` is permanent.
   void postpone(const std::string& work_id, ec why);
 
   port& io_;
@@ -115,13 +126,14 @@ private:
   settings how_;
   other_lists others_;
   std::map<std::string, dropped> dropped_;
-  /// The units whose records it reads after the next poll, and now.
+  /// The units whose records are to be read: after the next poll, and now.
   std::set<std::string> later_;
   std::set<std::string> queue_;
-  /// The last digests of its own list.
+  /// The last values of this member's `member::digest`, by which older versions
+  /// of its list are recognised.
   std::deque<std::uint64_t> digests_;
   std::optional<list_audit> audit_;
-  /// The lists that have gone before the end of the audit.
+  /// The lists whose members have vanished while the audit was running.
   std::vector<other_list> gone_;
   std::set<std::uint32_t> predecessors_;
   moment audit_at_ = not_planned;

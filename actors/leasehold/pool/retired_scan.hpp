@@ -9,21 +9,22 @@
 
 namespace leasehold::fleet {
 
-/// Reads the records of a pool's new units in pages, so that those which are
-/// retired cost no SLOT, no permit and no acquire. It only saves work: the
-/// acquire of a unit that it misses finds the retirement.
+/// Reads the records of a pool's new units in pages, so that retired units cost
+/// no SLOT, no permit and no acquire. This is only an optimisation: if the scan
+/// misses a retirement, the unit's acquire finds it.
 class retired_scan {
 public:
   struct finding {
     std::string work_id;
-    /// Empty unless the unit is known to be retired.
+    /// The token of the unit's last grant if the unit is known to be retired;
+    /// else empty.
     token retired_with;
   };
 
   /// `tell` gets the findings of each batch, in the order of `add`.
   retired_scan(port& io, std::function<void(std::vector<finding>&)> tell);
 
-  /// For the next batch.
+  /// Adds a unit to the next batch.
   void add(std::string work_id);
 
   /// Begins the next batch, unless one is being read.

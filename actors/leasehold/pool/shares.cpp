@@ -11,7 +11,7 @@ namespace leasehold::fleet {
 namespace {
 
 // Members that start together leave each other room for this long.
-constexpr duration youth = std::chrono::seconds{2};
+constexpr duration startup_grace = std::chrono::seconds{2};
 
 // A round moves half of the surplus, but at least this many units.
 constexpr std::uint32_t least_batch = 4;
@@ -25,7 +25,7 @@ std::optional<std::uint32_t>
 greedy_limit(member_list members, const member& self, std::int64_t now_us) {
   auto has_none = [&](const member* x) {
     return (x->held == 0 && x->room > 0)
-           || now_us - x->started_us < youth.count();
+           || now_us - x->started_us < startup_grace.count();
   };
   // Members without units split the units that become free, even if their
   // holder has died and still counts as a member.
@@ -131,7 +131,8 @@ share_plan plan_share(const view& all, const member& self, share_mode mode,
   plan.members = static_cast<std::uint32_t>(members.size());
   for (auto* x : members)
     plan.epoch = plan.epoch * 1'000'003 + static_cast<std::uint64_t>(x->number);
-  // Even if it sees no others: after an outage their records have lapsed.
+  // A drain applies even if this member sees no others, whose records may
+  // merely have lapsed in an outage.
   if (is_drained(all, self)) {
     --plan.members;
     plan.drained = true;
@@ -144,7 +145,8 @@ share_plan plan_share(const view& all, const member& self, share_mode mode,
   auto portions = divide(self.units, members);
   plan.share = portions[position(members, self)].share;
   plan.epoch = plan.epoch * 1'000'003 + plan.share;
-  // Members with other units cannot do its work for it.
+  // A member whose list no other member has gets a limit of at least 1, since
+  // members with other units cannot do its work.
   auto is_unique
     = std::ranges::count(members, self.digest, &member::digest) == 1;
   if (mode == share_mode::greedy)

@@ -22,15 +22,16 @@ struct portion {
 
 using member_list = std::vector<const member*>;
 
-/// Divides units by weight, capped by `max_held`. What is left goes to the
-/// largest fractions, then to the first members.
+/// Divides units among members by their weights, capped by `max_held`. The
+/// units left after rounding down go to the largest fractions, and on a tie to
+/// the first members.
 std::vector<portion> divide(std::uint32_t units, const member_list& members);
 
 struct share_plan {
   std::uint32_t members = 1;
   std::uint32_t share = 0;
 
-  /// How many units it may take; absent = all it gets.
+  /// How many units this member may take; absent = all that it can get.
   std::optional<std::uint32_t> limit{};
 
   bool drained = false;
@@ -38,15 +39,16 @@ struct share_plan {
   /// How many units the other members with the same units hold.
   std::uint64_t held_by_others = 0;
 
-  /// How many running units it should hand over in this round.
+  /// How many running units this member should hand over in this round.
   std::uint32_t surplus = 0;
 
-  /// Changes when members come or go, or its share changes.
+  /// Changes when members come or go, or when this member's share changes.
   std::uint64_t epoch = 0;
 };
 
-/// `self` takes the place of its own record in `all`. Units go only to members
-/// that have reported since `gave_us`, when it last handed some over.
+/// Computes the share of `self`, which replaces its own record in `all`.
+/// Surplus units go only to members that have updated their records since
+/// `gave_us`, the time of this member's last handover.
 share_plan plan_share(const view& all, const member& self, share_mode mode,
                       std::int64_t gave_us);
 

@@ -19,20 +19,20 @@ namespace {
 
 std::atomic<unsigned> signals_caught{0};
 
-/// Changes whenever the waiting threads have to look. A futex, because a signal
-/// handler may not use atomic::notify_all.
-std::atomic<unsigned> signal_bell{0};
+/// Incremented to wake the waiting threads. It is used as a futex, because a
+/// signal handler may not call atomic::notify_all.
+std::atomic<unsigned> signal_futex{0};
 
-void ring_signal_bell() {
+void wake_signal_waiters() {
   auto saved = errno;
-  ++signal_bell;
-  syscall(SYS_futex, &signal_bell, FUTEX_WAKE_PRIVATE, INT_MAX);
+  ++signal_futex;
+  syscall(SYS_futex, &signal_futex, FUTEX_WAKE_PRIVATE, INT_MAX);
   errno = saved;
 }
 
 void count_signal(int) {
   ++signals_caught;
-  ring_signal_bell();
+  wake_signal_waiters();
 }
 
 void replace_handlers(void (*from)(int), void (*to)(int)) {
@@ -47,7 +47,7 @@ void replace_handlers(void (*from)(int), void (*to)(int)) {
   }
 }
 
-/// The handlers are in place while any of these lives.
+/// The signal handlers are installed while any object of this class lives.
 class signal_claim {
 public:
   signal_claim() {
@@ -76,12 +76,12 @@ stop_signals::stop_signals(std::function<bool()> on_signal) {
   auto wait
     = [fn = std::move(on_signal)](const std::stop_token& stop, unsigned seen,
                                   std::unique_ptr<signal_claim>) {
-        for (auto bell = signal_bell.load(); !stop.stop_requested();
-             bell = signal_bell.load()) {
+        for (auto bell = signal_futex.load(); !stop.stop_requested();
+             bell = signal_futex.load()) {
           auto caught = signals_caught.load();
           if (std::exchange(seen, caught) != caught && !fn())
             return;
-          syscall(SYS_futex, &signal_bell, FUTEX_WAIT_PRIVATE, bell, nullptr);
+          syscall(SYS_futex, &signal_futex, FUTEX_WAIT_PRIVATE, bell, nullptr);
         }
       };
   auto seen = signals_caught.load();
@@ -90,7 +90,7 @@ stop_signals::stop_signals(std::function<bool()> on_signal) {
 
 stop_signals::~stop_signals() {
   thread_.request_stop();
-  ring_signal_bell();
+  wake_signal_waiters();
 }
 
 std::function<bool()> stop_in_steps(caf::actor_system& sys,
@@ -98,7 +98,8 @@ std::function<bool()> stop_in_steps(caf::actor_system& sys,
   return [&sys, stop = std::move(stop),
           first = std::optional<caf::actor_clock::time_point>{}]() mutable {
     auto now = sys.clock().now();
-    // A terminal and a wrapper script may pass on the same signal.
+    // A terminal and a wrapper script may each pass on the same signal, so a
+    // repeat within a second does not count.
     auto is_second = first && now - *first >= std::chrono::seconds{1};
     first = first.value_or(now);
     stop(is_second ? stop_mode::now : stop_mode::stop);

@@ -8,12 +8,13 @@
 
 namespace leasehold::internal {
 
-/// While it lives, TERM, INT and QUIT call a function, on a thread of its own,
-/// instead of ending the process. Signals that the program handles or ignores
-/// are left alone. Any number may live at once.
+/// While this object lives, the signals TERM, INT and QUIT call a function on a
+/// separate thread, instead of ending the process. Signals that the program
+/// handles or ignores are left alone. Any number of these objects may live at
+/// once.
 class stop_signals {
 public:
-  /// Once `on_signal` returns false, the signals are given back.
+  /// Once `on_signal` returns false, this object stops catching the signals.
   explicit stop_signals(std::function<bool()> on_signal);
 
   stop_signals(const stop_signals&) = delete;

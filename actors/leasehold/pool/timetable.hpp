@@ -10,7 +10,8 @@
 
 namespace leasehold::fleet {
 
-/// With its defaults, and within the limits of a duration.
+/// Fills in the defaults of a timetable, and clamps its durations to their
+/// limits.
 inline timetable within_limits(timetable x) {
   constexpr auto zero = duration::zero();
   x.only_triggered = x.only_triggered && !x.schedule;
@@ -24,7 +25,8 @@ inline timetable within_limits(timetable x) {
   return x;
 }
 
-/// Returns whether that has changed anything.
+/// Copies the timetable `x` into a pool's options. Returns whether that has
+/// changed anything.
 inline bool apply_timetable(const timetable& x, options& to, duration& rerun,
                             duration& backoff) {
   auto text = [](auto& times) { return times ? times->text() : std::string{}; };

@@ -11,14 +11,16 @@ namespace leasehold::fleet {
 
 namespace {
 
-// Fewer may be bad luck.
+// Fewer failures than these may be bad luck, and do not count against the
+// member.
 constexpr std::uint32_t least_own_failures = 3;
 constexpr std::size_t least_failed_units = 5;
 constexpr duration success_memory = std::chrono::hours{1};
 // For so long, a member that has left is expected back.
 constexpr duration longest_restart = std::chrono::minutes{5};
 constexpr duration longest_poll = std::chrono::seconds{10};
-// Longer than a day, so that it lasts from one nightly run to the next.
+// How long a member's own failures count against it. It is longer than a day,
+// so that it lasts from one nightly run to the next.
 constexpr duration blame_memory = std::chrono::hours{26};
 constexpr duration least_sound_run = std::chrono::minutes{1};
 constexpr std::size_t most_units_of_peer = 100'000;
@@ -48,13 +50,13 @@ void track_record::on_read(const std::string& work_id, const unit_past& past,
     return;
   auto has_failed_elsewhere
     = past.failed_us != 0 && past.last->holder_id != holder_id;
-  if (past.mended == pos->second)
-    ++streak_.mended;
+  if (past.succeeded_elsewhere == pos->second)
+    ++streak_.succeeded_elsewhere;
   if (has_failed_elsewhere && past.last->note.is_unstarted)
     streak_.unstarted.erase(work_id);
   if (has_failed_elsewhere)
     streak_.also_failed_on[work_id] = past.last->holder_id;
-  if (past.mended >= pos->second || is_success(past.last->ending))
+  if (past.succeeded_elsewhere >= pos->second || is_success(past.last->ending))
     forget(work_id);
 }
 
@@ -65,19 +67,20 @@ bool track_record::is_succeeding() const {
 void track_record::review_peers(const view& all, const member& self,
                                 duration elapsed) {
   auto known = std::exchange(rosters_, {});
-  for (auto& [holder, x] : twins_)
+  for (auto& [holder, x] : equal_peers_)
     x.away_for += elapsed;
-  std::erase_if(twins_,
+  std::erase_if(equal_peers_,
                 [](auto& x) { return x.second.away_for >= longest_restart; });
   for (auto& x : all.members) {
     if (x.holder_id == self.holder_id || !are_peers(x, self) || x.drained)
       continue;
     if (x.own_failures != 0) {
-      twins_.erase(x.holder_id);
+      equal_peers_.erase(x.holder_id);
     } else if (x.digest == self.digest
                || (!x.roster.empty() && !is_whole_roster(x.roster))) {
-      // An older record may be that of this process's predecessor.
-      twins_[x.holder_id]
+      // A record that was last written before this member started may be that
+      // of its own previous process, so it expires at the next review.
+      equal_peers_[x.holder_id]
         = {x.updated_us >= self.started_us ? duration{0} : longest_restart,
            x.is_succeeding};
     } else if (auto node = known.extract(x.digest)) {
@@ -91,7 +94,7 @@ void track_record::review_peers(const view& all, const member& self,
 
 std::size_t track_record::failed_only_here() const {
   std::set<std::string_view> sound;
-  for (auto& [holder, x] : twins_)
+  for (auto& [holder, x] : equal_peers_)
     if (x.is_succeeding)
       sound.insert(holder);
   if (sound.empty())
@@ -103,20 +106,23 @@ std::size_t track_record::failed_only_here() const {
 }
 
 void track_record::review(const view& all, const member& self, moment now) {
-  // During an outage of the store, nobody is away.
+  // An outage of the store does not count as time for which the other members
+  // were away.
   auto elapsed = std::min(now - std::exchange(reviewed_at_, now), longest_poll);
   auto is_seen = std::ranges::count(all.members, self.id, &member::id) > 0;
   review_peers(all, self, is_seen ? elapsed : duration{0});
   auto has_peers
-    = !twins_.empty() || std::ranges::any_of(all.members, [&](auto& x) {
+    = !equal_peers_.empty() || std::ranges::any_of(all.members, [&](auto& x) {
         return x.holder_id != self.holder_id && are_peers(x, self);
       });
-  // The others may be too busy to show in time that these units are well.
+  // Units that have failed only here count too, since the other members may be
+  // too busy to prove in time that those units can succeed.
   auto failed = is_succeeding() ? 0 : failed_only_here();
   auto count = static_cast<std::uint32_t>(
-    streak_.mended
-    + std::max(streak_.mended + failed >= least_failed_units ? failed : 0,
-               has_peers ? streak_.unstarted.size() : 0));
+    streak_.succeeded_elsewhere
+    + std::max(
+      streak_.succeeded_elsewhere + failed >= least_failed_units ? failed : 0,
+      has_peers ? streak_.unstarted.size() : 0));
   own_failures_
     = count >= least_own_failures && now - streak_.failed_at < blame_memory
         ? count
@@ -124,7 +130,7 @@ void track_record::review(const view& all, const member& self, moment now) {
 }
 
 bool track_record::has_other_member(const std::string& work_id) const {
-  return !twins_.empty() || std::ranges::any_of(rosters_, [&](auto& x) {
+  return !equal_peers_.empty() || std::ranges::any_of(rosters_, [&](auto& x) {
     return x.second.contains(work_id);
   });
 }

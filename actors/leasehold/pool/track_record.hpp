@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/fleet/look.hpp"
+#include "leasehold/fleet/snapshot.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/view.hpp"
 
@@ -22,13 +22,15 @@ public:
     streak_ = {};
   }
 
-  /// A run that has far outlasted the failures is as good as a success.
+  /// Call it for a run that is still going on. One that has lasted far longer
+  /// than the failed runs counts as a success.
   void on_running(moment began, moment now);
 
   /// See member::is_succeeding.
   bool is_succeeding() const;
 
-  /// Learns how others have fared with a unit.
+  /// Learns from a unit's history whether it has since failed or succeeded on
+  /// other members.
   void on_read(const std::string& work_id, const unit_past& past,
                const std::string& holder_id);
 
@@ -43,7 +45,8 @@ public:
     streak_.unstarted.erase(work_id);
   }
 
-  /// After each poll.
+  /// Call it after each poll. It judges anew whether the failures are this
+  /// member's own fault.
   void review(const view& all, const member& self, moment now);
 
   /// See member::own_failures.
@@ -52,49 +55,53 @@ public:
   }
 
   bool takes_work_last() const {
-    return own_failures_ != 0 && !(twins_.empty() && rosters_.empty());
+    return own_failures_ != 0 && !(equal_peers_.empty() && rosters_.empty());
   }
 
   moment failed_at() const {
     return streak_.failed_at;
   }
 
-  /// Whether a sound member has the unit too, and takes work.
+  /// Whether a healthy member lists the unit too, and takes work.
   bool has_other_member(const std::string& work_id) const;
 
 private:
-  /// The failures since the last success here.
+  /// The failures on this member since its last success.
   struct streak {
-    /// Of the last failed run of each unit that has not succeeded since.
+    /// By work ID, the token of the last failed run of each unit that has not
+    /// succeeded since.
     std::map<std::string, std::int64_t> tokens;
-    /// The other member on which such a unit has failed last.
+    /// By work ID, the other member on which one of those units has failed
+    /// last.
     std::map<std::string, std::string> also_failed_on;
-    /// How many of those runs others have made up for.
-    std::uint32_t mended = 0;
+    /// How many of those failed runs were followed by a success on another
+    /// member.
+    std::uint32_t succeeded_elsewhere = 0;
     /// The units that could not start.
     std::set<std::string> unstarted;
     duration longest{0};
     moment failed_at = long_ago;
   };
 
-  struct twin {
+  struct equal_peer {
     duration away_for{0};
     bool is_succeeding = false;
   };
 
   void review_peers(const view& all, const member& self, duration elapsed);
 
-  /// How many units have failed here, and on no member that is succeeding. 0
-  /// without such a member.
+  /// How many units have failed here, but on no member whose runs are
+  /// succeeding. 0 if there is no such member.
   std::size_t failed_only_here() const;
 
   streak streak_;
   moment succeeded_at_ = long_ago;
   std::uint32_t own_failures_ = 0;
-  /// The sound members that have the same units, or too many to name them.
-  std::map<std::string, twin, std::less<>> twins_;
+  /// By holder ID, the healthy members that have the same units as this one, or
+  /// more units than their roster can name.
+  std::map<std::string, equal_peer, std::less<>> equal_peers_;
   moment reviewed_at_{0};
-  /// The units of the other sound members, by their digests.
+  /// The work IDs of the remaining healthy members, by `member::digest`.
   std::map<std::uint64_t, std::set<std::string>> rosters_;
 };
 

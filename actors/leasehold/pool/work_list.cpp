@@ -105,7 +105,7 @@ bool pool::has_unit(const std::string& work_id) const {
 void pool::put(const std::string& work_id) {
   if (auto pos = permits_.index_of.find(work_id);
       pos != permits_.index_of.end()) {
-    // It is on its way out.
+    // The unit is being removed. It starts again when that removal has ended.
     slots_[pos->second].returns = true;
     return;
   }
@@ -119,7 +119,8 @@ void pool::put(const std::string& work_id) {
   }
   permits_.units[index]
     = {&permits_.index_of.emplace(work_id, index).first->first, index};
-  // All its other units have ended, and so has their run.
+  // The pool has run before, and became idle because all its units ended. The
+  // new unit restarts it.
   if (!running_ && !stopping_ && place_repeats_) {
     begin_run();
     is_resumed_ = true;
@@ -195,7 +196,8 @@ void pool::on_scan(std::vector<fleet::retired_scan::finding>& found) {
   end_enlisting();
 }
 
-/// Not before it knows its units, which decide who its peers are.
+/// Starts the agent. That must wait until the pool knows its units, which
+/// decide which members are its peers.
 void pool::start_agent() {
   if (agent_ && agent_->has_finished() && running_ && !stopping_)
     agent_->start();

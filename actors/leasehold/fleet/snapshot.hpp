@@ -15,15 +15,16 @@ inline constexpr moment not_planned = moment::max();
 
 /// One read of the fleet's records, which the pools and runners of a process
 /// share. It may have failed.
-struct look {
-  /// Counts from 1. Each look begins after the one before has ended.
+struct snapshot {
+  /// Counts from 1. The read of each snapshot begins after that of the previous
+  /// one has ended.
   std::uint64_t serial = 0;
   moment began{0};
   moment ended{0};
   bool has_members = false;
   backend::listing records;
   view all;
-  /// See `leftovers`.
+  /// The records that can be deleted: see `leftovers`.
   std::vector<token> stale;
 };
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/entities/complaints.hpp"
+#include "leasehold/entities/trouble_reporter.hpp"
 
 #include <utility>
 #include <vector>
@@ -8,12 +8,12 @@ namespace leasehold::internal {
 
 namespace {
 
-constexpr duration complaint_ttl = std::chrono::minutes{2};
-constexpr duration complaint_interval = std::chrono::seconds{30};
+constexpr duration trouble_report_ttl = std::chrono::minutes{2};
+constexpr duration trouble_report_interval = std::chrono::seconds{30};
 
 } // namespace
 
-shard_complaints::shard_complaints(fleet::port& io,
+trouble_reporter::trouble_reporter(fleet::port& io,
                                    const entity_options& options,
                                    std::string holder_id)
   : io_(io), type_(options.type), holder_id_(std::move(holder_id)),
@@ -21,16 +21,18 @@ shard_complaints::shard_complaints(fleet::port& io,
   // nop
 }
 
-void shard_complaints::raise(std::uint32_t shard,
-                             const fleet::shard_complaint& what) {
+void trouble_reporter::report(std::uint32_t shard,
+                              const fleet::trouble_report& what) {
   using backend::operation;
   auto& x = all_[shard];
   if (io_.now() < x.repeat_at)
     return;
-  x.repeat_at = io_.now() + complaint_interval;
-  // The record of such a singleton would look like that of another type.
+  x.repeat_at = io_.now() + trouble_report_interval;
+  // A singleton with ":" or "#" in its work ID gets no record, whose name would
+  // seem to belong to another type.
   auto has_record = type_.find_first_of(":#") == type_.npos;
-  // `reach` takes no observer, so its user could not turn the log off.
+  // A singleton's trouble is logged only if it has no record. `reach` takes no
+  // observer, so its user could not turn the log off.
   if (what.work_id != type_ || !has_record)
     observer_->on_entity_failed(what.work_id, ec::not_delivered, what.problem);
   if (!has_record)
@@ -39,8 +41,9 @@ void shard_complaints::raise(std::uint32_t shard,
   std::vector<operation> ops;
   if (!x.tok.empty())
     ops.push_back(operation::forget(std::exchange(x.tok, {})));
-  // It is refused while another process complains, which is enough.
-  ops.push_back(operation::acquire(work_id, holder_id_, complaint_ttl));
+  // The acquire fails while another process has a report on this shard. One
+  // report is enough.
+  ops.push_back(operation::acquire(work_id, holder_id_, trouble_report_ttl));
   io_.execute(
     std::move(ops), [this, shard, work_id, state = encode(what)](auto& got) {
       if (!got.back().ok())
@@ -51,12 +54,12 @@ void shard_complaints::raise(std::uint32_t shard,
       if (is_withdrawn)
         withdraw(shard);
       else
-        io_.execute({operation::checkpoint(tok, complaint_ttl, state)},
+        io_.execute({operation::checkpoint(tok, trouble_report_ttl, state)},
                     [](auto&) {});
     });
 }
 
-void shard_complaints::withdraw(std::uint32_t shard) {
+void trouble_reporter::withdraw(std::uint32_t shard) {
   if (auto node = all_.extract(shard); node && !node.mapped().tok.empty())
     io_.execute({backend::operation::forget(node.mapped().tok)}, [](auto&) {});
 }

@@ -11,20 +11,22 @@
 
 namespace leasehold::internal {
 
-/// Tells the operator of shards that are held, and yet fail requests: in this
-/// process's log, and in a record that `check` and the metrics read.
-class shard_complaints {
+/// Tells the operator of shards that are held and yet fail requests. It reports
+/// them in this process's log, and in a record that `leasehold check` and the
+/// metrics read.
+class trouble_reporter {
 public:
-  shard_complaints(fleet::port& io, const entity_options& options,
+  trouble_reporter(fleet::port& io, const entity_options& options,
                    std::string holder_id);
 
-  /// The record lasts for a minute or two after the last call.
-  void raise(std::uint32_t shard, const fleet::shard_complaint& what);
+  /// Reports trouble with a shard. The record lasts for a minute or two after
+  /// the last call.
+  void report(std::uint32_t shard, const fleet::trouble_report& what);
 
   void withdraw(std::uint32_t shard);
 
 private:
-  struct raised {
+  struct open_report {
     token tok;
     fleet::moment repeat_at = fleet::long_ago;
   };
@@ -33,7 +35,7 @@ private:
   std::string type_;
   std::string holder_id_;
   pool_observer_ptr observer_;
-  std::map<std::uint32_t, raised> all_;
+  std::map<std::uint32_t, open_report> all_;
 };
 
 } // namespace leasehold::internal

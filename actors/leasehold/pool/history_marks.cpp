@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How the planner writes marks: lines of a history for which no work runs.
+// How the planner writes history marks. A mark is an entry in a unit's history
+// for which no work has run, such as a skipped due time.
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/pool/planner.hpp"
 #include "leasehold/protocol/call_repeats.hpp"
@@ -37,7 +38,8 @@ void planner::probe_history() {
           = code == ec::lease_held || (code == ec::none && !has_past);
         has_probed_ = !is_outage(code) && !is_outage(got.code)
                       && (!is_spoiled || ++spoiled_probes_ == most_probes);
-        // A node hides the history of such a record.
+        // A node hides the history of a member record and returns "", which
+        // proves nothing.
         for (auto& x : got.rows)
           if (has_past && x.history != "")
             drops_history_ = past_of(x, got.now_us).lines == 0;
@@ -52,14 +54,15 @@ void planner::probe_history() {
 void planner::end_probe() {
   --writing_;
   if (!has_probed_ || drops_history_)
-    for (auto& id : std::exchange(unmarked_, {}))
-      end_mark(id, has_probed_);
+    for (auto& id : std::exchange(awaiting_history_mark_, {}))
+      end_history_mark(id, has_probed_);
   tick();
   read_next();
 }
 
-void planner::insist(std::vector<backend::operation> ops, moment until,
-                     const port::on_outcomes& then) {
+void planner::execute_with_retries(std::vector<backend::operation> ops,
+                                   moment until,
+                                   const port::on_outcomes& then) {
   auto sent = ops;
   io_.execute(std::move(sent), [this, ops = std::move(ops), until,
                                 then](auto& outcomes) mutable {
@@ -73,59 +76,60 @@ void planner::insist(std::vector<backend::operation> ops, moment until,
     for (auto& op : ops)
       op.repeat |= op.kind == backend::op_kind::release;
     repeats_.emplace_back(
-      [this, ops, until, then] { insist(ops, until, then); });
+      [this, ops, until, then] { execute_with_retries(ops, until, then); });
     io_.wake_at(repeat_at_ = std::min(repeat_at_, io_.now() + mark_retry));
   });
 }
 
-void planner::acquire_for_marks() {
+void planner::acquire_for_history_marks() {
   if (is_stopping)
-    unmarked_.clear();
-  // The records of the other units tell whether the batch had begun.
+    awaiting_history_mark_.clear();
+  // With `missed: skip`, wait for the pending reads first. The records of the
+  // other units tell whether the runs for this due time had begun in time.
   auto awaits_reads = how_.has_queue && how_.pool.missed == missed_mode::skip
-                      && !looks_.empty();
-  if (unmarked_.empty() || writing_ > 0 || awaits_reads)
+                      && !reads_.empty();
+  if (awaiting_history_mark_.empty() || writing_ > 0 || awaits_reads)
     return;
   if (!has_probed_)
     return probe_history();
   std::vector<backend::operation> ops;
-  for (; !unmarked_.empty() && ops.size() < marks_at_once;
-       unmarked_.pop_back()) {
-    auto& op = ops.emplace_back(
-      backend::operation::acquire(unmarked_.back(), how_.holder_id, how_.ttl));
+  for (; !awaiting_history_mark_.empty() && ops.size() < marks_at_once;
+       awaiting_history_mark_.pop_back()) {
+    auto& op = ops.emplace_back(backend::operation::acquire(
+      awaiting_history_mark_.back(), how_.holder_id, how_.ttl));
     op.request = internal::new_request_id(*how_.random);
-    // A retired unit gets no marks.
+    // This makes the acquire fail for a retired unit, which must get no marks.
     op.exit = exit_mode::retired;
     if (auto pos = entries_.find(op.work_id);
         pos != entries_.end() && pos->second.asked_us != 0)
       op.due = pos->second.rule;
   }
   writing_ = ops.size();
-  insist(ops, not_planned,
-         [this, ops](std::vector<backend::outcome>& outcomes) {
-           for (std::size_t i = 0; i < ops.size(); ++i) {
-             auto& id = ops[i].work_id;
-             if (auto& got = outcomes[i]; got.ok()) {
-               write_mark(internal::token_access::make(id, how_.holder_id,
-                                                       got.number, 0),
-                          got.previous);
-               continue;
-             }
-             --writing_;
-             if (!entries_.contains(id))
-               continue;
-             auto is_over
-               = outcomes[i].code == ec::not_due && outcomes[i].expires_us == 0;
-             if (is_over && outcomes[i].also != ec::retire)
-               entries_[id].refused_us = ops[i].due.at_us;
-             end_mark(id, is_over);
-           }
-           read_next();
-           tick();
-         });
+  execute_with_retries(
+    ops, not_planned, [this, ops](std::vector<backend::outcome>& outcomes) {
+      for (std::size_t i = 0; i < ops.size(); ++i) {
+        auto& id = ops[i].work_id;
+        if (auto& got = outcomes[i]; got.ok()) {
+          write_history_mark(
+            internal::token_access::make(id, how_.holder_id, got.number, 0),
+            got.previous);
+          continue;
+        }
+        --writing_;
+        if (!entries_.contains(id))
+          continue;
+        auto is_over
+          = outcomes[i].code == ec::not_due && outcomes[i].expires_us == 0;
+        if (is_over && outcomes[i].also != ec::retire)
+          entries_[id].refused_us = ops[i].due.at_us;
+        end_history_mark(id, is_over);
+      }
+      read_next();
+      tick();
+    });
 }
 
-void planner::write_mark(const token& tok, const prior& found) {
+void planner::write_history_mark(const token& tok, const prior& found) {
   internal::slot_asks grant{.number = tok.number(),
                             .state = state_digest(found.state),
                             .is_new = found.exit == exit_mode::none};
@@ -136,8 +140,9 @@ void planner::write_mark(const token& tok, const prior& found) {
         plan = plan_run(rules(), facts_of(*x, record, &grant));
       plan.note.list = how_.list();
       auto is_needed = plan.act == next_run::action::mark;
-      insist(
-        {is_needed ? mark(tok, exit, plan.note) : internal::undo(tok, exit)},
+      execute_with_retries(
+        {is_needed ? release_with_history_mark(tok, exit, plan.note)
+                   : internal::undo(tok, exit)},
         io_.now() + std::min(how_.ttl, internal::longest_release_wait),
         [this, tok, note = plan.note](auto& outcomes) mutable {
           --writing_;
@@ -149,14 +154,14 @@ void planner::write_mark(const token& tok, const prior& found) {
               note.ending = run_ending::quarantined;
             how_.observer->on_slot_gave_up(tok, note);
           }
-          end_mark(tok.work_id(), is_written);
+          end_history_mark(tok.work_id(), is_written);
           tick();
           read_next();
         });
     });
 }
 
-void planner::end_mark(const std::string& id, bool at_once) {
+void planner::end_history_mark(const std::string& id, bool at_once) {
   if (is_at(id, plan_stage::marking))
     wait(id, at_once ? 0 : never_us, true);
 }
