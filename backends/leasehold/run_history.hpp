@@ -17,7 +17,7 @@ namespace leasehold {
 struct run_record {
   std::string holder_id = {};
 
-  /// Its fencing token.
+  /// The fencing token of the run.
   std::int64_t number = 0;
 
   run_ending ending = run_ending::running;

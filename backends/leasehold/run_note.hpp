@@ -163,7 +163,7 @@ struct run_note {
   /// How the run ended. Set only if the store's record would mislead.
   run_ending ending = run_ending::running;
 
-  /// The result of the run's command.
+  /// How the run's command ended: its exit code, or the signal that killed it.
   std::optional<std::int32_t> exit_code = {};
   std::int32_t signal = 0;
 

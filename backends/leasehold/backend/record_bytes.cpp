@@ -46,7 +46,7 @@ bool read_value(std::string_view text, T& x) {
     auto got = std::from_chars(text.data(), text.data() + text.size(), x);
     return got.ec == std::errc{} && got.ptr == text.data() + text.size();
   } else {
-    // An empty state is no state.
+    // An empty field leaves the default, so an empty state reads as no state.
     if (!text.empty())
       x = std::string{text};
     return true;

@@ -13,7 +13,7 @@
 namespace leasehold::internal::etcd {
 
 struct key_names {
-  /// Ends with a slash.
+  /// The prefix of all keys of the store, which ends with a slash.
   std::string prefix;
 
   std::string lease(const std::string& work_id) const {
@@ -85,7 +85,7 @@ inline std::int64_t offset_for(std::int64_t token,
   return token - token_at(revision + 1, 0, 0);
 }
 
-/// JSON carries tokens exactly up to 2^53.
+/// Keeps tokens below 2^53, up to which JSON carries numbers exactly.
 inline constexpr std::int64_t highest_token_offset = 8'000'000'000'000'000;
 
 /// Parses the key `token-offset`, which also holds the seal of the store. A

@@ -59,7 +59,7 @@ struct cluster : cluster_settings {
   std::atomic<std::uint64_t> identity{0};
 };
 
-/// What tells one store from another.
+/// The values that tell one store from another.
 struct store_fingerprint {
   /// etcd's own ID. It is not enough alone: separate servers that were started
   /// with the defaults have the same one.
@@ -90,6 +90,7 @@ public:
   bool visit_as(const member& own, socket_deadline end, int stop);
 
   /// Reads `fingerprint` after a login that no other session shares.
+  /// Sends one request, and returns the reply.
   /// @throws call_failed
   void visit_with_new_login();
 

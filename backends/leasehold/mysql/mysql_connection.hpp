@@ -183,7 +183,7 @@ private:
 
   mysql_reply lost(bool sent, std::string_view what, unsigned number = 0);
 
-  /// The reply for the connection's last error.
+  /// Builds the reply for the connection's last error.
   mysql_reply failed(std::size_t position);
 
   mysql_reply start_session(limit_clock::time_point end);

@@ -40,7 +40,7 @@ public:
     text_ += '"';
   }
 
-  /// Only for text that needs no escaping.
+  /// Adds a string as it is, so it must need no escaping in JSON.
   void add_word(std::string_view word) {
     text_ += ",\"";
     text_ += word;

@@ -62,7 +62,8 @@ public:
   }
 
   void write(std::span<const named_record> all, bool) override {
-    // Half of the smallest max_allowed_packet in use.
+    // The size of a packet: half of the smallest max_allowed_packet that
+    // servers commonly have.
     constexpr std::size_t packet_bytes = 512 << 10;
     std::string rows;
     for (auto& x : all) {

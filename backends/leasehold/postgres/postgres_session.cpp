@@ -112,7 +112,7 @@ PGconn* start_connecting(const std::string& uri, int others) {
       std::rotate(list->begin(),
                   list->begin() + static_cast<std::ptrdiff_t>(first),
                   list->end());
-  // The last value of a duplicate key wins.
+  // These override the values in the URI, which libpq expands from "dbname".
   const char* keys[] = {"dbname", "host", "hostaddr", "port", nullptr};
   const std::string values[] = {uri, join(all.hosts, ","),
                                 join(all.addresses, ","), join(all.ports, ",")};
@@ -134,7 +134,8 @@ refusal refusal_in(std::string_view text) {
     if (pos == line.npos || line.substr(pos + 3 + code_size, 2) != ": ")
       continue;
     auto code = line.substr(pos + 3, code_size);
-    // PgBouncer has this code for all of its errors.
+    // PgBouncer reports all its errors as 08P01, so only the text shows a
+    // refused login.
     if (code == "08P01" && line.ends_with("authentication failed"))
       code = "28P01";
     // If the server has too many connections, libpq tries again without TLS.

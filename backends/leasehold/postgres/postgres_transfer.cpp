@@ -67,7 +67,8 @@ public:
     arrays.emplace_back(pg_type::text).add(std::string_view{known_seal_});
     run(replaces ? "import replacing" : "import",
         parameters::of_arrays(arrays));
-    // Under another seal, it has written nothing.
+    // If another command has changed the seal, the statement has written
+    // nothing.
     require_seal(read_seal() == known_seal_);
   }
 

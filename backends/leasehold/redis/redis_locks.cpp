@@ -89,14 +89,14 @@ protected:
     if (verb == lock_verb::sweep)
       return {};
     // Rounded up to milliseconds, plus one for the millisecond in progress.
-    auto is_permanent = std::max<std::int64_t>(
+    auto lasts = std::max<std::int64_t>(
       1, std::chrono::ceil<milliseconds>(ttl).count() + 1);
     redis_words keys;
     redis_words words;
     words.add(verb == lock_verb::claim    ? "claim"
               : verb == lock_verb::extend ? "extend"
                                           : "remove");
-    words.add(is_permanent);
+    words.add(lasts);
     for (auto& call : calls) {
       keys.add(prefix_ + call.name);
       words.add(call.owner);

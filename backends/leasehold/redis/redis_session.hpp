@@ -21,7 +21,7 @@ namespace leasehold::internal {
 /// is one. The second result is the error of a server that is out of memory.
 struct redis_script {
   enum class kind : std::uint8_t {
-    /// Waits for no replica.
+    /// The script's answer does not wait for any replica.
     unconfirmed,
     /// The answer counts only once the replicas have all that the script read
     /// and wrote.

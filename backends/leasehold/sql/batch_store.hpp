@@ -229,7 +229,7 @@ protected:
 
   table_format format_;
 
-  // The call in progress.
+  // The state of the call in progress.
   call_deadline deadline_;
   std::span<const operation> ops_;
   std::vector<outcome> results_;

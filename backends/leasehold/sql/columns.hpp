@@ -24,7 +24,7 @@ inline constexpr auto column_names = std::to_array<std::string_view>(
    // Columns that statements compute.
    "ord", "answer", "now", "is_replica", "found", "deleted", "count", "sum",
    "owner", "connection_id", "is_overdue",
-   // Counters, the catalog and the server.
+   // Columns of the queries about counters, the catalog and the server.
    "name", "last_number", "highest", "is_behind", "implausible", "type",
    "is_key", "has_sequence", "engine", "action", "privilege", "denied_user",
    "always_grows", "cache_size", "is_logged", "is_outdated", "pid", "fsync",

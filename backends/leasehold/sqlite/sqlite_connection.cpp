@@ -20,7 +20,7 @@ namespace leasehold::internal {
 namespace {
 
 std::string_view last_part(std::string_view text) {
-  // SOCI prefixes the name of its function.
+  // SOCI starts its messages with the name of its function, which is removed.
   constexpr std::string_view separator = "::";
   if (auto pos = text.find(separator); pos != std::string_view::npos)
     if (auto end = text.find(": ", pos); end != std::string_view::npos)

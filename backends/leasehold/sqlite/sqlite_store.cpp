@@ -439,7 +439,7 @@ private:
   sqlite_clock clock_;
   table_format format_;
 
-  // The call in progress.
+  // The state of the call in progress.
   limit_clock::time_point end_;
   bool detects_format_ = false;
   bool in_commit_ = false;

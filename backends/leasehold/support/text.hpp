@@ -66,13 +66,13 @@ std::string join(const std::vector<std::string>& parts,
 /// Appends two lower-case hex digits per byte.
 void append_hex(std::string& to, std::string_view bytes);
 
-/// Two lower-case hex digits per byte.
+/// Encodes each byte as two lower-case hex digits.
 std::string to_hex(std::string_view bytes);
 
 /// The reverse of `to_hex`. Other characters give arbitrary bytes.
 std::string from_hex(std::string_view digits);
 
-/// Sixteen lower-case hex digits.
+/// Formats `value` as sixteen lower-case hex digits.
 std::string hex_digits(std::uint64_t value);
 
 /// One byte as URLs escape it: "%2F".

@@ -73,7 +73,7 @@ public:
   /// Adds a parameter to the URL for messages.
   void show(const std::string& key, std::string_view value);
 
-  /// "USER:***@", or as much of it as the URL has.
+  /// The login for a message: "USER:***@", or as much of it as the URL has.
   std::string shown_user() const;
 
   /// The URL for messages: `start` and the parameters.
