@@ -7,7 +7,7 @@ target_sources(leasehold_c PUBLIC FILE_SET HEADERS FILES leasehold.h)
 target_link_libraries(leasehold_c PRIVATE $<BUILD_INTERFACE:OpenSSL::Crypto>
   $<BUILD_INTERFACE:leasehold::network> $<BUILD_INTERFACE:leasehold_warnings>)
 
-# It is never unloaded, since its threads may outlive a dlclose.
+# The library is never unloaded, since its threads may outlive a dlclose.
 set(exports "${CMAKE_CURRENT_SOURCE_DIR}/exports.map")
 target_link_options(leasehold_c PRIVATE LINKER:--exclude-libs,ALL
   "LINKER:--version-script=${exports}" LINKER:-z,nodelete LINKER:--as-needed)

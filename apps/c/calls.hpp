@@ -33,7 +33,8 @@ struct client_state {
   std::shared_ptr<stop_count> stops = std::make_shared<stop_count>(0);
 };
 
-// An array, so that a report needs no memory, and works during `exit`.
+// The text of leasehold_message. It is a plain array, so that reporting an
+// error allocates no memory and still works during `exit`.
 inline thread_local char last_message[2048];
 
 inline int report(ec code, const char* why) noexcept {
@@ -42,7 +43,8 @@ inline int report(ec code, const char* why) noexcept {
                                                             : code);
 }
 
-/// Defers pthread_cancel, which aborts the process where no exception may pass.
+/// Defers pthread_cancel while it lives. A cancellation unwinds the stack,
+/// which would abort the process in a `noexcept` function.
 class no_cancellation {
 public:
   no_cancellation() noexcept {
@@ -60,7 +62,7 @@ private:
   int former_ = PTHREAD_CANCEL_ENABLE;
 };
 
-/// The body of a C function.
+/// Runs the body of a C function, and turns its exceptions into error codes.
 template <class F>
 int guarded(F body) noexcept {
   no_cancellation scope;
@@ -90,7 +92,8 @@ T& output(const char* name, T* place) {
   return *place = T{};
 }
 
-/// A struct of options, which may be null.
+/// Copies the caller's struct of options after checking its `size` field.
+/// `given` may be null, which selects the defaults.
 template <class T>
 T sized(const char* name, const T* given,
         std::initializer_list<std::size_t> former_sizes = {}) {
@@ -121,7 +124,8 @@ inline duration seconds(const char* name, double given, duration if_zero = {}) {
   return given > 0 ? std::chrono::ceil<duration>(real_seconds{given}) : if_zero;
 }
 
-/// The name of a value, which stays valid until the process ends.
+/// Returns the name of an enumerator, as a string that stays valid until the
+/// process ends.
 template <auto Last>
 const char* name_of(decltype(Last) value) {
   static const auto* const names = [] {

@@ -80,7 +80,8 @@ call_state begin_close(leasehold_client* client) {
   result.after_step = [entry](auto& got) {
     if (got) {
       closings::remove(entry);
-      got = prior{}; // It is closed, whatever became of its releases.
+      // The client is closed, even if some of its releases have failed.
+      got = prior{};
     }
   };
   return result;
@@ -101,13 +102,15 @@ bool await_open_and_closed_clients() {
 void await_all_releases() {
   auto goes_on = await_open_and_closed_clients();
   // The sessions of a closed client must not connect while `exit` frees
-  // OpenSSL. This thread may have lost its thread-local objects by now.
+  // OpenSSL, so they are destroyed here. That needs a new thread, because the
+  // thread-local objects of this one may already be gone.
   if (goes_on && !closings::own().empty())
     internal::start_thread(drop_finished_closings).join();
 }
 
-/// Call it after a store is open, so that the wait precedes the exit handlers
-/// of that store's libraries.
+/// Registers an exit handler that waits for pending releases. Call it after a
+/// store is open, so that the handler runs before those of the store's client
+/// libraries.
 void await_releases_at_exit() {
   internal::no_fork scope;
   static std::once_flag once;
@@ -132,7 +135,8 @@ int leasehold_open(const char* url, const leasehold_options* options,
                    leasehold_client** client) {
   return guarded([&] {
     auto& handle = output("client", client);
-    // All threads of the client descend from this one, and so take no signal.
+    // The client is opened on a thread that blocks all signals. The client's
+    // own threads inherit that mask, so the host's signals never reach them.
     std::packaged_task open{open_client};
     auto got = open.get_future();
     internal::start_thread(std::move(open), url, sized("options", options))
@@ -151,7 +155,7 @@ int leasehold_stop(leasehold_client* client) {
 }
 
 int leasehold_close(leasehold_client* client) {
-  return at_one_go(begin_close, client);
+  return run_blocking(begin_close, client);
 }
 
 int leasehold_begin_close(leasehold_client* client, leasehold_call** call) {

@@ -12,8 +12,9 @@
 
 namespace leasehold::c {
 
-/// Shows a stop token to event loops. It shuts a socket down, which no reader
-/// can undo, and which works although a forked child has copies of both ends.
+/// Makes a stop token visible to event loops, as a socket that becomes
+/// readable. The event shuts the socket down: no reader can undo that, and it
+/// works even if a forked child has copies of both ends.
 class event_socket {
 public:
   explicit event_socket(std::stop_token event)
@@ -21,7 +22,7 @@ public:
     // nop
   }
 
-  /// A descriptor that the caller owns.
+  /// Returns a new descriptor for the socket. The caller must close it.
   int open() {
     std::unique_lock guard{mtx_};
     int ends[2];

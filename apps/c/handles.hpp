@@ -14,9 +14,10 @@
 
 namespace leasehold::c {
 
-/// The objects behind one type of handle. A handle is a number that is never
-/// reused nor dereferenced, so any value is safe to pass. It is odd, and so the
-/// address of no object; its low bits are `T::tag`.
+/// The table of the objects behind one type of handle. A handle is a number
+/// that is never reused or dereferenced, so a caller can safely pass any value.
+/// Handles are odd, so none is the address of an object, and their low bits are
+/// `T::tag`.
 template <class Handle, class T>
 class handles {
 public:
@@ -40,7 +41,8 @@ public:
     return all_->objects.extract(find(handle)).mapped();
   }
 
-  /// Those of this process.
+  /// Returns the objects that this process has created, without those that it
+  /// has inherited through a fork.
   static auto own() {
     internal::no_fork scope;
     std::lock_guard guard{all_->mtx};
@@ -51,7 +53,7 @@ public:
     return result;
   }
 
-  /// Does nothing if it is gone.
+  /// Removes an object from the table, if it is still there.
   static void remove(const std::shared_ptr<T>& object) {
     internal::no_fork scope;
     std::lock_guard guard{all_->mtx};
@@ -66,7 +68,8 @@ private:
     std::mutex mtx;
     std::map<std::uintptr_t, std::shared_ptr<T>> objects;
     std::uintptr_t last = origin;
-    /// A child never touches the objects up to here: it lacks their threads.
+    /// Handles up to this one were inherited through a fork. Their objects are
+    /// never touched, because their threads exist only in the parent.
     std::uintptr_t inherited = origin;
   };
 

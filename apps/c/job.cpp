@@ -58,7 +58,7 @@ struct job_state {
   std::string store;
   std::size_t max_state_bytes;
   std::shared_ptr<stop_count> stops;
-  /// By the number of their event.
+  /// One socket for each event of leasehold_watch, indexed by LEASEHOLD_ON_*.
   std::array<event_socket, 4> sockets{
     event_socket{run.decided()}, event_socket{run.stopping()},
     event_socket{run.ended()}, event_socket{run.overdue()}};
@@ -83,7 +83,8 @@ work_result outcome_of(int mode, const std::string& failure) {
 call_state begin_checkpoint(leasehold_job* job, const void* state,
                             size_t size) {
   auto x = jobs::get(job);
-  // Before the copy, which would read that many bytes.
+  // The size is checked before the state is copied, because a wrong size would
+  // make the copy read beyond the caller's buffer.
   if (size > x->max_state_bytes)
     refuse("the state has " + std::to_string(size)
              + " bytes, but max_state_bytes is "
@@ -207,7 +208,7 @@ int leasehold_window(leasehold_job* job, double* left,
 }
 
 int leasehold_checkpoint(leasehold_job* job, const void* state, size_t size) {
-  return at_one_go(begin_checkpoint, job, state, size);
+  return run_blocking(begin_checkpoint, job, state, size);
 }
 
 int leasehold_begin_checkpoint(leasehold_job* job, const void* state,
@@ -216,7 +217,7 @@ int leasehold_begin_checkpoint(leasehold_job* job, const void* state,
 }
 
 int leasehold_renew(leasehold_job* job) {
-  return at_one_go(begin_renew, job);
+  return run_blocking(begin_renew, job);
 }
 
 int leasehold_begin_renew(leasehold_job* job, leasehold_call** call) {
@@ -224,7 +225,7 @@ int leasehold_begin_renew(leasehold_job* job, leasehold_call** call) {
 }
 
 int leasehold_read(leasehold_job* job, const char** state, size_t* size) {
-  return at_one_go(begin_read, job, state, size);
+  return run_blocking(begin_read, job, state, size);
 }
 
 int leasehold_begin_read(leasehold_job* job, const char** state, size_t* size,
@@ -233,7 +234,7 @@ int leasehold_begin_read(leasehold_job* job, const char** state, size_t* size,
 }
 
 int leasehold_release(leasehold_job* job, int exit_mode, const char* failure) {
-  return at_one_go(begin_release, job, exit_mode, failure);
+  return run_blocking(begin_release, job, exit_mode, failure);
 }
 
 int leasehold_begin_release(leasehold_job* job, int exit_mode,

@@ -39,7 +39,7 @@ enum {
   LEASEHOLD_UNAVAILABLE = 7,
   LEASEHOLD_UNKNOWN_OUTCOME = 8,
   LEASEHOLD_DEADLINE_EXCEEDED = 15,
-  /* A person has to look. */
+  /* Trying again will not help: a person has to fix the cause. */
   LEASEHOLD_INVALID_EXIT_MODE = 5,
   LEASEHOLD_STORE_FAILED = 9,
   LEASEHOLD_INVALID_ARGUMENT = 12,
@@ -60,7 +60,7 @@ const char* leasehold_message(void);
  * lines on standard error. Since 0.3.0. */
 int leasehold_watch_log(int* descriptor);
 
-/** The reader of that socket finds the end of the file after the last line. */
+/** Ends leasehold_watch_log. Its socket ends after the last warning. */
 int leasehold_unwatch_log(void);
 
 /* -- clients --------------------------------------------------------------- */
@@ -80,23 +80,24 @@ typedef struct leasehold_options {
 int leasehold_open(const char* url, const leasehold_options* options,
                    leasehold_client** client);
 
-/** Asks its jobs to stop, and cancels present and future requests. A second
- * stop, as for a second signal, gives up the releases that are waiting. */
+/** Asks the client's jobs to stop, and cancels present and future requests. A
+ * second call, as for a second signal, also ends the retries of releases. */
 int leasehold_stop(leasehold_client* client);
 
-/** Its jobs lose their leases, which lapse. They must still be released.
- * Waits for releases that have begun, as `exit` does: until their windows end,
- * this thread handles INT or TERM, or a minute has passed. */
+/** Closes a client. Its jobs lose their leases, which lapse, but each job must
+ * still be passed to leasehold_release. Waits for releases that have begun, as
+ * `exit` does: until their windows end, this thread handles INT or TERM, or a
+ * minute has passed. */
 int leasehold_close(leasehold_client* client);
 
-/** The same wait for all clients, for a process that ends without `exit`. Since
- * 0.3.0. */
+/** Waits for the releases of all clients, as leasehold_close does for one. It
+ * is for a process that ends without `exit`. Since 0.3.0. */
 int leasehold_await_releases(void);
 
-/** All empty or zero while nobody holds the lease. */
+/** The holder of a lease. All fields are empty or zero if there is none. */
 typedef struct leasehold_holder {
   int64_t token;
-  double left; /* unless it is renewed or released */
+  double left; /* seconds, unless it is renewed or released */
   char id[513];
   char contact[513];
 } leasehold_holder;
@@ -112,20 +113,20 @@ int leasehold_break(leasehold_client* client, const char* work_id);
 
 /* -- getting a lease ------------------------------------------------------- */
 
-/** As leasehold_options. */
+/** Set `size` to the size of the struct. Zero means the default. */
 typedef struct leasehold_terms {
   size_t size;
   int wait;             /* outlast other holders, pauses and outages */
   uint32_t places;      /* take one of so many places of a semaphore */
   double timeout;       /* none */
-  double poll;          /* 1: between looks at the store while waiting */
+  double poll;          /* 1: between attempts while waiting */
   double at_most_every; /* fail with NOT_DUE after a more recent success */
   int64_t afresh;       /* a success clears the checkpoint; since 0.3.0 */
   double time_limit;    /* none: a longer run is stopped, and has failed */
   double grace;         /* 10: from the time limit to the end of renewals */
 } leasehold_terms;
 
-/** Belongs to its job. Later versions may add fields at the end. */
+/** A granted lease. The job owns it. Later versions may append fields. */
 typedef struct leasehold_grant {
   const char* work_id; /* of a place: NAME#1, NAME#2 and so on */
   const char* holder;
@@ -147,7 +148,8 @@ int leasehold_request(leasehold_client* client, const char* work_id,
 /** Waits until the request is granted or has failed. */
 int leasehold_await(leasehold_job* job, const leasehold_grant** grant);
 
-/** Both of the above. After a failure there is no job to release. */
+/** Calls leasehold_request and leasehold_await. After a failure there is no job
+ * to release. */
 int leasehold_acquire(leasehold_client* client, const char* work_id,
                       const leasehold_terms* terms, leasehold_job** job,
                       const leasehold_grant** grant);
@@ -214,15 +216,17 @@ int leasehold_begin_release(leasehold_job* job, int exit_mode,
                             const char* failure, leasehold_call** call);
 int leasehold_begin_close(leasehold_client* client, leasehold_call** call);
 
-/** Changes those 20 ms for the calling thread. With 0 the calls never wait for
- * the store, as green threads need it. */
+/** Sets how long the "begin" functions and leasehold_continue wait on the
+ * calling thread, instead of 20 ms. With 0 they never wait for the store, which
+ * green threads need. */
 int leasehold_set_step(double seconds);
 
-/** Waits again, and returns in the same way. For one thread at a time. */
+/** Waits for another step, and returns as the "begin" functions do. Only one
+ * thread at a time may continue a call. */
 int leasehold_continue(leasehold_call** call);
 
-/** Nothing is sent again. Never blocks. An attempt in flight may still take
- * effect; continue the call to wait for that. */
+/** Ends the retries of a call. Never blocks. An attempt in flight may still
+ * take effect; continue the call to wait for that. */
 int leasehold_give_up(leasehold_call* call);
 
 /** Ends a call without its result. A checkpoint, renewal or read is given up.

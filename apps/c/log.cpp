@@ -20,7 +20,8 @@ constexpr std::size_t longest_line = 4096;
 
 std::mutex log_mutex;
 int log_writer = -1;
-/// A forked child leaves the socket of its parent alone.
+/// The process that has opened the socket. A forked child must neither write to
+/// its parent's socket nor close it.
 pid_t log_process = 0;
 
 /// Never waits, since the thread that renews the leases calls it.
@@ -37,7 +38,8 @@ void replace_writer(int writer) {
   internal::no_fork scope;
   std::lock_guard guard{log_mutex};
   if (log_process == ::getpid()) {
-    // Forked children keep the socket open.
+    // Closing is not enough to end the stream, because forked children keep the
+    // socket open.
     ::shutdown(log_writer, SHUT_WR);
     ::close(log_writer);
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The calls that may wait out an outage, at one go or in steps.
+// Runs the calls that may wait for the end of an outage, either in one blocking
+// call or in short steps.
 #pragma once
 
 #include "leasehold/blocking/open_call.hpp"
@@ -13,7 +14,7 @@ namespace leasehold::c {
 
 using blocking::open_call;
 
-/// See leasehold_set_step.
+/// How long one step of this thread may wait; see leasehold_set_step.
 inline thread_local duration own_step = open_call::step;
 
 struct call_state {
@@ -34,16 +35,19 @@ struct call_state {
 
 using calls = handles<leasehold_call, call_state>;
 
-/// The body of a C function that waits for the call that `begin` returns.
+/// Implements a blocking C function: starts a call with `begin`, and waits
+/// until it is complete.
 template <class F, class... Ts>
-int at_one_go(F begin, Ts... xs) {
+int run_blocking(F begin, Ts... xs) {
   return guarded([&] {
     for (auto x = begin(xs...); !x.step(open_call::step);)
       ;
   });
 }
 
-/// The body of one that takes only the first step.
+/// Implements a leasehold_begin_* function: starts a call with `begin`, and
+/// waits for one step. If the call is not complete by then, `*call` gets a
+/// handle for it.
 template <class F, class... Ts>
 int in_steps(leasehold_call** call, F begin, Ts... xs) {
   return guarded([&] {

@@ -14,13 +14,13 @@ struct globals {
   std::string store;
   std::string config;
   std::string output = "table";
-  /// Empty unless it was given.
+  /// The value of --timeout; empty unless it was given.
   std::string timeout;
   std::string log_format = "text";
   /// "auto", "always" or "never".
   std::string color = "auto";
   bool no_headers = false;
-  /// Destructive commands do not ask.
+  /// Destructive commands do not ask for confirmation.
   bool yes = false;
   int verbose = 0;
   bool quiet = false;
@@ -31,8 +31,9 @@ struct globals {
 /// An environment variable of this process.
 std::optional<std::string> from_environment(const std::string& name);
 
-/// Whether a flag's value comes from the environment. That applies to all
-/// commands, so one that does not support it ignores it instead of failing.
+/// Whether a flag's value comes from the environment variable `name`. A
+/// variable reaches every command, so a command that does not support its value
+/// ignores it instead of failing.
 bool is_exported(const std::string& name, const std::string& value);
 
 } // namespace leasehold::app

@@ -19,7 +19,8 @@ LEASEHOLD_FORWARD(MHD_start_daemon_va, 7)
 LEASEHOLD_NEED(MHD_get_connection_info)
 LEASEHOLD_NEED(MHD_get_daemon_info)
 
-// These two declare further arguments, but use none.
+// These two functions are variadic, but no caller passes further arguments, so
+// none are forwarded.
 const MHD_ConnectionInfo*
 MHD_get_connection_info(MHD_Connection* connection,
                         MHD_ConnectionInfoType info_type, ...) {

@@ -3,7 +3,8 @@
 
 #include <mysql.h>
 
-// SOCI's backend, which brings the client library with it.
+// The library to load is SOCI's MySQL backend, which in turn loads the client
+// library.
 #define LEASEHOLD_LIBRARY LEASEHOLD_MYSQL_FILE
 
 LEASEHOLD_FORWARD(mariadb_get_info, 3)
@@ -37,7 +38,7 @@ LEASEHOLD_FORWARD(mysql_stmt_send_long_data, 4)
 LEASEHOLD_FORWARD(mysql_store_result, 1)
 LEASEHOLD_NEED(mysql_get_client_info)
 
-// `version` goes on without the library.
+// `leasehold version` must work even if the library is missing.
 const char* mysql_get_client_info() {
   return real_mysql_get_client_info.is_usable()
            ? LEASEHOLD_LOAD(mysql_get_client_info)()

@@ -15,7 +15,7 @@ function(leasehold_load_on_demand name target file)
   get_property(absent GLOBAL PROPERTY leasehold_absent_${name})
   execute_process(COMMAND "${CMAKE_OBJDUMP}" -p "${file}"
     OUTPUT_VARIABLE headers ERROR_QUIET)
-  # A static library has no such name.
+  # A static library has no SONAME, and cannot be loaded on demand.
   if(absent OR NOT headers MATCHES "SONAME +([^\n]+)")
     return()
   endif()
@@ -29,7 +29,8 @@ function(leasehold_load_on_demand name target file)
 endfunction()
 
 leasehold_load_on_demand(http Microhttpd::microhttpd "${MICROHTTPD_LIBRARY}")
-# Shared libraries of ours would name the others themselves.
+# If our own libraries are shared, they depend on these libraries directly, so
+# loading them on demand would save nothing.
 if(NOT BUILD_SHARED_LIBS)
   leasehold_load_on_demand(etcd Nghttp2::nghttp2 "${NGHTTP2_LIBRARY}")
   leasehold_load_on_demand(mysql SOCI::mysql "${SOCI_mysql_LIBRARY}")
@@ -39,7 +40,8 @@ if(NOT BUILD_SHARED_LIBS)
   leasehold_load_on_demand(tls OpenSSL::SSL "${OPENSSL_SSL_LIBRARY}")
 endif()
 
-# The stand-ins come first, and only the program itself sees them.
+# The stand-ins take precedence over the real libraries, and are not exported
+# from the program.
 target_link_options(leasehold PRIVATE LINKER:--as-needed
   "LINKER:--exclude-libs,$<TARGET_FILE_NAME:leasehold_on_demand>")
 target_link_libraries(leasehold PRIVATE

@@ -16,7 +16,8 @@ namespace leasehold::app {
 
 namespace {
 
-/// The loader gives its reason only as text.
+/// Whether dlopen has failed for lack of memory or descriptors. It gives its
+/// reason only as text.
 bool is_shortage(const std::string& why) {
   return why.find("failed to map segment") != why.npos
          || std::ranges::any_of(internal::passing_codes, [&](int code) {
@@ -34,7 +35,8 @@ library_function::library_function(const char* library,
 
 void* library_function::address() noexcept {
   if (address_ == nullptr) {
-    // Callers may read it after a call that does not set it.
+    // Preserve errno: callers may read it after a function that does not set
+    // it.
     auto error = errno;
     if (auto why = load_library(); !why.empty())
       fail_at_once(is_shortage(why) ? exit_code::shortage
@@ -48,13 +50,14 @@ void* library_function::address() noexcept {
 bool library_function::is_usable() const {
   auto why = load_library();
   if (!why.empty())
-    complain(why);
+    print_diagnostic(why);
   return why.empty();
 }
 
 std::string library_function::load_library() const {
   auto prefix = internal::private_prefix();
-  // Global, as if it had been linked: its own plug-ins need its symbols.
+  // RTLD_GLOBAL makes the library behave as if it were linked, since its own
+  // plug-ins need its symbols.
   auto* handle = ::dlopen((prefix + library_).c_str(), RTLD_LAZY | RTLD_GLOBAL);
   if (handle == nullptr) {
     std::string why = ::dlerror();

@@ -12,20 +12,22 @@
 
 namespace leasehold::app {
 
-/// A function of a library; only for global objects. The first use of one looks
-/// up all of its library, so that one that is too old shows at once.
+/// A function of a library that is loaded on demand. Objects of this class must
+/// be global. The first use of one resolves all functions of its library, so
+/// that a library that is too old fails at once.
 class library_function {
 public:
   library_function(const char* library, const char* name) noexcept;
 
-  /// Ends the program if the library cannot be used.
+  /// Returns the address of the function. Ends the program if the library
+  /// cannot be used.
   void* address() noexcept;
 
-  /// Complains if the library cannot be used.
+  /// Returns whether the library can be used, and prints why if it cannot.
   bool is_usable() const;
 
 private:
-  /// Returns why it failed, or nothing.
+  /// Returns why the library could not be loaded; empty on success.
   std::string load_library() const;
 
   static inline library_function* first_ = nullptr;

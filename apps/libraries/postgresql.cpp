@@ -48,7 +48,7 @@ LEASEHOLD_FORWARD(PQstatus, 1)
 LEASEHOLD_FORWARD(PQuser, 1)
 LEASEHOLD_NEED(PQlibVersion)
 
-// `version` goes on without the library.
+// `leasehold version` must work even if the library is missing.
 int PQlibVersion() {
   return real_PQlibVersion.is_usable() ? LEASEHOLD_LOAD(PQlibVersion)() : 0;
 }

@@ -54,7 +54,8 @@ struct digesting_store final : counting_store, internal::digest_source {
   }
 };
 
-/// Changes a store at random, and keeps a copy from what the finder tells.
+/// Changes a store at random, and keeps a copy of it from what the finder
+/// reports.
 template <class Store>
 struct mirror {
   Store store;
@@ -95,7 +96,7 @@ struct mirror {
   }
 
   void look_and_compare() {
-    BOOST_TEST_REQUIRE((finder.look().code == ec::none));
+    BOOST_TEST_REQUIRE((finder.find_changes().code == ec::none));
     auto all = store.real.list({.prefix = "w"}).rows;
     BOOST_TEST_REQUIRE(copy.size() == all.size());
     for (auto& x : all) {
@@ -112,7 +113,8 @@ struct mirror {
     for (int round = 0; round < 25; ++round) {
       look_and_compare();
       store.now_us += 400'000;
-      // Single records, or whole stretches, also before and behind all others.
+      // Change single records or whole ranges, also before and after all
+      // others.
       auto first = 9'500 + random() % 7'000;
       auto how = random() % 5;
       for (auto i = random() % (round % 3 == 0 ? 900 : 5); i > 0; --i)
@@ -121,7 +123,7 @@ struct mirror {
       for (auto prefix : {"a", "w", "w1", "z"})
         change(prefix + std::to_string(random() % 6'000), random() % 5);
       store.lists_until_failure = static_cast<int>(random() % 4);
-      finder.look();
+      finder.find_changes();
       store.lists_until_failure = -1;
     }
     for (auto& x : store.real.list({}).rows)
@@ -162,13 +164,13 @@ BOOST_FIXTURE_TEST_CASE(passes_over_entities, mirror<digesting_store>) {
   app::change_finder all{store, "", [&](auto*, auto* after) {
                            seen[after->row.work_id] = after->row.exit;
                          }};
-  all.look();
+  all.find_changes();
   BOOST_TEST(seen.size() == 6000u);
   BOOST_TEST(store.rows_listed <= 6000u + backend::history_page_rows);
   for (auto id : {"a11000", "a12999", "w10000", "w12000"}) {
     store.rows_listed = 0;
     change(id, 4);
-    all.look();
+    all.find_changes();
     BOOST_TEST((seen.at(id) == exit_mode::finished));
     BOOST_TEST(store.rows_listed < 2500u);
   }

@@ -33,7 +33,7 @@ struct launch_world : world {
   }
 
   static std::string mark() {
-    return std::string{order_mark{}.text} + '\0';
+    return std::string{protocol_signature{}.text} + '\0';
   }
 
   static child_spec script(const std::string& text) {
@@ -53,7 +53,8 @@ long own_page_faults() {
 
 BOOST_FIXTURE_TEST_SUITE(process_launch_suite, launch_world)
 
-// After a fork, the first write to each page is a fault.
+// A fork would show as page faults, since the first write to each page after a
+// fork is one.
 BOOST_AUTO_TEST_CASE(a_start_leaves_our_memory_alone) {
   constexpr long pages = 256;
   std::vector<char> memory(pages * 4096);
@@ -83,7 +84,7 @@ BOOST_AUTO_TEST_CASE(a_start_copies_few_of_many_descriptors) {
     BOOST_TEST(text.ends_with("\nstopped\n"));
     if (::syscall(SYS_close_range, ~0U, ~0U, 0) == 0)
       BOOST_TEST(numbers_in(text).at(0) <= 256);
-    // Leaves a gap at the low end.
+    // Closing the first descriptors leaves a gap at the low end of the table.
     many.erase(many.begin(), many.begin() + 30);
   }
 }
@@ -97,7 +98,8 @@ BOOST_AUTO_TEST_CASE(starts_pause_only_if_many_are_slow_for_their_window) {
   BOOST_TEST((pause_after_start(1h, window_time::max(), 100) == 0ms));
 }
 
-// An empty command ends within its start, so its handler makes that slow.
+// An empty command fails during its start, so a slow exit handler makes that
+// start slow.
 BOOST_AUTO_TEST_CASE(a_slow_start_puts_off_the_next) {
   child_spec empty;
   empty.window = window(10s);
@@ -154,7 +156,8 @@ BOOST_AUTO_TEST_CASE(a_guard_that_ends_before_the_start_is_named) {
   BOOST_TEST(result.detail.starts_with("not started: its guard has ended"));
 }
 
-// The shell does what an older leasehold does, whose socket has closed.
+// The shell starts the guard as an older leasehold does, with a control socket
+// that is already closed.
 BOOST_AUTO_TEST_CASE(the_guard_serves_an_older_leasehold) {
   auto what = script("sleep 600 & exec env --block-signal \"$1\" $! $PPID 0 0 "
                      "- - touch stopped 3<&0 4<&0");

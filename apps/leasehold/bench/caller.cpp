@@ -161,7 +161,8 @@ load_report run_callers(caf::actor_system& sys, const caller_plan& plan,
     parts.push_back(done.get_future());
     sys.spawn<bench_caller>(&plan, own, &done);
   }
-  // If one has thrown, the others still use the plan.
+  // Wait for all callers before `get` can throw, because those that still run
+  // use the plan.
   for (auto& x : parts)
     x.wait();
   load_report sum;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An actor that calls a LEASE as those of users do: by `request`.
+// The actors that generate the load of `bench`. They call a LEASE with
+// `request`, as the actors of users do.
 #pragma once
 
 #include "leasehold/bench/load.hpp"
@@ -21,7 +22,7 @@ enum class bench_call : std::uint8_t {
 
 struct bench_unit {
   std::string work_id;
-  /// Empty if it has no record.
+  /// Empty if the unit has no record in the store.
   token tok;
 };
 
@@ -31,9 +32,10 @@ struct caller_plan {
   lease_actor lease;
   std::vector<bench_call> calls;
   std::size_t batch = 1;
-  /// Its first bytes change with each checkpoint.
+  /// The state to store. Its first bytes are changed for each checkpoint.
   std::string_view state;
-  /// Asked after each round, on any thread, with the caller's report so far.
+  /// Returns whether the caller starts another round. It is called after each
+  /// round, on any thread, with the caller's report so far.
   std::function<bool(const load_report&)> goes_on;
   /// Whether a caller starts over after its last unit.
   bool repeats = false;
@@ -42,7 +44,8 @@ struct caller_plan {
 /// Empty figures for each of the plan's calls.
 std::vector<load_figures> no_figures(const caller_plan& plan);
 
-/// Keeps the first outage, or else the first failure.
+/// Records `err` in the report, which keeps the first outage, or the first
+/// other failure if there was no outage.
 void take_failure(load_report& to, const caf::error& err);
 
 /// Divides `units` among so many actors, and waits for their end.

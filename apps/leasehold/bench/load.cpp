@@ -22,7 +22,7 @@ using namespace std::chrono_literals;
 using std::chrono::duration_cast;
 using std::chrono::steady_clock;
 
-// Longer than any measurement takes to begin.
+// The ttl is longer than the setup of any measurement takes.
 constexpr duration bench_ttl = 1min;
 
 // For each reply, CAF searches all open requests of an actor. So a larger batch
@@ -38,7 +38,7 @@ double cpu_seconds() {
   return seconds(use.ru_utime) + seconds(use.ru_stime);
 }
 
-/// Counts time and calls of one measurement.
+/// Measures the elapsed time and the processor time of one measurement.
 class stopwatch {
 public:
   void start() {
@@ -80,11 +80,11 @@ std::string made_up_state(std::size_t size, bool is_json) {
   return bytes;
 }
 
-/// A LEASE with sessions of its own.
-class party {
+/// One holder in the benchmark: a LEASE with store sessions of its own.
+class bench_holder {
 public:
-  party(caf::actor_system& sys, const backend::store_source& source,
-        const load_options& options, const std::string& holder_id)
+  bench_holder(caf::actor_system& sys, const backend::store_source& source,
+               const load_options& options, const std::string& holder_id)
     : store_(source.single_writer()
                ? spawn_backend(sys, source.open())
                : spawn_backends(
@@ -98,10 +98,10 @@ public:
     lease_ = std::move(*made);
   }
 
-  party(const party&) = delete;
-  party& operator=(const party&) = delete;
+  bench_holder(const bench_holder&) = delete;
+  bench_holder& operator=(const bench_holder&) = delete;
 
-  ~party() {
+  ~bench_holder() {
     caf::anon_send_exit(lease_, caf::exit_reason::user_shutdown);
     caf::anon_send_exit(store_, caf::exit_reason::user_shutdown);
   }
@@ -119,7 +119,8 @@ private:
 std::size_t delete_records(caf::actor_system& sys, const lease_actor& lease,
                            std::vector<bench_unit> units) {
   auto is_gone = [](const bench_unit& x) { return x.tok.empty(); };
-  // After an outage, each further round would wait for the store as long.
+  // Give up after an outage, since each further round would only wait for the
+  // store again.
   auto answers = [](const load_report& x) { return !is_outage(x.code); };
   std::erase_if(units, is_gone);
   run_callers(sys, {lease, {bench_call::forget}, most_open_calls, {}, answers},
@@ -132,7 +133,7 @@ load_report run_calls(caf::actor_system& sys,
                       const backend::store_source& source, load_kind kind,
                       const load_options& options,
                       const std::atomic<bool>& stop) {
-  party us{sys, source, options, options.holder_id};
+  bench_holder us{sys, source, options, options.holder_id};
   std::vector<bench_unit> units(options.leases);
   for (std::size_t i = 0; i < units.size(); ++i)
     units[i].work_id = options.prefix + std::to_string(i);
@@ -182,8 +183,9 @@ load_report run_handoffs(caf::actor_system& sys,
                          const backend::store_source& source,
                          const load_options& options,
                          const std::atomic<bool>& stop) {
-  party parties[] = {{sys, source, options, options.holder_id + "/a"},
-                     {sys, source, options, options.holder_id + "/b"}};
+  bench_holder bench_holders[]
+    = {{sys, source, options, options.holder_id + "/a"},
+       {sys, source, options, options.holder_id + "/b"}};
   load_report report;
   report.figures = {{"handoff", {}}};
   auto& took = report.figures.front().took;
@@ -196,23 +198,24 @@ load_report run_handoffs(caf::actor_system& sys,
   request.wait = true;
   request.poll = 1s;
   post(self, request)
-    .request(parties[0].lease(), caf::infinite)
+    .request(bench_holders[0].lease(), caf::infinite)
     .receive(take, fail);
   stopwatch watch;
   std::size_t holder = 0;
-  // The first one does not count: with it, the other side begins to listen.
+  // The first handover is not measured, because the waiting side only then
+  // begins to listen for releases.
   for (auto counts = false; report.code == ec::none && !stop; counts = true) {
     if (took.empty())
       watch.start();
     else if (steady_clock::now() >= watch.began() + options.span)
       break;
-    auto next
-      = post(self, request).request(parties[1 - holder].lease(), caf::infinite);
-    // Until it has looked, and waits.
+    auto next = post(self, request)
+                  .request(bench_holders[1 - holder].lease(), caf::infinite);
+    // Give the other holder time to find the lease held and start waiting.
     std::this_thread::sleep_for(5ms);
     auto began = steady_clock::now();
     auto released = post(self, release_request{held, exit_mode::finished})
-                      .request(parties[holder].lease(), caf::infinite);
+                      .request(bench_holders[holder].lease(), caf::infinite);
     // NOLINTNEXTLINE(performance-move-const-arg): CAF 1.x needs an rvalue.
     std::move(next).receive(take, fail);
     if (counts)
@@ -224,7 +227,7 @@ load_report run_handoffs(caf::actor_system& sys,
   watch.finish(report.figures);
   if (!held.empty())
     post(self, forget_request{held})
-      .request(parties[holder].lease(), caf::infinite)
+      .request(bench_holders[holder].lease(), caf::infinite)
       .receive([](const confirmation&) {},
                [&](const caf::error& err) {
                  if (code_of(err) != ec::fenced)

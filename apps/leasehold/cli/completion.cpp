@@ -21,7 +21,7 @@ namespace leasehold::app {
 
 namespace {
 
-// The shell waits meanwhile.
+// The timeout is short, because the user's shell blocks during a completion.
 constexpr const char* completion_timeout = "500ms";
 constexpr std::uint32_t most_work_ids = 200;
 
@@ -50,7 +50,7 @@ void add_values(candidates& to, const CLI::Option& option) {
     to.add(value);
 }
 
-void add_options(candidates& to, const reading& at) {
+void add_options(candidates& to, const parsed_words& at) {
   for (auto* option : options_of(at)) {
     for (auto& name : option->get_lnames())
       to.add("--" + name, option->get_description());
@@ -60,7 +60,7 @@ void add_options(candidates& to, const reading& at) {
   }
 }
 
-std::string given(const reading& at, const std::string& short_name,
+std::string given(const parsed_words& at, const std::string& short_name,
                   const std::string& long_name, const char* variable) {
   for (auto& name : {short_name, long_name})
     if (auto pos = at.values.find(name); pos != at.values.end())
@@ -68,8 +68,9 @@ std::string given(const reading& at, const std::string& short_name,
   return from_environment(variable).value_or("");
 }
 
-/// Empty if the command line names no store that answers.
-backend::listing ask_store(const reading& at,
+/// Lists records for a completion. The result is empty if the command line
+/// names no store, or the store does not answer.
+backend::listing ask_store(const parsed_words& at,
                            const backend::list_query& query) {
   globals flags;
   flags.store = given(at, "-s", "--store", "LEASEHOLD_STORE");
@@ -86,24 +87,27 @@ backend::listing ask_store(const reading& at,
   }
 }
 
-void add_holders(candidates& to, const reading& at) {
+void add_holders(candidates& to, const parsed_words& at) {
   for (auto& x : fleet::to_view(ask_store(at, fleet::view_query())).members)
     if (as_name(x.holder_id) == x.holder_id)
       to.add(x.holder_id, on_one_line(x.pool));
 }
 
-void add_paused(candidates& to, const reading& at) {
+void add_paused(candidates& to, const parsed_words& at) {
   for (auto& x : fleet::to_view(ask_store(at, fleet::view_query())).wishes)
     if (x.kind == fleet::wish_kind::pause && as_name(x.subject) == x.subject)
       to.add(x.subject.empty() ? "--all" : x.subject, on_one_line(x.reason));
 }
 
-void add_work_ids(candidates& to, const reading& at, const std::string& typed) {
+void add_work_ids(candidates& to, const parsed_words& at,
+                  const std::string& typed) {
   backend::list_query query;
   query.prefix = typed;
   query.limit = most_work_ids;
   auto got = ask_store(at, query);
-  // The shell would complete to what these share, though later ones do not.
+  // The shell completes the prefix that all candidates share. A full page may
+  // share a prefix that later work IDs lack, so add the page that follows that
+  // prefix.
   if (got.rows.size() == most_work_ids) {
     auto& first = got.rows.front().work_id;
     auto shared = std::ranges::mismatch(first, got.rows.back().work_id).in1;
@@ -117,8 +121,8 @@ void add_work_ids(candidates& to, const reading& at, const std::string& typed) {
       to.add(name, state_of(x, got.now_us));
 }
 
-/// For a word that is neither an option nor a command.
-void add_positional(candidates& to, const reading& at,
+/// Adds the candidates for a positional argument.
+void add_positional(candidates& to, const parsed_words& at,
                     const std::string& typed) {
   auto all = at.command->get_options(
     [](const CLI::Option* x) { return x->get_positional(); });
@@ -144,7 +148,7 @@ std::string complete(CLI::App& app, std::vector<std::string> words) {
   auto typed = words.empty() ? std::string{} : words.back();
   if (!words.empty())
     words.pop_back();
-  // Whatever goes wrong, the prompt stays as it is.
+  // Discard error messages, which would garble the user's prompt.
   if (auto nothing = open("/dev/null", O_WRONLY | O_CLOEXEC); nothing >= 0) {
     dup2(nothing, STDERR_FILENO);
     close(nothing);

@@ -13,8 +13,9 @@ namespace leasehold::app {
 
 namespace {
 
-// The values of options that have a variable are judged here. Versions of CLI11
-// differ in what they accept, and ignore a variable that a validator refuses.
+// Adds an option with a fixed set of values, and checks the value itself.
+// Versions of CLI11 differ in what their validators accept, and silently ignore
+// an environment variable that a validator refuses.
 
 CLI::Option* add_choice(CLI::App& app, const std::string& names,
                         std::string& value, const std::string& description,
@@ -45,8 +46,9 @@ std::optional<long> weight_of_flag(const std::string& text) {
   return std::clamp(number, -100L, 100L);
 }
 
-/// A flag for a bool or a count. CLI11's own counting flag can pass for given
-/// when it is not, which would always exclude another.
+/// Adds a flag for a bool or a count. CLI11's own counting flag can appear as
+/// given when it is not, and would then always conflict with the flags that it
+/// excludes.
 template <class Value>
 CLI::Option* add_switch(CLI::App& app, const std::string& names, Value& value,
                         const std::string& description) {

@@ -11,14 +11,14 @@
 
 namespace leasehold::app {
 
-/// Set by the command that was parsed; returns the exit code.
+/// The action of the command that was parsed. It returns the exit code.
 using chosen = std::function<int()>;
 
 /// Sets `run` to `action` if the command line selects `cmd`.
 void set_action(CLI::App& cmd, chosen& run, chosen action);
 
-/// The same for a command with options. Returns the object to parse them into,
-/// which lives as long as `cmd`.
+/// Like the overload above, for a command with options. Returns the object to
+/// parse them into, which lives as long as `cmd`.
 template <class Options>
 Options& set_action(CLI::App& cmd, const globals& flags, chosen& run,
                     int (*action)(const globals&, const Options&)) {

@@ -17,7 +17,8 @@ namespace {
 
 constexpr std::string_view example_mark = "Example";
 
-/// Where the examples of a footer end; 0 if it starts without.
+/// The position at which the examples of a footer end; 0 if the footer does not
+/// start with examples.
 std::size_t end_of_examples(const std::string& footer) {
   if (!footer.starts_with(example_mark))
     return 0;
@@ -25,8 +26,9 @@ std::size_t end_of_examples(const std::string& footer) {
   return end == footer.npos ? footer.size() : end;
 }
 
-/// Placeholders, and the options that have them. An option means the same in
-/// every command. Others get N if they take a number, or else their own name.
+/// Each placeholder, and the options that show it in the help. An option means
+/// the same in every command. Options that are not listed show N if they take a
+/// number, and otherwise their own name.
 constexpr std::pair<const char*, std::string_view> placeholders[] = {
   {"ADDRESS", "contact http listen"},
   {"CODE", "completed-exit conflict-exit-code held-exit retired-exit"},
@@ -123,7 +125,8 @@ std::string path_of(const CLI::App& cmd) {
 
 std::string arguments_of(const CLI::App& cmd) {
   std::string result = " [OPTIONS]";
-  // Those that run a command report missing arguments themselves.
+  // CLI11 does not know that `run` and similar commands require their
+  // arguments, because these commands report missing ones themselves.
   auto runs = takes_command(cmd);
   for (auto* x : own_options(cmd))
     if (x->get_positional() && x->get_name() != "command")
@@ -173,7 +176,7 @@ std::string description_of(const CLI::Option& option) {
   auto text = option.get_description();
   if (facts.empty())
     return text;
-  // Continues a remark in parentheses.
+  // If the text already ends with a remark in parentheses, extend that.
   text = text.ends_with(')') ? text.substr(0, text.size() - 1) + "; "
                              : text + " (";
   return text + internal::join(facts, "; ") + ')';

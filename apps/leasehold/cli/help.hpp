@@ -12,13 +12,14 @@ namespace leasehold::app {
 /// `--help` of the command that `app` has parsed, for 80 columns.
 std::string make_help(const CLI::App& app);
 
-/// "leasehold schema apply"
+/// The full name of a command, such as "leasehold schema apply".
 std::string path_of(const CLI::App& cmd);
 
 /// What follows the path in a usage line: " [OPTIONS] WORK -- COMMAND...".
 std::string arguments_of(const CLI::App& cmd);
 
-/// "-s, --store"; empty for a positional argument.
+/// The names of an option, such as "-s, --store"; empty for a positional
+/// argument.
 std::string flags_of(const CLI::Option& option);
 
 /// The placeholder for the value, such as "DURATION"; empty if there is none.

@@ -193,7 +193,8 @@ std::string make_configuration_manual() {
                 "    run: {command: [/usr/bin/make-report, \"{work}\"]}\n")
       + ".fi\n.SH OPTIONS\n";
   for (auto& decl : config::all_options())
-    // Those that pools and elections share stand under defaults.
+    // The options that pools and elections share are listed only once, under
+    // `defaults`.
     if (!overrides_default(decl.path))
       result += fmt::format(".TP\n\\fB{}\\fR{}\n{}\n.br\n{}\n",
                             escaped(decl.path), decl.restart ? " *" : "",

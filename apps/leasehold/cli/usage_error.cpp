@@ -23,7 +23,7 @@ std::vector<std::string> names_of(const std::vector<CLI::App*>& commands) {
   return result;
 }
 
-std::vector<std::string> option_names(const reading& at) {
+std::vector<std::string> option_names(const parsed_words& at) {
   std::vector<std::string> result;
   for (auto* option : options_of(at))
     for (auto& name : option->get_lnames())
@@ -81,7 +81,7 @@ constexpr synonym synonyms[] = {
   {"checkpoint ", "window", {"left"}},
 };
 
-std::string explain_unknown_command(const reading& at,
+std::string explain_unknown_command(const parsed_words& at,
                                     const std::vector<std::string>& known,
                                     const std::string& otherwise) {
   auto& typed = at.unknown_command;
@@ -96,7 +96,7 @@ std::string explain_unknown_command(const reading& at,
 }
 
 /// A specific hint for an unexpected argument; empty if there is none.
-std::string explain_positional(const reading& at,
+std::string explain_positional(const parsed_words& at,
                                const std::vector<std::string>& words) {
   if (at.positionals == 0)
     return {};
@@ -123,7 +123,7 @@ bool is_flock_option(const std::string& option) {
 }
 
 /// The `run` or `lead` equivalent of a short option of `lock`, if any.
-std::string long_name(const reading& at) {
+std::string long_name(const parsed_words& at) {
   const std::pair<std::string_view, std::string> names[]
     = {{"-n", "--no-wait"}, {"-w", "--wait"}, {"-E", "--held-exit"}};
   for (auto& [name, meant] : names)
@@ -132,7 +132,8 @@ std::string long_name(const reading& at) {
   return {};
 }
 
-/// Evens out how versions of CLI11 word the common mistakes.
+/// Returns the message of a parse error in the same words for all versions of
+/// CLI11.
 std::string message_of(const CLI::ParseError& err) {
   std::string text = err.what();
   while (!text.empty() && text.back() == '\n')

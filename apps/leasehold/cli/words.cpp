@@ -17,15 +17,16 @@ namespace leasehold::app {
 namespace {
 
 // Advances `i` from the option to its value, if there is one.
-void take_value(reading& result, CLI::Option* option, const std::string& name,
-                const std::vector<std::string>& words, std::size_t& i) {
+void take_value(parsed_words& result, CLI::Option* option,
+                const std::string& name, const std::vector<std::string>& words,
+                std::size_t& i) {
   if (i + 1 < words.size())
     result.values[name] = words[++i];
   else
     result.waiting = option;
 }
 
-/// Empty if it is a whole number.
+/// Returns why `text` is no whole number, or an empty string if it is one.
 std::string number_problem(std::string& text) {
   std::int64_t number = 0;
   auto* end = text.data() + text.size();
@@ -46,8 +47,8 @@ bool is_number(const CLI::Option& option) {
   return type.starts_with("INT") || type.starts_with("UINT");
 }
 
-reading read_words(CLI::App& app, const std::vector<std::string>& words) {
-  reading result;
+parsed_words read_words(CLI::App& app, const std::vector<std::string>& words) {
+  parsed_words result;
   result.command = &app;
   for (std::size_t i = 0; i < words.size(); ++i) {
     auto& word = words[i];
@@ -137,7 +138,7 @@ std::vector<const CLI::Option*> own_options(const CLI::App& command) {
   return result;
 }
 
-std::vector<const CLI::Option*> options_of(const reading& at) {
+std::vector<const CLI::Option*> options_of(const parsed_words& at) {
   std::vector<const CLI::Option*> result;
   for (auto* cmd = at.command; cmd != nullptr; cmd = cmd->get_parent())
     for (auto* option : own_options(*cmd))
@@ -146,7 +147,7 @@ std::vector<const CLI::Option*> options_of(const reading& at) {
   return result;
 }
 
-CLI::Option* find_option(const reading& at, const std::string& name) {
+CLI::Option* find_option(const parsed_words& at, const std::string& name) {
   for (auto* cmd = at.command; cmd != nullptr; cmd = cmd->get_parent())
     if (auto* found = cmd->get_option_no_throw(name))
       return found;

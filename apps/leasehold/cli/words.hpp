@@ -17,7 +17,7 @@ class ParseError;
 
 namespace leasehold::app {
 
-struct reading {
+struct parsed_words {
   CLI::App* command = nullptr;
   /// Such as "schema "; empty before the first command.
   std::string path;
@@ -31,17 +31,17 @@ struct reading {
   std::map<std::string, std::string> values;
   /// Words that are neither commands nor options nor values of these.
   std::size_t positionals = 0;
-  /// The index of the first of them.
+  /// The index of the first positional argument among the words.
   std::size_t first_positional = 0;
-  /// There was a "--".
+  /// Whether the words include "--".
   bool ended = false;
 };
 
 /// Whether the option takes an integer.
 bool is_number(const CLI::Option& option);
 
-/// Stops at the first word that is unknown.
-reading read_words(CLI::App& app, const std::vector<std::string>& words);
+/// Reads the words of a command line, and stops at the first unknown one.
+parsed_words read_words(CLI::App& app, const std::vector<std::string>& words);
 
 /// Whether the command runs the arguments after "--".
 bool takes_command(const CLI::App& command);
@@ -50,8 +50,8 @@ bool takes_command(const CLI::App& command);
 /// leasehold.yaml".
 void name_file(CLI::App& app, std::vector<std::string>& words);
 
-/// Makes a duration of a number without a unit, which flock and monitoring
-/// plugins take for seconds. Other text stays.
+/// Appends the unit "s" to a bare number, because flock and monitoring plugins
+/// read that as seconds. Returns other text unchanged.
 std::string with_seconds(const std::string& text);
 
 /// The error for an option with an empty value, typically from an unset shell
@@ -64,14 +64,14 @@ std::string explain_empty_value(CLI::App& app,
 void refuse_bad_numbers(CLI::App& app);
 
 /// An option of the command or of its parents; null if there is none.
-CLI::Option* find_option(const reading& at, const std::string& name);
+CLI::Option* find_option(const parsed_words& at, const std::string& name);
 
 /// The command's own options and arguments. Later versions of CLI11 also list
 /// those of its parents.
 std::vector<const CLI::Option*> own_options(const CLI::App& command);
 
 /// Options of the command and of those above it.
-std::vector<const CLI::Option*> options_of(const reading& at);
+std::vector<const CLI::Option*> options_of(const parsed_words& at);
 
 /// A helpful message for a parse error, most of which CLI11 reports as a
 /// missing or extra argument. Defined in usage_error.cpp.

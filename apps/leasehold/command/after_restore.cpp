@@ -13,7 +13,7 @@ namespace leasehold::app {
 namespace {
 
 struct jump_options {
-  /// 0 for a jump to the store's clock.
+  /// How far the tokens jump. With 0, the store's clock decides.
   std::int64_t by = 0;
 };
 
@@ -23,7 +23,8 @@ int jump_tokens(const globals& flags, const jump_options& options) {
     auto first = first_record(source);
     if (auto seal = table.seal(); !seal.empty())
       refuse_store(explain_seal(seal));
-    // The counter may be older than the records.
+    // A restored token counter may be older than the records, so their highest
+    // token counts too.
     auto last
       = std::max(table.last_token(), survey_records(source).highest_token);
     if (last >= internal::implausible_token)
@@ -47,11 +48,13 @@ int jump_tokens(const globals& flags, const jump_options& options) {
       print_document(flags,
                      {{"jumped_by", target - last}, {"last_token", target}});
     else if (!flags.quiet)
-      tell(fmt::format("store {}: tokens jump by {}; the next is above {}",
-                       source.display(), target - last, target));
+      print_stderr(
+        fmt::format("store {}: tokens jump by {}; the next is above {}",
+                    source.display(), target - last, target));
     // On Redis and etcd, a mistyped table looks like an empty one.
     if (first.rows.empty() && !flags.quiet)
-      complain(source, "it has no records; if you have restored any, check the "
+      print_diagnostic(source,
+                       "it has no records; if you have restored any, check the "
                        "URL and the restore");
   });
 }

@@ -141,10 +141,10 @@ int bench(const globals& flags, const bench_options& options) {
     if (got.code != ec::none)
       code = report(source, got.code, got.also, got.detail);
     if (got.left_behind > 0)
-      complain(fmt::format("{} leases could not be deleted and will lapse; to "
-                           "see them: leasehold list {}{}",
-                           got.left_behind, shell_word(load.prefix),
-                           store_flags(flags)));
+      print_diagnostic(fmt::format(
+        "{} leases could not be deleted and will lapse; to "
+        "see them: leasehold list {}{}",
+        got.left_behind, shell_word(load.prefix), store_flags(flags)));
     if (code != exit_code::ok)
       break;
   }

@@ -67,7 +67,7 @@ backend::listing await_end(found_lease& found, const globals& flags,
     if (std::chrono::steady_clock::now() > until && got.code != ec::none)
       return got;
     if (!std::exchange(waited, true) && !flags.quiet)
-      complain(fmt::format(
+      print_diagnostic(fmt::format(
         "{} may still be running, for up to {}; waiting for it to stop",
         printable(before.holder_id), approximate(left)));
     std::this_thread::sleep_for(pause);
@@ -92,7 +92,8 @@ void print_break(const globals& flags, const found_lease& found,
     print_document(flags, document);
     return;
   }
-  // The table has one clock; show the time that was left back then.
+  // The output shows both rows relative to `now`. Shift the old expiry, so that
+  // its row shows the time that was left before the break.
   before.expires_us += now - found.got.now_us;
   auto rows = later.rows;
   rows.insert(rows.begin(), before);
@@ -101,7 +102,8 @@ void print_break(const globals& flags, const found_lease& found,
 
 int end_quarantine(const globals& flags, const found_lease& found,
                    const break_options& options) {
-  // Other members have taken and returned the lease since its last run.
+  // The token of the last run is accepted too, because other members may have
+  // acquired and released the lease since then without running it.
   if (auto runs = runs_of(found.lease(), found.got.now_us);
       runs.empty() || runs.front().number != options.number)
     require_token(flags, found, options.number);
@@ -126,14 +128,15 @@ int break_lease(const globals& flags, const break_options& options) {
     return end_quarantine(flags, found, options);
   require_token(flags, found, options.number);
   if (x.exit != exit_mode::none)
-    fail(exit_code::no, fmt::format("{} is {} in {}; there is nothing to break",
-                                    printable(x.work_id), standing(x, now),
-                                    found.source.display()));
+    fail(exit_code::no,
+         fmt::format("{} is {} in {}; there is nothing to break",
+                     printable(x.work_id), describe_lease(x, now),
+                     found.source.display()));
   auto holder = printable(x.holder_id);
   auto work = printable(x.work_id);
   auto store = found.source.display();
   confirm(flags, fmt::format("{} in {} is {}; this will revoke the lease of {}",
-                             work, store, standing(x, now), holder));
+                             work, store, describe_lease(x, now), holder));
   backend::operation fence;
   fence.kind = backend::op_kind::fence;
   auto left = std::max(duration{x.expires_us - now}, duration{0});
@@ -158,7 +161,7 @@ int break_lease(const globals& flags, const break_options& options) {
     later.now_us = now;
   print_break(flags, found, later, options, by);
   if (!flags.quiet)
-    tell(fmt::format(
+    print_stderr(fmt::format(
       "{} {}; its writes under token {} are refused from now on.\n"
       "The next holder of {} sees the previous exit as expired and "
       "resumes from the last checkpoint.",

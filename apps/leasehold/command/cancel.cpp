@@ -24,11 +24,12 @@ struct cancel_options {
 void tell_cancelled(const std::string& work_id,
                     const fleet::cancel_report& got) {
   auto due = got.due_us == 0 ? "" : " due at " + internal::due_text(got.due_us);
-  tell(got.holder_id.empty()
-         ? fmt::format("cancelled the run of {}{}; it is not tried again",
-                       printable(work_id), due)
-         : fmt::format("stopped the run of {}{} on {}; it is not tried again",
-                       printable(work_id), due, printable(got.holder_id)));
+  print_stderr(
+    got.holder_id.empty()
+      ? fmt::format("cancelled the run of {}{}; it is not tried again",
+                    printable(work_id), due)
+      : fmt::format("stopped the run of {}{} on {}; it is not tried again",
+                    printable(work_id), due, printable(got.holder_id)));
 }
 
 int cancel_unit(const globals& flags, const cancel_options& options) {
@@ -58,10 +59,10 @@ int cancel_unit(const globals& flags, const cancel_options& options) {
        {"due_at", text_or_null(got.due_us == 0 ? "" : rfc3339(got.due_us))},
        {"holder_id", text_or_null(got.holder_id)}});
   else if (!got.is_changed)
-    complain(fmt::format("{} has no run to cancel, or it has just ended by "
-                         "itself; see: {}",
-                         printable(request.work_id),
-                         unit_command("history", request.work_id)));
+    print_diagnostic(fmt::format(
+      "{} has no run to cancel, or it has just ended by "
+      "itself; see: {}",
+      printable(request.work_id), unit_command("history", request.work_id)));
   else if (!flags.quiet)
     tell_cancelled(request.work_id, got);
   return got.is_changed ? exit_code::ok : exit_code::no;

@@ -34,8 +34,8 @@ namespace leasehold::app {
 
 namespace {
 
-/// The last success, except those that have made up a time before one that is
-/// still missed.
+/// Returns when the unit last succeeded. A catch-up run does not count if its
+/// due time precedes one that is still missed.
 std::int64_t timely_success_us(const fleet::unit_report& x) {
   auto result = x.success_us();
   for (auto& run : x.runs) {
@@ -49,7 +49,7 @@ std::int64_t timely_success_us(const fleet::unit_report& x) {
   return result;
 }
 
-/// The exit codes of plugins.
+/// The exit codes that Nagios defines for plugins.
 enum plugin_code : std::uint8_t { plugin_ok, plugin_warning, plugin_critical };
 
 constexpr int plugin_unknown = 3;
@@ -64,7 +64,7 @@ struct check_options {
   std::string time_limit;
 };
 
-/// Plugins write an upper limit as N, 0:N or ~:N.
+/// Accepts an upper limit in the forms that Nagios defines: N, 0:N or ~:N.
 std::string threshold_of(const std::string& text) {
   auto is_range = text.starts_with("0:") || text.starts_with("~:");
   return with_seconds(text.substr(is_range ? 2 : 0));
@@ -122,21 +122,22 @@ public:
                          duration{all.now_us - x.success_us()});
   }
 
-  /// Does nothing if `text` is empty.
+  /// Appends a warning to the result, unless `text` is empty.
   void warn(const std::string& text) {
     if (!text.empty())
       warnings_ += "; " + text;
   }
 
-  /// Warns of the problems of all members, or of those that concern the pools
-  /// of the units so far.
+  /// Collects the problems that members report: all of them if `wants_all`, and
+  /// otherwise those of the pools whose units were judged so far.
   void take_problems(const fleet::unit_judge& judge, bool wants_all) {
     auto is_wanted = [this](auto& pool) { return pools_.contains(pool); };
     for (auto& x : wants_all ? judge.problems() : judge.problems(is_wanted))
       problems_.push_back(std::move(x.text));
   }
 
-  /// Call it before the first unit is taken.
+  /// Reads which entity types the store has. Call it before the first unit is
+  /// judged.
   void find_entity_types(const backend::store_source& source,
                          backend::store& from) {
     backend::listing failure;
@@ -144,7 +145,7 @@ public:
     require_ok(source, failure);
   }
 
-  /// Judges the types whose shards were among the units.
+  /// Judges the entity types whose shards were among the judged units.
   void take_entity_types(const backend::store_source& source,
                          backend::store& from, std::int64_t now_us) {
     auto got = read_type_health(from, types_);
@@ -178,7 +179,8 @@ public:
       {worst_unit(), worst_type_, warns ? plugin_warning : plugin_ok});
   }
 
-  /// Units that are in order are named only if all else is.
+  /// The text of the result. It names healthy units only if there is no problem
+  /// to report.
   std::string text() const {
     std::vector<std::string> parts;
     if (!types_text_.empty())
@@ -277,13 +279,15 @@ private:
   duration warn_{0};
   std::optional<duration> oldest_;
   std::optional<std::map<std::string, std::string>> conflicts_;
-  /// The pools of the units, and the text about their members and the store.
+  /// The pools of the judged units, and the warnings about their members and
+  /// the store.
   std::set<std::string> pools_;
   std::set<std::string> pools_gone_;
   std::string warnings_;
   std::vector<std::string> problems_;
   std::size_t removed_ = 0;
-  /// Types of entities: in the store, among the units, and with a paused shard.
+  /// The entity types that the store has, those among the judged units, and
+  /// those with a paused shard.
   std::set<std::string> known_types_;
   std::set<std::string> types_;
   std::set<std::string> paused_types_;
@@ -293,22 +297,23 @@ private:
   std::array<std::vector<std::string>, plugin_words.size()> texts_;
 };
 
-/// There is one answer: any other thread that has one waits here for the exit.
-void claim_answer() {
+/// A check prints only one result. The first thread to call this may print it;
+/// any other blocks here until the process exits.
+void claim_result() {
   static std::recursive_mutex mtx;
   mtx.lock();
 }
 
 void print_plugin_line(std::string_view word, std::string text,
                        const std::string& figures) {
-  // The first bar starts the figures.
+  // Nagios takes the first "|" for the start of the performance data.
   std::ranges::replace(text, '|', '/');
   print(fmt::format("LEASEHOLD {} - {}{}{}\n", word, on_one_line(text),
                     figures.empty() ? "" : " | ", figures));
 }
 
 int answer_unknown(std::string_view why) {
-  claim_answer();
+  claim_result();
   std::string text{why};
   std::ranges::replace(text, '\n', ' ');
   print_plugin_line("UNKNOWN", text, {});
@@ -316,7 +321,8 @@ int answer_unknown(std::string_view why) {
   return plugin_unknown;
 }
 
-/// The store's timeout is for one call, and covers no file or name lookup.
+/// Limits the time of the whole check. The store's timeout is not enough: it
+/// applies to each call, and not to reading files or resolving names.
 void limit_check_time(const std::string& text) {
   auto limit
     = duration_flag("-t", with_seconds(text), duration{1000}, max_duration);
@@ -383,7 +389,8 @@ void check_all(const backend::store_source& source, const std::string& prefix,
              list_pages(*session, query, take, {.fits_histories = true}));
   absent.rest(miss);
   for (auto& work_id : missing) {
-    // The pages have passed over such names.
+    // The listing above skips the records of entities, so such a work ID has to
+    // be read by itself.
     auto own = fleet::is_entity_record(work_id) ? list_one(*session, work_id)
                                                 : backend::listing{};
     require_ok(source, own);
@@ -414,7 +421,7 @@ int check_units(const globals& flags, const check_options& options) {
     return report(source, ec::store_failed, ec::none, why);
   if (auto& read_space = source.parts().read_space)
     result.warn(read_space(-1).warning);
-  claim_answer();
+  claim_result();
   auto* word = plugin_words.at(result.code());
   if (asks_for_document(flags))
     print_document(flags, {{"result", word}, {"text", result.text()}});
@@ -450,15 +457,15 @@ int run_as_plugin(const std::function<int()>& command) {
   try {
     code = std::min(command(), plugin_unknown);
   } catch (const command_failed&) {
-    // It has said why.
+    // The command has already reported its error.
   } catch (const std::exception& x) {
-    complain(x.what());
+    print_diagnostic(x.what());
   }
   hold_messages(nullptr);
   if (code == plugin_unknown)
     answer_unknown(fmt::format("{}", fmt::join(messages, "; ")));
   else
-    std::ranges::for_each(messages, tell);
+    std::ranges::for_each(messages, print_stderr);
   return std::min(finish_output(code), plugin_unknown);
 }
 

@@ -92,7 +92,7 @@ void check_put(const globals& flags, const found_lease& found,
          fmt::format(
            "{} is {}, and its next checkpoint would overwrite this\n  stop the "
            "holder first, break the lease, or override with --holder {}",
-           printable(x.work_id), standing(x, now), as_name(x.holder_id)));
+           printable(x.work_id), describe_lease(x, now), as_name(x.holder_id)));
 }
 
 int put_released(const globals& flags, const found_lease& found,
@@ -105,16 +105,17 @@ int put_released(const globals& flags, const found_lease& found,
     fail(exit_code::refused, answer.why().detail);
   auto got = require_value(found.source, std::move(answer));
   if (got.is_spent)
-    complain(printable(work_id)
-             + " runs afresh and its last run has succeeded, so its next run "
-               "will not find this checkpoint");
+    print_diagnostic(
+      printable(work_id)
+      + " runs afresh and its last run has succeeded, so its next run "
+        "will not find this checkpoint");
   if (!flags.quiet)
-    tell(fmt::format("replaced the checkpoint of {} (now token {}){}",
-                     printable(work_id), got.number,
-                     got.due_us == 0
-                       ? ""
-                       : "; to finish its run, use trigger or run with --due "
-                           + internal::due_text(got.due_us)));
+    print_stderr(fmt::format(
+      "replaced the checkpoint of {} (now token {}){}", printable(work_id),
+      got.number,
+      got.due_us == 0 ? ""
+                      : "; to finish its run, use trigger or run with --due "
+                          + internal::due_text(got.due_us)));
   return exit_code::ok;
 }
 

@@ -35,8 +35,8 @@ constexpr const char* introduction
     "leasehold --help lists all commands, leasehold COMMAND --help explains "
     "one.\n";
 
-/// Covers credentials in the URL of a store: everybody may read the command
-/// lines of all processes, and so may whoever gets a core dump.
+/// Overwrites the credentials of a store URL in `argv`, because every user can
+/// read the command line of a process, and a core dump contains it too.
 void hide_credentials(int argc, char** argv) {
   auto cover = [](std::string_view part) {
     std::fill_n(const_cast<char*>(part.data()), part.size(), '*');
@@ -56,8 +56,8 @@ void hide_credentials(int argc, char** argv) {
   }
 }
 
-/// What the program says of itself to the tools that describe it; nothing if
-/// it was not asked.
+/// Answers the hidden commands that generate the manual pages and the shell
+/// completions. Returns nothing for any other command line.
 std::optional<std::string> describe(CLI::App& app,
                                     const std::vector<std::string>& words) {
   if (words.empty())
@@ -69,8 +69,8 @@ std::optional<std::string> describe(CLI::App& app,
   return std::nullopt;
 }
 
-// CLI11 would see a contradiction where a flag only wins over a variable, and
-// does not say which of the two it was.
+// Unsets the environment variables that a flag overrides. CLI11 would report
+// the two as a conflict, and does not tell which of them gave a value.
 void let_flags_win(const std::vector<std::string>& words) {
   for (auto& word : words) {
     if (word == "--")
@@ -84,8 +84,9 @@ void let_flags_win(const std::vector<std::string>& words) {
   }
 }
 
-// What they run is not ours to read, whatever it looks like. A work ID with a
-// dash in front stands behind a "--" of its own: run -- -x -- COMMAND.
+// Removes the user's command from `words` and returns it, so that its arguments
+// are never parsed as our options. A work ID that starts with a dash follows a
+// "--" of its own: run -- -x -- COMMAND.
 std::vector<std::string> take_command(CLI::App& app,
                                       std::vector<std::string>& words) {
   auto end = std::find(words.begin(), words.end(), "--");
@@ -103,7 +104,7 @@ std::vector<std::string> take_command(CLI::App& app,
 int parse_and_run(CLI::App& app, const std::vector<std::string>& words,
                   const chosen& run) {
   if (auto why = explain_empty_value(app, words); !why.empty()) {
-    complain(why);
+    print_diagnostic(why);
     return exit_code::usage;
   }
   try {
@@ -115,7 +116,7 @@ int parse_and_run(CLI::App& app, const std::vector<std::string>& words,
     print(std::string{x.what()} + '\n');
     return exit_code::ok;
   } catch (const CLI::ParseError& x) {
-    complain(explain_mistake(app, words, x));
+    print_diagnostic(explain_mistake(app, words, x));
     return exit_code::usage;
   }
   if (!run) {

@@ -44,7 +44,7 @@ int show(const globals& flags) {
     // Without its password. With a file for it, that is shown instead.
     if (path == "store.url" && !flags.store.empty())
       return {config::yaml_text(source.display()),
-              fmt::format("from {}", giver_of_store(flags))};
+              fmt::format("from {}", store_origin(flags))};
     if (path == "store.url" && settings.store.url_file.empty())
       return {config::yaml_text(source.display()),
               fmt::format("{}:{}", flags.config, loaded.lines["store.url"])};
@@ -67,7 +67,7 @@ void check_store(const backend::store_source& source,
   if (found.also == ec::schema_outdated
       && policy != config::schema_policy::apply) {
     require_support(source, settings, found);
-    complain(source, found.detail);
+    print_diagnostic(source, found.detail);
   }
 }
 
@@ -80,7 +80,7 @@ std::string origin_of_store(const globals& flags,
   auto in_file = pos == loaded.lines.end()
                    ? flags.config
                    : fmt::format("{}:{}", flags.config, pos->second);
-  auto giver = giver_of_store(flags);
+  auto giver = store_origin(flags);
   return giver.empty() ? in_file : fmt::format("{}, not {}", giver, in_file);
 }
 
@@ -158,10 +158,10 @@ int explain_option(const std::string& name) {
   }
   if (found == nullptr) {
     auto near = nearest(known, name);
-    complain(fmt::format("unknown option {}.{}\n  `leasehold config explain` "
-                         "lists them all",
-                         printable(name),
-                         near.empty() ? "" : " Did you mean " + near + "?"));
+    print_diagnostic(fmt::format(
+      "unknown option {}.{}\n  `leasehold config explain` "
+      "lists them all",
+      printable(name), near.empty() ? "" : " Did you mean " + near + "?"));
     return exit_code::usage;
   }
   print(explain(*found));

@@ -47,7 +47,7 @@ public:
       if (internal::limit_clock::now() >= end)
         refuse_held(held);
       if (is_first && !flags_.quiet)
-        complain(source_, "it is sealed; waiting while " + held);
+        print_diagnostic(source_, "it is sealed; waiting while " + held);
       std::this_thread::sleep_for(std::chrono::milliseconds{500});
     }
   }
@@ -55,7 +55,7 @@ public:
   /// Returns the number of records.
   std::int64_t write_all() {
     transfer_progress progress{flags_, "exported"};
-    // Fewer switches to the reader of a pipe.
+    // If the output is a pipe, a larger buffer saves context switches.
     ::fcntl(STDOUT_FILENO, F_SETPIPE_SZ, static_cast<int>(page_bytes));
     write_export_line(text_, export_head{.is_move = is_move_});
     for (std::size_t limit = 16;;) {
@@ -89,19 +89,22 @@ private:
   static constexpr std::size_t page_bytes = 1 << 20;
 
   [[noreturn]] void refuse_held(const std::string& held) const {
-    complain(source_, held
-                        + "; stop all its users, and repeat this with a --wait "
-                          "in which the other leases lapse");
+    print_diagnostic(source_,
+                     held
+                       + "; stop all its users, and repeat this with a --wait "
+                         "in which the other leases lapse");
     throw command_failed{exit_code::not_acquired};
   }
 
-  /// Returns false at the end.
+  /// Exports up to `limit` records. Returns false if there are none left.
   bool write_page(std::size_t limit) {
     auto page = from_.read(last_id_, limit);
     for (auto& x : page.records) {
       if (x.rec.external_state_bytes != 0 && limit > 1)
         while (last_id_ < x.work_id && write_page(1))
-          ; // a store in use may have got other records before it
+          // A store that is in use may have gained records before this one, so
+          // it can take several calls to reach it.
+          ;
       else if (last_id_ < x.work_id)
         write_record(std::move(x), page.now_us);
     }
@@ -173,11 +176,13 @@ int export_store(const globals& flags, const export_options& options) {
         out.close_store(seal, patience);
       auto count = count_of_records(out.write_all());
       if (!flags.quiet)
-        tell(fmt::format("{} exported from {}{}", count, source.display(),
-                         options.moves ? ", which is now sealed" : ""));
+        print_stderr(fmt::format("{} exported from {}{}", count,
+                                 source.display(),
+                                 options.moves ? ", which is now sealed" : ""));
     } catch (...) {
       if (out.has_sealed())
-        complain(source, "it stays sealed; repeat the command, or go back with "
+        print_diagnostic(source,
+                         "it stays sealed; repeat the command, or go back with "
                          "`leasehold unseal`");
       throw;
     }

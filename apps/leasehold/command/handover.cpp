@@ -34,7 +34,7 @@ struct handover_options {
 
 using holder_set = std::set<std::string>;
 
-/// Those that were running at that time, and have reported since.
+/// Returns the members that were running at `time`, and have reported since.
 holder_set members_alive_since(const backend::store_source& source,
                                backend::store& from,
                                std::chrono::steady_clock::time_point time) {
@@ -121,7 +121,7 @@ int judge_handover(const fleet::handover_report& got,
     if (auto why = handover_problem(x, request, alive); !why.empty())
       problems[why].emplace_back(x.work_id);
   for (auto& [why, ids] : problems)
-    complain(fmt::format(
+    print_diagnostic(fmt::format(
       "{}{}: {}", printable(ids.front()),
       ids.size() > 1 ? fmt::format(" and {} more", ids.size() - 1) : "", why));
   return problems.empty() ? exit_code::ok : exit_code::no;
@@ -158,7 +158,8 @@ int hand_over_work(const globals& flags, const handover_options& options) {
   auto answer = fleet::hand_over(*session, request, wait_unless_interrupted);
   auto code = interrupted_exit;
   if (answer.matches(ec::cancelled)) {
-    complain("interrupted; work that was already asked to stop still does");
+    print_diagnostic(
+      "interrupted; work that was already asked to stop still does");
   } else {
     auto got = require_value(source, std::move(answer));
     print_handover(flags, got);
@@ -173,7 +174,7 @@ int hand_over_work(const globals& flags, const handover_options& options) {
     return code;
   for (auto& x : try_view(source, *session).wishes)
     if (x.kind == fleet::wish_kind::drain && x.subject == request.from)
-      tell(fmt::format(
+      print_stderr(fmt::format(
         "{} leaves its work to others for {}, or until it restarts\n"
         "  end that with: leasehold resume --holder {}{}",
         printable(x.subject), format_duration(request.drain),

@@ -19,7 +19,7 @@ namespace leasehold::app {
 
 namespace {
 
-// For a table of several units, unless --limit is given.
+// How many runs a table of several units shows, unless --limit is given.
 constexpr std::size_t default_shown_runs = 50;
 
 struct history_options {
@@ -57,7 +57,8 @@ public:
 
   const std::vector<unit_run>& finish() {
     auto is_one_unit = !options_.work_id.empty();
-    // The runs of one unit come in order, whatever the clock did.
+    // The runs of a single unit are already in order. Sorting them by time
+    // would be wrong if the clock was set back.
     if (!is_one_unit)
       std::ranges::stable_sort(runs_, std::greater{}, [](const unit_run& x) {
         return std::tie(x.run.began_us, x.run.number);
@@ -98,7 +99,8 @@ void print_runs(const globals& flags, const std::vector<unit_run>& runs,
     if (flags.output == "wide")
       on.width = 0;
     print(runs_table(runs, now_us, with_work, !flags.no_headers, on));
-    // Of each unit the newest, since retries tend to say the same.
+    // Show the error output of only the newest run of each unit, since retries
+    // tend to print the same.
     std::set<std::string_view> shown;
     for (auto& [work_id, run] : runs)
       if (!run.note.output.empty() && !flags.no_headers
@@ -155,14 +157,15 @@ int show_history(const globals& flags, const history_options& options) {
   if (flags.quiet)
     return exit_code::ok;
   if (found.lacks_history)
-    complain(source, "it keeps no history, so only the last run of a unit is "
+    print_diagnostic(source,
+                     "it keeps no history, so only the last run of a unit is "
                      "known; run leasehold schema apply, and upgrade its node "
                      "if it has one");
   if (is_table && runs.empty())
-    tell("no runs");
+    print_stderr("no runs");
   if (is_table && runs.size() < found.total)
-    tell(fmt::format("the newest {} of {} runs; --limit 0 shows all",
-                     runs.size(), found.total));
+    print_stderr(fmt::format("the newest {} of {} runs; --limit 0 shows all",
+                             runs.size(), found.total));
   return exit_code::ok;
 }
 

@@ -31,21 +31,22 @@ struct import_options {
   }
 };
 
-/// A damaged file must not replace half of the records. A pipe can be read only
-/// once.
+/// Validates a whole file before the import, so that a damaged one does not
+/// replace half of the records. Skips a pipe, which can be read only once.
 void check_whole_file(int fd, std::optional<export_reader>& from) {
   auto start = ::lseek(fd, 0, SEEK_CUR);
   if (start < 0)
     return;
   auto& trial = from.emplace(fd);
   for (trial.read_head(); trial.next();)
-    ; // it throws at the first fault
+    // The reader throws at the first error in the file.
+    ;
   ::lseek(fd, start, SEEK_SET);
 }
 
-/// Copies a pipe into a private file without a name, and reads that in its
-/// place. The pipe may be damaged, or come from the store that is to be
-/// cleared.
+/// Copies a pipe into a private, unnamed file, which then replaces `fd`. The
+/// export must be complete before the store is cleared, because it may be
+/// damaged or come from that very store.
 void spool_pipe(int fd) {
   if (::lseek(fd, 0, SEEK_CUR) >= 0)
     return;
@@ -80,21 +81,23 @@ void tell_imported(const globals& flags, const backend::store_source& source,
                            {"deleted", report.deleted.count},
                            {"replaced_newer", report.newer.count}});
   else if (!flags.quiet)
-    tell(fmt::format("{} imported into {}", count_of_records(records),
-                     source.display()));
+    print_stderr(fmt::format("{} imported into {}", count_of_records(records),
+                             source.display()));
   if (!is_move && !flags.quiet)
-    complain(fmt::format(
+    print_diagnostic(fmt::format(
       "this export was made without --move, so tokens jump by {}, and its "
       "store may grant the same leases; use only one of the two",
       report.jumped_by));
   if (report.deleted.latest_us > report.latest_us)
-    complain(source, "the export is older than what it has replaced, which was "
+    print_diagnostic(source,
+                     "the export is older than what it has replaced, which was "
                        + report.deleted.text());
   if (report.newer.count != 0)
-    complain(source, "the export has replaced newer versions of "
-                       + report.newer.text());
+    print_diagnostic(source, "the export has replaced newer versions of "
+                               + report.newer.text());
   if (report.left_over.count != 0)
-    complain(source, "what the export lacks stays in force, which is "
+    print_diagnostic(source,
+                     "what the export lacks stays in force, which is "
                        + report.left_over.text()
                        + "; if an earlier import has left that, repeat this "
                          "one with --replace");
@@ -106,8 +109,8 @@ void tell_rehearsed(const globals& flags, const backend::store_source& source,
     print_document(
       flags, {{"imported", 0}, {"moved", is_move}, {"rehearsed", records}});
   else if (!flags.quiet)
-    tell(fmt::format("store {}: it has taken {}, and is empty again",
-                     source.display(), count_of_records(records)));
+    print_stderr(fmt::format("store {}: it has taken {}, and is empty again",
+                             source.display(), count_of_records(records)));
 }
 
 int import_store(const globals& flags, const import_options& options) {
@@ -147,7 +150,7 @@ int import_store(const globals& flags, const import_options& options) {
       else if (!head.is_move)
         target.jump_tokens(from.end().last_token);
       else
-        target.keep_lead(from.end().last_token);
+        target.keep_tokens_ahead(from.end().last_token);
       target.unseal();
       if (options.rehearses)
         tell_rehearsed(flags, source, head.is_move, from.end().records);
@@ -156,15 +159,15 @@ int import_store(const globals& flags, const import_options& options) {
                       target.report());
     });
   } catch (const bad_line& e) {
-    complain(fmt::format(
+    print_diagnostic(fmt::format(
       "{}, line {}: {}; import needs the whole output of `leasehold export`",
       name, reader ? reader->line() : 0, e.what()));
   } catch (const std::system_error& e) {
-    complain(fmt::format("cannot read {}: {}", name, e.what()));
+    print_diagnostic(fmt::format("cannot read {}: {}", name, e.what()));
     code = exit_code::io_failed;
   }
   if (in && !in->seal().empty())
-    complain(source, explain_seal(in->seal()));
+    print_diagnostic(source, explain_seal(in->seal()));
   return code;
 }
 

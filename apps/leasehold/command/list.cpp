@@ -84,10 +84,11 @@ public:
       summary += fmt::format("; {} {} not run yet", awaited_,
                              awaited_ == 1 ? "unit has" : "units have");
     auto leases = total_ - awaited_;
-    tell(fmt::format("{} lease{}{}", leases, leases == 1 ? "" : "s", summary));
+    print_stderr(
+      fmt::format("{} lease{}{}", leases, leases == 1 ? "" : "s", summary));
     // Paused work need not have a record.
     for (auto& wish : view_.wishes)
-      tell(wish_text(wish));
+      print_stderr(wish_text(wish));
   }
 
   bool prints_table() const {
@@ -177,9 +178,9 @@ int print_nothing(const globals& flags, const backend::store_source& source,
   if (wants_document(flags))
     unit_printer{flags, nul, {}}.finish();
   else if (!flags.quiet)
-    tell(fmt::format("store {}: no leases yet; create the table with: "
-                     "leasehold schema apply{}",
-                     source.display(), store_flags(flags)));
+    print_stderr(fmt::format("store {}: no leases yet; create the table with: "
+                             "leasehold schema apply{}",
+                             source.display(), store_flags(flags)));
   return exit_code::ok;
 }
 
@@ -215,7 +216,7 @@ int list(const globals& flags, const list_options& options) {
   // It costs a connection, so scripts do without.
   if (auto why = !flags.quiet && out.prints_table() ? seal_warning(source) : "";
       !why.empty())
-    complain(source, why);
+    print_diagnostic(source, why);
   sort(units, options.sort);
   for (auto& x : units)
     out.add(std::move(x));

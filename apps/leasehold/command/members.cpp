@@ -19,7 +19,7 @@ namespace leasehold::app {
 
 namespace {
 
-/// A drain whose holder has stopped since.
+/// Whether `wish` is a request to drain a holder that is not running anymore.
 bool has_no_member(const fleet::view& all, const fleet::wish& wish) {
   return wish.kind == fleet::wish_kind::drain
          && std::ranges::none_of(all.members, [&](const fleet::member& x) {
@@ -60,15 +60,15 @@ void print_members(const globals& flags, const fleet::view& all) {
   constexpr std::array<std::size_t, 4> minor{8, 6, 7, 9};
   print(to_table(lines, minor, {}, canvas_of(flags)));
   for (auto& [pool, text] : schedule_conflicts(all))
-    complain(text);
+    print_diagnostic(text);
   for (auto& [pool, text] : failing_members(all))
-    complain(text);
+    print_diagnostic(text);
   for (auto& x : fleet::unit_judge{all}.problems())
-    complain(on_one_line(x.text));
+    print_diagnostic(on_one_line(x.text));
   if (!flags.quiet)
     for (auto& wish : all.wishes)
       if (!has_no_member(all, wish))
-        tell(wish_text(wish));
+        print_stderr(wish_text(wish));
 }
 
 int list_members(const globals& flags) {

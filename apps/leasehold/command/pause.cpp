@@ -80,19 +80,21 @@ void print_running(const globals& flags, const fleet::pause_report& got) {
 
 void explain_pause(const globals& flags, const fleet::pause_report& got) {
   auto& prefix = got.written.subject;
-  tell(wish_text(got.written));
+  print_stderr(wish_text(got.written));
   if (prefix.ends_with('*'))
-    tell("* is no wildcard here; the prefix alone matches all that follows it");
+    print_stderr(
+      "* is no wildcard here; the prefix alone matches all that follows it");
   if (got.written.stop)
-    tell(fmt::format("{} stopped, {} still running", got.stopped,
-                     got.running.size()));
+    print_stderr(fmt::format("{} stopped, {} still running", got.stopped,
+                             got.running.size()));
   else if (!got.running.empty())
-    tell("running work continues to its end; add --stop to stop it");
+    print_stderr("running work continues to its end; add --stop to stop it");
   if (!std::ranges::all_of(got.running, &fleet::running_unit::is_member))
-    tell("unknown: not a pool of this version. run, lead, lock, elections, "
-         "Python and C obey; older versions and plain C++ leases and locks do "
-         "not");
-  tell("end the pause with: " + resume_command(flags, prefix));
+    print_stderr(
+      "unknown: not a pool of this version. run, lead, lock, elections, "
+      "Python and C obey; older versions and plain C++ leases and locks do "
+      "not");
+  print_stderr("end the pause with: " + resume_command(flags, prefix));
 }
 
 int pause_work(const globals& flags, const pause_options& options) {
@@ -160,12 +162,14 @@ int resume_work(const globals& flags, const resume_options& options) {
                    {.subject = prefix, .is_exact = options.is_exact})
                                        : paused_text(got.withdrawn.front()))
           : "drain of " + printable(holder);
-    tell(got.withdrawn.empty() ? "there was no " + what : "ended the " + what);
+    print_stderr(got.withdrawn.empty() ? "there was no " + what
+                                       : "ended the " + what);
     for (auto& x : got.remaining)
-      tell(fmt::format("{}\n  end that with: {}", wish_text(x),
-                       resume_command(flags, x.subject)));
+      print_stderr(fmt::format("{}\n  end that with: {}", wish_text(x),
+                               resume_command(flags, x.subject)));
   }
-  // Safe to repeat, but not a success if it has missed the pause in force.
+  // Repeating `resume` is harmless. But it fails if it has withdrawn nothing
+  // and another pause remains in force.
   return holder.empty() && got.withdrawn.empty() && !got.remaining.empty()
            ? exit_code::no
            : exit_code::ok;

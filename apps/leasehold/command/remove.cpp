@@ -37,20 +37,20 @@ int remove_units(const globals& flags, const fleet::removal_request& options) {
       if (result == exit_code::ok)
         result = x.code == ec::lease_held ? exit_code::not_acquired
                                           : exit_code::usage;
-      complain(x.detail);
+      print_diagnostic(x.detail);
       refused.push_back({{"work_id", x.work_id}, {"why", x.detail}});
       continue;
     }
     done.push_back({{"work_id", x.work_id}, {"changed", x.is_changed}});
     changed += x.is_changed ? 1 : 0;
     if (tells && (x.is_changed || !request.work_ids.empty()))
-      tell(printable(x.work_id)
-           + (x.is_changed ? " is recorded as removed"
-                           : " is not expected to run anyway"));
+      print_stderr(printable(x.work_id)
+                   + (x.is_changed ? " is recorded as removed"
+                                   : " is not expected to run anyway"));
   }
   if (tells && request.work_ids.empty())
-    tell(fmt::format("{} recorded as removed; units that a member lists stay",
-                     changed));
+    print_stderr(fmt::format(
+      "{} recorded as removed; units that a member lists stay", changed));
   if (wants_document(flags))
     print_document(flags, {{"units", done}, {"refused", refused}});
   return result;

@@ -74,7 +74,7 @@ public:
     if (got && *got >= least && *got <= most)
       return *got;
     good_ = false;
-    complain(fmt::format(
+    print_diagnostic(fmt::format(
       "{} {}: expected {}{}", flag, text.empty() ? "\"\"" : text, duration_hint,
       got ? fmt::format(", from {} to {}", format_duration(least),
                         format_duration(most))
@@ -136,7 +136,7 @@ std::string explain_flock_option(const globals& flags) {
     return fmt::format("-c {}: no such configuration file; put the command "
                        "after --: leasehold lock NAME -- \"$SHELL\" -c {}",
                        printable(flags.config), shell_word(flags.config));
-  if (giver_of_store(flags) == "--store"
+  if (store_origin(flags) == "--store"
       && flags.store.find(':') == std::string::npos)
     return fmt::format(
       "-s {}: not a store URL; unlike flock, leasehold has no shared locks",
@@ -289,7 +289,7 @@ backend::store_source open_for(const globals& flags, run_settings& settings,
   file.store.timeout = settings.store_timeout;
   auto source = open_store(file);
   if (is_overruled && !flags.quiet)
-    complain(explain_given_store(flags, source.display()));
+    print_diagnostic(explain_given_store(flags, source.display()));
   return source;
 }
 
@@ -331,14 +331,16 @@ int run_words_of(const globals& flags, const run_words& words) {
       words.verb == "run" && limit >= (isatty(STDERR_FILENO) != 0 ? 0min : 1min)
       && words.time_limit.empty() && !flags.quiet
       && !is_exported("LEASEHOLD_TIMEOUT", flags.timeout))
-    complain(fmt::format("--timeout is for calls to the store; to limit the "
-                         "command, use --time-limit {}",
-                         flags.timeout));
+    print_diagnostic(
+      fmt::format("--timeout is for calls to the store; to limit the "
+                  "command, use --time-limit {}",
+                  flags.timeout));
   std::optional<config::schema_policy> policy;
   auto source = open_for(flags, settings, policy);
   if (source.kind() == "memory" && !flags.quiet)
-    complain("a memory: store is private to this process and does not keep "
-             "others from running the same work");
+    print_diagnostic(
+      "a memory: store is private to this process and does not keep "
+      "others from running the same work");
   if (settings.places != 0)
     require_leases(source, "--places");
   auto is_timed = settings.at_most_every > 0ms || settings.due_us != 0;
@@ -356,7 +358,7 @@ int run_words_of(const globals& flags, const run_words& words) {
   // Cron would mail a warning about something that this run does not need.
   if (ready.also == ec::schema_outdated
       && (!settings.contact.empty() || flags.verbose > 0))
-    complain(source, ready.detail);
+    print_diagnostic(source, ready.detail);
   logger log{flags.verbose > 1   ? log_level::debug
              : flags.verbose > 0 ? log_level::info
                                  : log_level::warning,

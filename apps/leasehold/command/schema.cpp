@@ -43,7 +43,7 @@ void tell_good(const globals& flags, const backend::store_source& source,
   if (wants_document(flags))
     print_document(flags, {{"store", source.display()}, {"good", true}});
   else if (!flags.quiet)
-    tell(fmt::format("store {}: {}", source.display(), words));
+    print_stderr(fmt::format("store {}: {}", source.display(), words));
 }
 
 void print_statements(const globals& flags,
@@ -141,7 +141,8 @@ dialect guard_dialect(const globals& flags, const std::string& name) {
                      "with --dialect postgresql, mariadb, mysql or sqlite",
                      source.display()));
   if (!flags.quiet && !has_clock_tokens(source))
-    complain(source, "if it is ever recreated or restored, its tokens go back "
+    print_diagnostic(source,
+                     "if it is ever recreated or restored, its tokens go back "
                      "and the guard refuses them; add tokens=clock to its URL");
   return *kind;
 }
@@ -176,7 +177,7 @@ bool is_complete(const globals& flags, const backend::store_source& source,
                  const backend::failure& got) {
   require_ok(source, got);
   if (!got.detail.empty() && !flags.quiet)
-    complain(source, got.detail);
+    print_diagnostic(source, got.detail);
   return got.detail.empty();
 }
 
@@ -190,10 +191,10 @@ int check_schema(const globals& flags) {
               ? "the schema is correct"
               : "otherwise the schema is correct");
   if (list_one(*source.open(), "-").is_replica)
-    complain(source,
-             "it is a replica, so no lease can be acquired; use the primary");
+    print_diagnostic(
+      source, "it is a replica, so no lease can be acquired; use the primary");
   if (auto warning = clock_warning(source); !warning.empty())
-    complain(source, warning);
+    print_diagnostic(source, warning);
   return exit_code::ok;
 }
 
@@ -211,7 +212,7 @@ int apply_schema(const globals& flags, const apply_options& options) {
   if (!show_sql)
     tell_good(flags, source, words);
   else if (!flags.quiet)
-    tell(fmt::format("store {}: {}", source.display(), words));
+    print_stderr(fmt::format("store {}: {}", source.display(), words));
   return exit_code::ok;
 }
 

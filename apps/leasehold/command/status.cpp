@@ -196,7 +196,7 @@ int check(const globals& flags, const http::endpoint& where,
   if (got.status == 200)
     return exit_code::ok;
   if (!flags.quiet)
-    complain(
+    print_diagnostic(
       fmt::format("{}:{}: not {}: {}", where.host, where.port, what,
                   got.body.substr(0, got.body.find_last_not_of('\n') + 1)));
   return exit_code::no;

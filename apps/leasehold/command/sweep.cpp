@@ -46,8 +46,8 @@ int show_swept(const globals& flags, const backend::store_source& source,
   } else {
     print_records(flags, got.rows, got.now_us);
     if (!flags.quiet)
-      tell(fmt::format("{} would be deleted from {}", got.rows.size(),
-                       source.display()));
+      print_stderr(fmt::format("{} would be deleted from {}", got.rows.size(),
+                               source.display()));
   }
   return exit_code::ok;
 }
@@ -123,15 +123,15 @@ int sweep(const globals& flags, const sweep_options& options) {
   }
   if (got.code != ec::none) {
     if (got.deleted > 0)
-      complain(
+      print_diagnostic(
         fmt::format("{} leases were deleted before the error", got.deleted));
     return report(source, got.code, got.also, got.detail);
   }
   if (wants_document(flags))
     print_document(flags, {{"deleted", got.deleted}, {"dry_run", false}});
   else if (!flags.quiet)
-    tell(fmt::format("{} lease{} deleted from {}", got.deleted,
-                     got.deleted == 1 ? "" : "s", source.display()));
+    print_stderr(fmt::format("{} lease{} deleted from {}", got.deleted,
+                             got.deleted == 1 ? "" : "s", source.display()));
   return exit_code::ok;
 }
 

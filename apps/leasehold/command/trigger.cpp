@@ -83,31 +83,33 @@ nlohmann::ordered_json unit_document(const fleet::reset_unit& x) {
 
 void tell_result(const fleet::triggered_unit& x,
                  const fleet::trigger_request& request) {
-  tell(fmt::format(
+  print_stderr(fmt::format(
     "{} {} on {}{}{}", printable(x.work_id),
     x.was_running ? "was running already" : "started", printable(x.holder_id),
     x.number == 0 ? "" : fmt::format(" (token {})", x.number),
     x.note.due_us == 0 ? "" : ", for " + internal::due_text(x.note.due_us)));
   if (x.note.discarded_us != 0)
-    tell("it discarded the unfinished checkpoint of "
-         + internal::due_text(x.note.discarded_us));
+    print_stderr("it discarded the unfinished checkpoint of "
+                 + internal::due_text(x.note.discarded_us));
   auto& why = x.note.detail;
   auto has_attempts_left = x.ending == run_ending::failed && x.note.standing
                            && x.note.standing->attempts != 0
                            && !x.note.standing->has_given_up;
   if (request.wait)
-    tell(ending_text(x.ending) + (why.empty() ? "" : ": " + on_one_line(why))
-         + (has_attempts_left ? "; its pool will try again" : ""));
+    print_stderr(ending_text(x.ending)
+                 + (why.empty() ? "" : ": " + on_one_line(why))
+                 + (has_attempts_left ? "; its pool will try again" : ""));
   if (request.wait && !x.note.output.empty())
-    tell(quoted_lines(x.note.output));
+    print_stderr(quoted_lines(x.note.output));
 }
 
 void tell_result(const fleet::reset_unit& x,
                  const fleet::reset_request& request) {
   if (x.is_changed || request.prefix.empty())
-    tell(printable(x.work_id)
-         + (x.is_changed ? " is reset, and runs when it is due or triggered"
-                         : " has no failures to clear"));
+    print_stderr(printable(x.work_id)
+                 + (x.is_changed
+                      ? " is reset, and runs when it is due or triggered"
+                      : " has no failures to clear"));
 }
 
 /// Returns the exit code for the first unit that was refused.
@@ -132,7 +134,7 @@ int print_results(const globals& flags, const Request& request,
                                                 : exit_code::not_acquired;
     if (is_single)
       fail(result, x.detail);
-    complain(x.detail);
+    print_diagnostic(x.detail);
     refused.push_back({{"work_id", x.work_id}, {"why", x.detail}});
   }
   if (wants_document(flags))
@@ -166,10 +168,11 @@ int trigger_units(const globals& flags, const trigger_options& options) {
       code = exit_code_after(x);
   if (request.wait && got.units.size() > 1 && !wants_document(flags)
       && !flags.quiet)
-    tell(fmt::format("{} of {} units succeeded",
-                     std::ranges::count_if(
-                       got.units, [](auto& x) { return is_success(x.ending); }),
-                     got.units.size()));
+    print_stderr(
+      fmt::format("{} of {} units succeeded",
+                  std::ranges::count_if(
+                    got.units, [](auto& x) { return is_success(x.ending); }),
+                  got.units.size()));
   return code;
 }
 
@@ -183,7 +186,7 @@ int reset_units(const globals& flags, const fleet::reset_request& options) {
   auto got = require_value(source, fleet::reset(*store, request));
   auto code = print_results(flags, request, got.units);
   if (!request.prefix.empty() && !wants_document(flags) && !flags.quiet)
-    tell(fmt::format(
+    print_stderr(fmt::format(
       "reset {} of {} units",
       std::ranges::count(got.units, true, &fleet::reset_unit::is_changed),
       got.units.size()));

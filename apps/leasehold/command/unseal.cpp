@@ -23,7 +23,7 @@ void take_seal_off(const globals& flags, const std::string& name,
               ? "deletes the records of its unfinished import"
               : "keeps the records that its unfinished import has replaced"));
   if (was_empty) {
-    // This ends an import that still runs.
+    // Replacing the seal makes an import fail that is still running.
     table.put_seal(std::string{filling_seal});
     table.clear();
   }
@@ -39,9 +39,9 @@ int unseal_store(const globals& flags) {
     if (wants_document(flags))
       print_document(flags, {{"unsealed", !seal.empty()}});
     else if (!flags.quiet)
-      tell(fmt::format("store {}: {}", source.display(),
-                       seal.empty() ? "it is not sealed"
-                                    : "it grants leases again"));
+      print_stderr(fmt::format("store {}: {}", source.display(),
+                               seal.empty() ? "it is not sealed"
+                                            : "it grants leases again"));
   });
 }
 

@@ -21,8 +21,9 @@ struct verify_options {
   std::int64_t number = 0;
 };
 
-/// Whether the caller runs under this lease and has no store configured.
-/// Documents need the store, as the runner does not know all their fields.
+/// Whether `verify` asks the leasehold process that runs the caller, and not
+/// the store: the caller runs under this lease and has no store configured.
+/// JSON and YAML output need the store, which alone knows all their fields.
 bool is_for_runner(const globals& flags, const std::string& work_id) {
   return flags.store.empty() && flags.config.empty()
          && !asks_for_document(flags)
@@ -34,8 +35,8 @@ int verify_with_runner(const globals& flags, const std::string& work_id,
                        std::int64_t number) {
   auto timeout = timeout_of(flags, std::chrono::seconds{30});
   auto runner = process::checkpoint_client::from_environment(timeout);
-  // Reading the state asks the store, which knows of a break before the runner
-  // does.
+  // Reading the state makes the runner ask the store, which knows of a
+  // `leasehold break` before the runner does.
   auto got = runner.get();
   if (got.ok())
     got = runner.window();
@@ -45,12 +46,12 @@ int verify_with_runner(const globals& flags, const std::string& work_id,
   if (got.ok() && is_own && got.window_left > duration{0})
     return exit_code::ok;
   if (!flags.quiet)
-    complain(fmt::format("token {} is not current: {}", number,
-                         !got.ok() ? got.message
-                         : is_own
-                           ? "the lease has lapsed"
-                           : fmt::format("{} is held under a different token",
-                                         printable(work_id))));
+    print_diagnostic(
+      fmt::format("token {} is not current: {}", number,
+                  !got.ok() ? got.message
+                  : is_own  ? "the lease has lapsed"
+                            : fmt::format("{} is held under a different token",
+                                          printable(work_id))));
   return exit_code::no;
 }
 
@@ -60,10 +61,11 @@ int verify(const globals& flags, const verify_options& options) {
     return verify_with_runner(flags, work_id, number);
   auto found = find_lease(flags, work_id);
   if (found.got.is_replica) {
-    complain(found.source,
-             fmt::format("it is a replica, which may lag and cannot tell "
-                         "whether token {} is current; query the primary",
-                         number));
+    print_diagnostic(
+      found.source,
+      fmt::format("it is a replica, which may lag and cannot tell "
+                  "whether token {} is current; query the primary",
+                  number));
     return exit_code::store_unavailable;
   }
   auto& x = found.lease();
@@ -75,8 +77,8 @@ int verify(const globals& flags, const verify_options& options) {
     document["current"] = current;
     print_document(flags, document);
   } else if (!current && !flags.quiet) {
-    complain(fmt::format("token {} is not current: {} is {}", number,
-                         printable(work_id), standing(x, now)));
+    print_diagnostic(fmt::format("token {} is not current: {} is {}", number,
+                                 printable(work_id), describe_lease(x, now)));
   }
   return current ? exit_code::ok : exit_code::no;
 }

@@ -62,8 +62,8 @@ public:
     // nop
   }
 
-  backend::listing look() {
-    auto got = changes_.look();
+  backend::listing find_changes() {
+    auto got = changes_.find_changes();
     first_ = false;
     return got;
   }
@@ -156,7 +156,7 @@ int watch(const globals& flags, const watch_options& options) {
   auto reached = false;
   auto down = false;
   do {
-    auto got = what.look();
+    auto got = what.find_changes();
     if (finish_output(exit_code::ok) != exit_code::ok)
       return exit_code::io_failed;
     if (got.code != ec::none) {
@@ -170,7 +170,7 @@ int watch(const globals& flags, const watch_options& options) {
       continue;
     }
     if (down)
-      complain(source, "reachable again");
+      print_diagnostic(source, "reachable again");
     reached = true;
     down = false;
   } while (pause_for(interval, open));

@@ -41,8 +41,8 @@ int print_contact(const globals& flags, const where_options& options) {
     print(as_name(x.contact) + '\n');
   } else if (!flags.quiet) {
     auto work = printable(options.work_id);
-    complain(x.held()
-               ? fmt::format("{} is held by {}, which has published no "
+    print_diagnostic(
+      x.held() ? fmt::format("{} is held by {}, which has published no "
                              "address; start it with --contact",
                              work, printable(x.holder_id))
                : fmt::format("nobody holds {} in {}", work, source.display()));

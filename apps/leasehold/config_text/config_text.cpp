@@ -115,7 +115,8 @@ std::string code(std::string_view text) {
   return text.empty() ? std::string{} : fmt::format("`{}`", text);
 }
 
-/// An empty `group` selects the options of the process.
+/// Returns the Markdown table for one group of options. An empty `group`
+/// selects the options that apply to the whole process.
 std::string reference_table(std::string_view group) {
   std::string result
     = "| option | type | default | allowed | description | restart |\n"

@@ -114,7 +114,8 @@ private:
     return base_ + std::string(open_.size() * 2, ' ');
   }
 
-  /// Includes the dash on the first line of a list element.
+  /// Returns the indentation of the next line, which includes the dash on the
+  /// first line of a list element.
   std::string indent() {
     auto result = spaces();
     if (std::exchange(dash_, false))

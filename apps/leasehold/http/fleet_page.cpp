@@ -18,7 +18,7 @@ using fleet::unit_condition;
 using fleet::unit_report;
 
 // These limits keep each kind of trouble, and the first units of the timeline,
-// on the first screen of a large fleet.
+// on the first screen even if the fleet is large.
 constexpr std::size_t crashes_shown = 3;
 constexpr std::size_t troubles_shown = 3;
 constexpr std::size_t past_failures_shown = 2;
@@ -74,7 +74,7 @@ private:
     return result + markup("</div>\n");
   }
 
-  /// Whether the first holder has more than all others.
+  /// Whether the first holder has more leases than any other.
   bool holds_most() const {
     return loads_.size() > 1 && loads_[1].held < loads_[0].held;
   }
@@ -92,7 +92,8 @@ private:
     std::size_t shown = 0;
   };
 
-  /// Shows `most` units, or one of each group, and links to the others.
+  /// Lists at most `most` units, but at least one of each group, and links to
+  /// the others.
   template <class Describe>
   static html items(std::vector<group> groups, std::size_t most,
                     Describe describe) {
@@ -256,7 +257,8 @@ private:
       rows);
   }
 
-  /// One square for each unit, so that all are in view.
+  /// Draws one small square for each unit, so that all units are visible
+  /// although the list has several pages.
   html map(const unit_refs& units) const {
     if (units.size() <= units_per_page || units.size() > most_map_squares)
       return {};
@@ -288,7 +290,8 @@ private:
       holder.empty() ? markup("<span class=soft>–</span>")
                      : colors_.label(holder),
       progress, axis.draw(x));
-    // A filtered view continues a list of trouble, so it gives the reasons too.
+    // Users reach a filtered view from a shortened list of troubles, so it
+    // shows the reasons as that list does.
     auto* failure = past_failure(x, now_us_);
     if (!query_.failure.empty() && failure != nullptr)
       return result + remark(past_trouble_of(*failure));

@@ -19,7 +19,7 @@ html badge(fleet::unit_condition x);
 /// The ID of a unit, as a link to its page.
 html unit_link(const fleet::unit_report& x);
 
-/// A bar and the numbers; empty without progress.
+/// A progress bar with its numbers; empty if the unit reports no progress.
 html progress_bar(const fleet::unit_report& x);
 
 /// A section with a heading. `id` is its anchor for links.
@@ -29,10 +29,10 @@ html card(std::string_view id, const html& title, const html& body,
 /// A warning if the snapshot is missing, old or incomplete; else empty.
 html warnings_of(const fleet_snapshot& x);
 
-/// The end of its standard error, if that was kept.
+/// The end of the run's standard error, if that was kept.
 html output_of(const run_record& run);
 
-/// The last messages of that, without stack traces.
+/// The last messages in the run's standard error, without stack traces.
 html error_of(const run_record& run);
 
 /// "due Mon 2027-03-01 02:00 CET, attempt 3", as far as the run has them.

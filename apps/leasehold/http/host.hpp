@@ -21,7 +21,7 @@ bool may_answer_to(const std::string& name, const std::string& own,
 /// The host name, in lower case.
 std::string machine_name();
 
-/// The same with its domain, which may need a DNS query.
+/// The host name with its domain. This may need a DNS query.
 std::string full_machine_name();
 
 } // namespace leasehold::app::http

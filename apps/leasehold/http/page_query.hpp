@@ -12,11 +12,11 @@ namespace leasehold::app::http {
 
 /// The query parameters of a fleet page. Invalid values are ignored.
 struct page_query {
-  /// The unit of /unit.
+  /// The work ID that the page /unit shows.
   std::string id = {};
 
-  /// Only units with this text, condition or holder, or whose last failure has
-  /// this ending.
+  /// Filters: show only the units with this text, condition or holder, or whose
+  /// last failure has this ending.
   std::string text = {};
   std::string condition = {};
   std::string holder = {};
@@ -25,7 +25,7 @@ struct page_query {
   /// How far the timeline reaches back; 0 to fit the runs.
   duration span{0};
 
-  /// Counts from 1.
+  /// The page number, counted from 1.
   std::size_t page = 1;
 
   /// Shows the search field, and does not refresh while the user types.
@@ -38,10 +38,10 @@ struct page_query {
              && failure.empty());
   }
 
-  /// A relative address.
+  /// Returns a relative URL with these parameters.
   std::string link() const;
 
-  /// By `condition`, `holder` and `failure`.
+  /// Whether the unit passes the filters `condition`, `holder` and `failure`.
   bool selects(const fleet::unit_report& x, std::int64_t now_us) const;
 };
 

@@ -28,7 +28,8 @@ duration fitting_span(const unit_refs& units, std::int64_t now_us) {
     for (auto& run : x->runs)
       if (!run.is_detached && run.began_us != 0)
         oldest_us = std::min(oldest_us, run.began_us);
-  // A week only on request: last night would be a sliver.
+  // The span of a week is never chosen automatically, because the runs of last
+  // night would be too narrow to see.
   return *std::find_if(timeline_spans.begin(), timeline_spans.end() - 2,
                        [&](auto x) { return x.count() >= now_us - oldest_us; });
 }
@@ -57,7 +58,7 @@ void holder_colors::update(const fleet::overview& all) {
       if (indexes_.contains(holder) || (holders == &former && !is_free))
         continue;
       auto index = static_cast<std::size_t>(least - uses.begin());
-      // A former holder gives its colour up.
+      // Take the colour away from any former holder that has it.
       std::erase_if(indexes_, [&](auto& x) {
         return x.second == index && !present.contains(x.first);
       });
@@ -134,8 +135,8 @@ html timeline::draw(const fleet::unit_report& x) const {
     bars = bar(x.due_us, now_us_, "gap", "nobody has worked on it");
   for (auto& run : x.runs) {
     auto end_us = run.ended_us == 0 ? now_us_ : run.ended_us;
-    // Crashed work ended before its lease did, and so did work that an earlier
-    // version has quarantined.
+    // A crashed run ended before its lease did. So did a run that an earlier
+    // version of leasehold has quarantined.
     auto work_end_us
       = run.ending == run_ending::crashed ? run.seen_us
         : run.ending == run_ending::quarantined && !run.note.standing

@@ -20,10 +20,10 @@ class holder_colors {
 public:
   void update(const fleet::overview& all);
 
-  /// A CSS class that sets `--c`.
+  /// Returns the CSS class that sets the variable `--c` to the holder's colour.
   std::string of(std::string_view holder) const;
 
-  /// A swatch and the name.
+  /// Returns the holder's name with a swatch of its colour.
   html label(std::string_view holder) const;
 
 private:
@@ -49,7 +49,7 @@ public:
   html legend(const unit_refs& units) const;
 
 private:
-  /// In percent of the width.
+  /// Where a time lies on the axis, in percent of the width.
   double position(std::int64_t time_us) const;
 
   html bar(std::int64_t from_us, std::int64_t to_us, std::string_view kind,

@@ -9,8 +9,8 @@
 
 namespace leasehold::app::http {
 
-/// The unit `query.id` in full, with its last runs; status 404 if the fleet has
-/// no such unit.
+/// The page of the unit `query.id`, with its last runs. The status is 404 if
+/// the fleet has no such unit.
 response make_unit_page(const process_status& server,
                         const fleet_snapshot& seen, const holder_colors& colors,
                         const page_query& query);

@@ -12,30 +12,30 @@ namespace leasehold::app {
 
 certificate_watch::certificate_watch(const backend::store_source& source,
                                      const config::network_options& network,
-                                     logger& log, on_look tell, duration delay)
+                                     logger& log, on_check tell, duration delay)
   : store_files_(certificates_of(source)), tell_(std::move(tell)), log_(log) {
   if (!network.listen.empty())
     node_files_ = {network.ca, network.certificate, network.key};
   if (store_files_.empty() && node_files_.empty())
     return;
   if (delay == duration::zero())
-    look();
+    check_certificates();
   thread_ = std::jthread{
-    [this, delay](const std::stop_token& stop) { look_until(stop, delay); }};
+    [this, delay](const std::stop_token& stop) { check_until(stop, delay); }};
 }
 
-void certificate_watch::look_until(const std::stop_token& stop,
-                                   duration delay) {
+void certificate_watch::check_until(const std::stop_token& stop,
+                                    duration delay) {
   std::mutex mtx;
   std::condition_variable_any never;
   std::unique_lock guard{mtx};
   while (!never.wait_for(guard, stop,
                          std::exchange(delay, {}) + std::chrono::seconds{1},
                          [&] { return stop.stop_requested(); }))
-    look();
+    check_certificates();
 }
 
-void certificate_watch::look() {
+void certificate_watch::check_certificates() {
   auto now = std::chrono::steady_clock::now();
   auto reminds = now >= next_reminder_.load();
   if (reminds)
@@ -61,7 +61,8 @@ void certificate_watch::look() {
 }
 
 std::string certificate_watch::read_changes() {
-  // What could not be read may have been hit by a shortage.
+  // Read the files again if they have changed, or if the last attempt got
+  // nothing, which a shortage of descriptors or memory may have caused.
   if (auto stamp = internal::stamp_of(store_files_);
       stamp != store_stamp_ || store_.terms().empty()) {
     store_ = internal::certificate_dates{store_files_};
@@ -73,7 +74,7 @@ std::string certificate_watch::read_changes() {
     else if (!node_files_.empty())
       node_.emplace(node_files_, internal::tls_role::server);
   } catch (const std::runtime_error& x) {
-    // At the start, the node itself says why.
+    // At startup, the node reports unusable files itself.
     if (node_)
       return x.what() + std::string{"; the old files stay in use"};
   }

@@ -23,22 +23,24 @@ class logger;
 /// slow file system delays no signal.
 class certificate_watch {
 public:
-  using on_look = std::function<void(std::vector<certificate_status>)>;
+  using on_check = std::function<void(std::vector<certificate_status>)>;
 
-  /// `tell` may be null. The first look comes after `delay`.
+  /// `tell` gets the result of each check, and may be null. The first check
+  /// comes after `delay`.
   certificate_watch(const backend::store_source& source,
                     const config::network_options& network, logger& log,
-                    on_look tell, duration delay = {});
+                    on_check tell, duration delay = {});
 
-  /// Logs all problems again, as it does once a day by itself.
+  /// Makes the next check log all problems again, which otherwise happens once
+  /// a day.
   void remind() noexcept {
     next_reminder_.store({});
   }
 
 private:
-  void look_until(const std::stop_token& stop, duration delay);
+  void check_until(const std::stop_token& stop, duration delay);
 
-  void look();
+  void check_certificates();
 
   /// Returns why the node's new files are refused, if they are.
   std::string read_changes();
@@ -49,11 +51,12 @@ private:
   std::string store_stamp_;
   internal::certificate_dates store_;
   tls_files node_files_;
-  /// Accepts and refuses the same files as that of the node.
+  /// A TLS context like the node's own, which shows whether the node accepts
+  /// the current files.
   std::optional<internal::tls_context> node_;
-  on_look tell_;
+  on_check tell_;
   logger& log_;
-  /// The texts of the last look.
+  /// The messages of the last check, so that only new ones are logged.
   std::set<std::string> known_;
   std::atomic<std::chrono::steady_clock::time_point> next_reminder_{};
   std::jthread thread_;

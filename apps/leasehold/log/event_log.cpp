@@ -159,7 +159,8 @@ void event_log::read(const event_view& x) {
       return log_.write(x.deleted > 0 ? log_level::info : log_level::debug,
                         "swept", {{"deleted", std::to_string(x.deleted)}});
     case kind::fleet_share:
-      // The share alone changes with every unit that retires.
+      // Only a change in the number of members is logged as info, because the
+      // share also changes with every unit that retires.
       return log_.write(members_.exchange(x.members) != x.members
                           ? log_level::info
                           : log_level::debug,
@@ -240,7 +241,8 @@ std::string explain_loss(const event_view& loss, duration ttl) {
     return "the store confirmed a renewal only after the command had to be "
            "stopped; a longer ttl tolerates such delays";
   auto time = approximate(loss.span);
-  // Failed and unanswered attempts both count, so none was sent.
+  // `attempt` counts failed and unanswered renewals alike, so 0 means that none
+  // was sent.
   if (loss.attempt == 0)
     return fmt::format(
       "the machine was asleep, or leasehold was stopped: nothing was renewed "

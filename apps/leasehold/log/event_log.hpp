@@ -41,7 +41,8 @@ public:
 private:
   void write_refusal(const event_view& x);
 
-  /// The end of a run that has not failed ends a series of failures.
+  /// Returns the log level for the end of a run. A run that has not failed also
+  /// ends the unit's series of failures.
   log_level level_of_end(const event_view& x);
 
   void write_backoff(const event_view& x);

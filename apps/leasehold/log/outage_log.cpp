@@ -11,8 +11,9 @@ namespace {
 
 using std::chrono::steady_clock;
 
-// Sessions come back one by one: the store is up when no call has failed for
-// as long as one of them may wait before it connects again.
+// Sessions reconnect one by one. So the store counts as up only when no call
+// has failed for this long, which is how long a session may wait before it
+// reconnects.
 constexpr std::chrono::seconds recovery_time{1};
 
 } // namespace
@@ -22,8 +23,8 @@ void outage_log::read(const event_view& x) {
   if (!is_acquire && x.kind != event_kind::checkpoint
       && x.kind != event_kind::renew && x.kind != event_kind::release)
     return;
-  // A permanent failure of a claim will hit every unit of work; that of another
-  // call may concern its own lease only.
+  // A permanent failure of an acquire will hit every unit, so it counts as an
+  // outage. That of another call may concern only its own lease.
   auto code = x.result.code;
   if (is_outage(code) || (is_acquire && code == ec::store_failed))
     note_failure(x);
@@ -62,7 +63,8 @@ void outage_log::note_failure(const event_view& x) {
   if (failures_++ == 0)
     since_ = last_failure_;
   suspected_ = true;
-  // A disk that is nearly full refuses a big state and nothing else.
+  // One failed checkpoint is no outage: a disk that is nearly full refuses a
+  // large state and nothing else.
   if (x.kind == event_kind::checkpoint && failures_ == 1)
     return;
   auto refused = x.result.code == ec::store_failed;

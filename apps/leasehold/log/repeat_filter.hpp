@@ -34,7 +34,7 @@ public:
 
   void on_success(std::string_view work_id);
 
-  /// The level for the other lines of its attempts.
+  /// The level for the other log lines about this unit, such as its acquires.
   log_level level_of(std::string_view work_id) const;
 
 private:

@@ -18,7 +18,8 @@ void held_leases::read(const std::string& pool, duration ttl, duration margin,
   auto code = x.result.code;
   auto extend = [&](held_lease& lease) {
     lease.expiry = std::chrono::steady_clock::now() + ttl;
-    // As a LEASE counts: from before the request was sent.
+    // The LEASE counts its window from before the request was sent, so do the
+    // same here.
     lease.window_end = lease.expiry - x.result.took - margin;
   };
   std::lock_guard guard{mtx_};
@@ -65,7 +66,8 @@ std::int64_t held_leases::number_of(std::string_view work_id) const {
 }
 
 void held_leases::fill_in(pool_status& pool) const {
-  // Both are sorted by work ID, and renewals wait for the lock: one pass.
+  // Both lists are sorted by work ID, so one pass is enough. That matters
+  // because renewals wait for this mutex.
   auto unit = pool.units.begin();
   std::lock_guard guard{mtx_};
   for (auto& [work_id, lease] : leases_) {

@@ -22,12 +22,13 @@ struct held_lease {
   steady_time window_end{};
   /// The error of the last release; empty if none was tried.
   std::string problem{};
-  /// The fleet suggests another holder, but the store has not confirmed that.
+  /// The fleet's records suggest that another process holds the lease, but the
+  /// store has not confirmed that.
   bool is_disputed = false;
 };
 
-/// The one record of the leases that the process holds. Those that remain at
-/// exit were not released, and their successors have to wait. Thread-safe.
+/// Tracks the leases that this process holds. Those that remain at exit were
+/// not released, so their successors have to wait. Thread-safe.
 class held_leases {
 public:
   /// Reads the events of one LEASE, whose pool has these settings.

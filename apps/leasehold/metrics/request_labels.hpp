@@ -9,13 +9,14 @@
 
 namespace leasehold::app {
 
-/// In seconds.
+/// The bounds of the latency histograms, in seconds.
 inline std::vector<double> request_buckets() {
   return {0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05,
           0.1,    0.25,  0.5,    1,     2.5,  5,     10};
 }
 
-/// A refusal is what a store said of a lease that it knows.
+/// The label `outcome` of a request. "refused" means that the store has
+/// answered, and the state of the lease did not allow the request.
 inline const char* outcome_label(ec code) {
   auto is_refusal = code == ec::lease_held || code == ec::not_due
                     || code == ec::fenced || code == ec::lease_expired

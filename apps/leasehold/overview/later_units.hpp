@@ -13,13 +13,14 @@ namespace leasehold::app {
 /// units in trouble and those of pools, and counts the others.
 class later_units {
 public:
-  /// `to` has the units up to `after`. Keeps at most `most` of either sort.
+  /// `to` already has the units up to the work ID `after`. At most `most` units
+  /// in trouble are added to it, and as many others.
   later_units(fleet::overview& to, std::string prefix, const std::string& after,
               std::size_t most);
 
   void add_page(backend::listing& page);
 
-  /// After the last page. Returns how many units it has left out.
+  /// Call it after the last page. Returns how many units were left out.
   std::size_t finish();
 
 private:

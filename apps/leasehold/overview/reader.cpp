@@ -30,7 +30,7 @@ constexpr auto most_overview_rows
 constexpr std::size_t most_overview_runs = 50'000;
 constexpr std::size_t most_runs_of_unit = 100;
 
-// Each look at the seal costs a connection.
+// The seal is read rarely, because each read opens a connection.
 constexpr std::chrono::seconds seal_interval{10};
 
 std::size_t runs_for_each(const std::vector<backend::row>& rows) {
@@ -57,8 +57,8 @@ bool shorten_histories(std::vector<backend::row>& rows, std::size_t count) {
   return result;
 }
 
-/// A few bytes of a roster can name any number of units that have no record.
-/// Returns how many of those were dropped.
+/// Drops the units without a record that exceed the limit, and returns their
+/// number. A member's list of units can name any number of them in a few bytes.
 std::size_t limit_absent_units(fleet::overview& all) {
   std::size_t absent = 0;
   auto dropped = std::erase_if(all.units, [&](auto& x) {
@@ -76,7 +76,8 @@ std::size_t limit_absent_units(fleet::overview& all) {
 
 struct overview_reading {
   fleet_snapshot found;
-  /// Small pages count as one statement for each `history_page_rows`.
+  /// The cost of the read, for the rate limit. Small pages count as one
+  /// statement for each `history_page_rows` rows.
   int statements = 0;
   bool has_long_histories = false;
 };
@@ -88,8 +89,8 @@ bool lacks_states(const backend::listing& records) {
   });
 }
 
-/// Adds what follows the first records to `all`, so that no trouble is hidden
-/// among the many.
+/// Reads the records beyond the first pages, and adds the units that matter to
+/// `all`, so that a large fleet hides no trouble.
 backend::listing read_later_units(backend::store& from, fleet::overview& all,
                                   backend::list_query query,
                                   overview_reading& result) {
@@ -182,7 +183,8 @@ overview_reading read_overview(const backend::store_source& source,
 
 } // namespace
 
-/// Outlives the reader while its thread waits for the store.
+/// The state of the reading thread. It outlives the reader if that thread is
+/// still waiting for the store.
 struct overview_reader::shared {
   using clock = std::chrono::steady_clock;
 
@@ -192,7 +194,7 @@ struct overview_reader::shared {
   std::mutex mtx{};
   std::condition_variable changed{};
   fleet_snapshot latest{};
-  /// Of the latest read; absent before the first.
+  /// When the latest read began; absent before the first.
   std::optional<clock::time_point> began{};
   clock::time_point allowed{};
   bool is_reading = false;

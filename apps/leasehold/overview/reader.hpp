@@ -34,7 +34,7 @@ class overview_reader {
 public:
   static constexpr std::chrono::seconds statement_interval{2};
 
-  /// Only units whose ID starts with `prefix`.
+  /// Reads only the units whose work ID starts with `prefix`.
   explicit overview_reader(backend::store_source source,
                            std::string prefix = {}, bool shows_seal = false);
 
@@ -44,9 +44,9 @@ public:
   /// Does not wait for the store.
   ~overview_reader();
 
-  /// Starts a read if the last began more than `max_age` ago and the rate
-  /// allows it. Waits for a read until it is `timeout` old, unless the one
-  /// before has failed.
+  /// Returns the latest snapshot. Starts a read if the last began more than
+  /// `max_age` ago and the rate limit allows it. Waits for a running read until
+  /// that is `timeout` old, unless the previous read has failed.
   fleet_snapshot get(duration max_age, duration timeout);
 
 private:

@@ -28,7 +28,7 @@ bool contains_in_any_case(std::string_view text, std::string_view part) {
               != text.end();
 }
 
-/// Removes a number, or else one byte, and returns it.
+/// Removes the leading number from `name`, or else one byte, and returns it.
 std::string_view take_name_part(std::string_view& name) {
   auto size = std::max<std::size_t>(
     std::min(name.find_first_not_of("0123456789"), name.size()), 1);
@@ -126,7 +126,7 @@ facts_of(const fleet::unit_report& x, const fleet::view& all) {
   if (auto times = schedule_of(all, x.pool); !times.empty())
     result.emplace_back("schedule", schedule_text(times, now_us));
   if (x.record) {
-    result.emplace_back("lease", standing(*x.record, now_us));
+    result.emplace_back("lease", describe_lease(*x.record, now_us));
     if (!x.record->details.contact.empty())
       result.emplace_back("contact", x.record->details.contact);
     if (x.record->state_bytes)

@@ -22,7 +22,7 @@ using unit_refs = std::vector<const fleet::unit_report*>;
 struct holder_load {
   std::string holder_id;
 
-  /// Empty if it is no member.
+  /// Its membership in each pool; empty if it runs no pool.
   std::vector<const fleet::member*> pools = {};
 
   /// How many leases it holds.
@@ -33,7 +33,7 @@ struct holder_load {
   /// Its last sign of life before a crash in the last hour; else 0.
   std::int64_t seen_us = 0;
 
-  /// And has not come back.
+  /// Whether the process has crashed in the last hour and has not come back.
   bool has_crashed() const noexcept {
     return seen_us != 0 && pools.empty() && held == 0;
   }
@@ -43,7 +43,7 @@ struct holder_load {
 /// something; sorted by their number of leases.
 std::vector<holder_load> loads_of(const fleet::overview& all);
 
-/// "shards, weight 2, at most 10; version 0.1.0, up 3h"
+/// Describes a holder: "shards, weight 2, at most 10; version 0.1.0, up 3h".
 std::string load_text(const holder_load& x, std::int64_t now_us);
 
 std::array<std::size_t, fleet::unit_condition_count>
@@ -63,11 +63,11 @@ facts_of(const fleet::unit_report& x, const fleet::view& all);
 /// Orders names as people do: shard-9 before shard-10.
 bool is_before_by_name(std::string_view x, std::string_view y);
 
-/// The units whose ID, holder, pool or condition contains `text`, in any case.
-/// By condition, and then by name.
+/// Returns the units whose ID, holder, pool or condition contains `text`,
+/// ignoring case. They are sorted by condition, and then by name.
 unit_refs find_units(const fleet::overview& all, std::string_view text);
 
-/// Null if there is none.
+/// Returns the unit with this work ID, or null if there is none.
 const fleet::unit_report* find_unit(const fleet::overview& all,
                                     std::string_view work_id);
 

@@ -17,18 +17,19 @@ namespace leasehold::app {
 struct pool_context {
   const backend::store_source& source;
   process::supervisor& children;
-  /// The highest limit of any pool at startup.
+  /// The highest `max_state_bytes` of any pool at startup.
   std::size_t max_state_bytes;
   outage_log& outages;
   monitor& watch;
   logger& log;
   /// A stop signal has come.
   const std::atomic<bool>& is_stopping;
-  /// All pools and elections have ended. Called in any thread, maybe
+  /// Called when all pools and elections have ended: in any thread, and maybe
   /// repeatedly.
   std::function<void()> ended;
-  /// There is something for `take_news`. Called in any thread.
-  std::function<void()> has_news;
+  /// Asks the main thread to call `running_pools::apply_updates`. Called in any
+  /// thread.
+  std::function<void()> has_updates;
   problem_board& problems;
 };
 

@@ -49,7 +49,8 @@ private:
       spec.directory = "/";
     if (x.lacks_file && spec.output == process::output_mode::file)
       spec.output = process::output_mode::prefix;
-    // A window that is never extended serves as its timeout.
+    // The command holds no lease. A window that is never extended serves as its
+    // timeout.
     auto& clock = system_window_clock();
     spec.window
       = std::make_shared<lease_window>(clock, clock.now() + on_failure_limit);
@@ -60,7 +61,9 @@ private:
   }
 
   void on_exit(alert x, const process::child_exit& how) {
-    // What has made the unit fail, such as a missing mount, may be in the way.
+    // Whatever made the unit fail, such as a missing mount, may also keep this
+    // command from starting. Try again without the working directory or the
+    // output file.
     if (how.how == process::child_exit::kind::not_started
         && !std::exchange(how.step == process::start_step::directory
                             ? x.lacks_directory
@@ -77,7 +80,8 @@ private:
     busy_.end(true);
   }
 
-  /// A stop neither waits for their turns nor drops them.
+  /// Starts waiting commands up to the limit. When the process is stopping, all
+  /// start at once, so that none is dropped or delays the stop.
   void start_waiting() {
     std::unique_lock lock{mtx_};
     while (!waiting_.empty()

@@ -8,8 +8,8 @@ namespace leasehold::app {
 
 inline constexpr std::chrono::seconds on_failure_limit{30};
 
-/// Runs `on-failure` for each unit that is given up, a few at a time. That
-/// counts as `busy`.
+/// Returns an event reader that runs `on-failure` for each unit that is given
+/// up, a few at a time. `busy` counts these commands until they end.
 event_reader failure_hook(const pool_context& context, live_settings_ptr live,
                           activity& busy);
 

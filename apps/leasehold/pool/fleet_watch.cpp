@@ -14,7 +14,7 @@ namespace {
 
 constexpr std::chrono::seconds view_interval{2};
 
-/// Logs the wishes in `some` that are not in `others`.
+/// Logs the operators' requests in `some` that are not in `others`.
 void log_wishes(logger& log, const std::vector<fleet::wish>& some,
                 const std::vector<fleet::wish>& others, bool in_force) {
   std::set<std::tuple<fleet::wish_kind, std::string_view, std::int64_t>> known;
@@ -131,7 +131,9 @@ fleet::options fleet_watch::options_for(const live_settings_ptr& live,
     result.share = x.share == config::share_mode::move
                      ? fleet::share_mode::move
                      : fleet::share_mode::even;
-  // A schedule that a reload adds must fail on plain locks, not be ignored.
+  // With a schedule, a semaphore or triggers, the fleet is enabled even on a
+  // table of plain locks. The pool then fails, instead of ignoring an option
+  // that a reload has added.
   result.enabled = has_fencing_tokens(context_.source)
                    || !x.schedule.cron.empty() || x.places != 0
                    || x.only_triggered;
@@ -149,8 +151,9 @@ caf::actor fleet_watch::spawn_reader(caf::actor_system& sys,
 void fleet_watch::note(const fleet::view& all) {
   auto fresh = is_fresh();
   std::lock_guard guard{mtx_};
-  // Pools share looks and may overtake each other, but the store's clock may
-  // also go back.
+  // Pools share snapshots and may deliver them out of order, so an older one is
+  // ignored. That holds only while the last one is fresh, because the store's
+  // clock may also go back.
   if (fresh
       && (all.now_us < seen_us_
           || (all.now_us == seen_us_ && all.wishes == wishes_)))

@@ -25,14 +25,16 @@ public:
   fleet::options options_for(const live_settings_ptr& live,
                              const pool_watch& watched);
 
-  /// Polls the fleet while no pool does, so that elections see wishes too.
+  /// Spawns an actor that polls the fleet while no pool does, so that elections
+  /// also see operators' requests to pause, hand over or drain.
   caf::actor spawn_reader(caf::actor_system& sys, const backend_actor& store);
 
 private:
   struct pool_reader;
   class poller;
 
-  /// Logs each wish once, however many pools see it.
+  /// Takes a new view of the fleet. Logs each operator's request once, however
+  /// many pools see it.
   void note(const fleet::view& all);
 
   bool is_fresh();

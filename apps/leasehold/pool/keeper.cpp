@@ -31,7 +31,7 @@ protected:
 
   virtual void send_stop(stop_mode how) = 0;
 
-  /// Calls `restart` when the new list applies.
+  /// Passes on a new list of units, and calls `restart` once it is in force.
   virtual void take_list(replace_work_ids request) = 0;
 
   caf::behavior make_behavior() override {
@@ -68,7 +68,8 @@ protected:
     own_.lease = nullptr;
   }
 
-  /// The activity count of a new list goes to the new run, if there is one.
+  /// The sender of a new list has called `activity::begin`. A new run takes
+  /// that count over; without a new run, it is ended here.
   void restart(bool has_work) {
     --adding_;
     if (running_ || stopped_ || !has_work)
@@ -108,7 +109,8 @@ private:
 
   void stop(stop_mode how) {
     stopped_ = true;
-    // A new list may have started it again.
+    // The stop is sent even if the run has ended, because a new list may have
+    // started it again.
     send_stop(how);
   }
 
@@ -134,7 +136,9 @@ private:
       .request(kept_, caf::infinite)
       .then(
         [this](const pool_result& result) {
-          // A stand-in is no pool to its users.
+          // The nameless pool that only publishes problems
+          // (problem_publisher.hpp) is an internal detail, so its end is logged
+          // at debug level.
           own_.log->write(own_.name.empty() ? log_level::debug
                                             : log_level::info,
                           "pool_ended",

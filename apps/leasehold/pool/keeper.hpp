@@ -20,7 +20,7 @@ class repeat_filter;
 /// Thread-safe.
 class activity {
 public:
-  /// `all_ended` is called in any thread, each time that nothing runs any more.
+  /// `all_ended` is called in any thread, each time the count drops to zero.
   explicit activity(std::function<void()> all_ended)
     : all_ended_(std::move(all_ended)) {
     // nop
@@ -41,7 +41,7 @@ public:
     return left_ > 0;
   }
 
-  /// A failed pool or election is restarted.
+  /// Call it when a failed pool or election is restarted.
   void clear_failure() {
     --failed_;
   }
@@ -63,26 +63,28 @@ struct keeper_options {
   logger* log = nullptr;
   /// @pre The spawner has called `begin` for it.
   activity* count = nullptr;
-  /// Told when a run begins and ends. May be null.
+  /// Called when the pool or election starts and when it ends. May be null.
   std::function<void(bool is_running)> on_run = {};
 };
 
-/// Runs a pool, and again if it gets work after it had ended. Takes
-///  - replace_work_ids, after a call of `activity::begin`, and remove_work,
-///  - stop_pool: ends the run, if there is one,
-///  - an exit message: the same as stop_mode::stop; ends POOL and LEASE after
-///    the run.
+/// Spawns an actor that runs a pool, and restarts it if it gets work after it
+/// has ended. The actor accepts:
+/// - replace_work_ids, after a call of `activity::begin`, and remove_work;
+/// - stop_pool, which stops the pool if it is running;
+/// - an exit message, which acts as stop_mode::stop, and then ends the POOL and
+///   the LEASE.
 caf::actor spawn_pool_keeper(caf::actor_system& sys, const pool_actor& pool,
                              keeper_options options);
 
-/// Makes a LEADER stand again after each term, until its work retires or fails
-/// for good. `log` outlives it.
+/// Returns the policy that makes a LEADER a candidate again after each term,
+/// until its work retires or fails for good. `log` must outlive the policy.
 run_policy election_policy(duration rerun, duration backoff, logger& log,
                            std::shared_ptr<repeat_filter> failures);
 
-/// Runs a LEADER with that policy. Takes stop_pool, and an exit message as
-/// above; also replace_work_ids, after a call of `activity::begin`: restarts an
-/// election that had failed for good.
+/// Spawns an actor that runs a LEADER with `election_policy`. It accepts
+/// stop_pool and an exit message, as the keeper of a pool does. After a call of
+/// `activity::begin`, replace_work_ids restarts an election that has failed for
+/// good.
 caf::actor spawn_election_keeper(caf::actor_system& sys,
                                  const leader_actor& leader, duration poll,
                                  keeper_options options);

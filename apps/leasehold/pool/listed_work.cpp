@@ -36,7 +36,7 @@ void listed_work::follow(caf::actor_system& sys, const config::pool& x) {
       std::lock_guard guard{mtx_};
       fresh_[pool] = std::move(work_ids);
     }
-    context_.has_news();
+    context_.has_updates();
   };
   options.problems = &context_.problems;
   options.is_stopping = &context_.is_stopping;

@@ -48,7 +48,8 @@ std::vector<int> pool_signals() {
 }
 
 bool is_stop_signal(int number) {
-  // XCPU announces a KILL.
+  // XCPU counts too, since the kernel sends KILL at the hard limit on processor
+  // time.
   return number == SIGTERM || number == SIGINT || number == SIGQUIT
          || number == SIGXCPU;
 }
@@ -127,7 +128,7 @@ public:
       pools_(settings,
              {source, children_, options_.max_state_bytes, outages_, monitor_,
               log, is_stopping_, in_loop<&pool_program::on_ended>(),
-              in_loop<&pool_program::on_news>(), problems_}) {
+              in_loop<&pool_program::on_updates>(), problems_}) {
     // nop
   }
 
@@ -180,14 +181,14 @@ private:
     // need a node whose own work is done.
     if (pools_.running() || (is_node() && stops_ == 0))
       return;
-    // The loop still finishes its round, which must not start anything.
+    // The loop still runs its queued tasks, which must not start anything.
     ended_ = true;
     loop_.stop();
   }
 
-  void on_news() {
+  void on_updates() {
     if (!ended_)
-      pools_.take_news();
+      pools_.apply_updates();
   }
 
   void on_signal(int number) {
@@ -266,7 +267,7 @@ private:
   process::supervisor_options options_;
   outage_log outages_{log_};
   monitor monitor_;
-  problem_board problems_{in_loop<&pool_program::on_news>()};
+  problem_board problems_{in_loop<&pool_program::on_updates>()};
   // Declared after all members that its last callbacks use.
   process::supervisor children_{folder_, options_};
   running_pools pools_;

@@ -13,7 +13,8 @@
 
 namespace leasehold::app {
 
-/// Each has at most one problem for each pool, and one for the process.
+/// Where a problem comes from. Each source has at most one problem for each
+/// pool, and one for the process.
 enum class problem_source : std::uint8_t {
   overlap,
   list,
@@ -22,8 +23,8 @@ enum class problem_source : std::uint8_t {
   sweep,
 };
 
-/// What keeps this process from its work. All its members publish that.
-/// Thread-safe.
+/// The problems that keep this process from doing its work. Each of its pools
+/// publishes them to the fleet. Thread-safe.
 class problem_board {
 public:
   /// `on_change` is called in any thread.
@@ -32,7 +33,7 @@ public:
     // nop
   }
 
-  /// Without a text, the problem is over.
+  /// Sets the problem of a source and pool. An empty text removes it.
   void set(problem_source source, fleet::member_problem x) {
     std::unique_lock guard{mtx_};
     auto was_empty = all_.empty();

@@ -10,7 +10,7 @@ namespace leasehold::app {
 
 namespace {
 
-// Per reload.
+// How many problems one reload logs at most.
 constexpr std::size_t max_problem_lines = 20;
 
 void warn_if_changed(logger& log, pending_options& pending,

@@ -103,7 +103,7 @@ running_pools::running_pools(const config::file& settings, pool_context context)
 
 running_pools::~running_pools() {
   lists_.keep([](auto&) { return false; });
-  stand_in_.stop();
+  publisher_.stop();
   if (vacuum_)
     caf::anon_send_exit(vacuum_, caf::exit_reason::user_shutdown);
   vacuum_ = nullptr;
@@ -121,7 +121,8 @@ running_pools::~running_pools() {
 }
 
 void running_pools::start() {
-  // Counts as activity, as the first pool may end before the last one starts.
+  // Count the startup itself as activity, because the first pool may end before
+  // the last one starts.
   activity_.begin();
   for (auto& pool : settings_.pools)
     if (pool.source.command.empty())
@@ -134,7 +135,7 @@ void running_pools::start() {
 }
 
 void running_pools::stop(bool now) {
-  stand_in_.stop();
+  publisher_.stop();
   lists_.keep([](auto&) { return false; });
   for (auto& each : pools_)
     if (auto limit = each.settings->get()->stop.finish;
@@ -150,7 +151,9 @@ void running_pools::stop(bool now) {
 
 changes running_pools::apply(const config::file& fresh) {
   changes done;
-  // A unit that moves to another pool looks held to it until it is released.
+  // Count the reload as activity, so that the process does not end halfway. A
+  // unit that moves to another pool looks held to that pool until the old one
+  // has released it.
   activity_.begin();
   pending_options pending;
   warn_of_restart(settings_, fresh, context_.log, pending);
@@ -204,14 +207,15 @@ changes running_pools::apply(const config::file& fresh) {
     context_.problems.set(problem_source::overlap, {.pool = each.first});
     return true;
   });
-  context_.has_news();
+  context_.has_updates();
   activity_.end(true);
   return done;
 }
 
-void running_pools::take_news() {
+void running_pools::apply_updates() {
   auto goes_on = activity_.any() || !settings_.network.listen.empty();
-  // The first units may come when everything else has ended.
+  // Count this as activity: the first units of a list may arrive when all other
+  // pools have ended.
   activity_.begin();
   for (auto& [settings, work_ids] : lists_.take())
     take_list(settings, std::move(work_ids));
@@ -219,9 +223,9 @@ void running_pools::take_news() {
       && has_fencing_tokens(context_.source)
       && std::ranges::none_of(pools_,
                               [](auto& x) { return x.is_running->load(); }))
-    stand_in_.start(*sys_, store_, settings_.store.timeout);
+    publisher_.start(*sys_, store_, settings_.store.timeout);
   else
-    stand_in_.stop();
+    publisher_.stop();
   activity_.end(true);
 }
 
@@ -315,7 +319,7 @@ void running_pools::add_pool(const config::pool& x) {
   auto is_running = std::make_shared<std::atomic<bool>>(true);
   auto on_run = [this, is_running](bool runs) {
     if (is_running->exchange(runs) != runs)
-      context_.has_news();
+      context_.has_updates();
   };
   activity_.begin();
   pools_.push_back(
@@ -407,7 +411,8 @@ void running_pools::take_list(const config::pool& settings,
                         {"units_removed", std::to_string(done.removed)}});
 }
 
-// Pools share the holder ID, so each would take the other's lease for its own.
+// Removes the work IDs that another pool or election of this process has. They
+// share the holder ID, so each would mistake the other's lease for its own.
 void running_pools::drop_foreign(const std::string& pool,
                                  std::vector<std::string>& work_ids) {
   std::unordered_map<std::string, std::string_view> others;
@@ -434,7 +439,7 @@ void running_pools::drop_foreign(const std::string& pool,
       printable(others.at(dropped.front())));
   }
   context_.problems.set(problem_source::overlap, std::move(problem));
-  // Once, not with every list.
+  // Warn when the set of dropped work IDs changes, and not for every list.
   if (std::exchange(foreign_[pool], dropped) != dropped)
     for (auto& work_id : dropped)
       context_.log.write(log_level::warning, "work_list_failed",
@@ -447,7 +452,7 @@ void running_pools::empty_dropped_pools(const config::file& fresh) {
   for (auto& each : pools_) {
     if (std::ranges::count(fresh.pools, each.name, &config::pool::name) > 0)
       continue;
-    // What moves to another pool is not removed.
+    // A unit that moves to another pool is not removed from the store.
     auto gone = each.settings->get()->work;
     for (auto& other : fresh.pools)
       gone = missing_in(gone, other.work);

@@ -10,7 +10,7 @@
 #include "leasehold/pool/keeper.hpp"
 #include "leasehold/pool/listed_work.hpp"
 #include "leasehold/pool/live_settings.hpp"
-#include "leasehold/pool/stand_in.hpp"
+#include "leasehold/pool/problem_publisher.hpp"
 #include "leasehold/worker/child_worker.hpp"
 
 #include <cstddef>
@@ -54,7 +54,7 @@ public:
 
   /// Applies the work lists that commands have produced since the last call,
   /// and starts or stops the stand-in.
-  void take_news();
+  void apply_updates();
 
   bool running() const {
     return activity_.any();
@@ -128,7 +128,7 @@ private:
   pool_context context_;
   activity activity_;
   listed_work lists_;
-  stand_in stand_in_{context_, activity_};
+  problem_publisher publisher_{context_, activity_};
   /// Units that a command lists but another pool has, by pool.
   std::map<std::string, std::vector<std::string>> foreign_;
   fleet_watch fleet_{context_, settings_.store};

@@ -21,7 +21,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A command that takes longer is killed.
+// A `work.command` that takes longer is killed.
 constexpr duration list_timeout = 1min;
 
 constexpr duration pause_after_failure = 10s;
@@ -46,7 +46,8 @@ protected:
       this,
       [this](caf::exit_msg&) {
         leaving_ = true;
-        // A pool that stops must still know that its list is in doubt.
+        // Keep the problem while the process stops, so that the pool still
+        // knows that its list of units may be wrong.
         if (!*options_.is_stopping)
           options_.problems->set(problem_source::list, {.pool = options_.pool});
         if (running_)
@@ -75,13 +76,14 @@ private:
     again_ = false;
     process::child_spec spec;
     spec.capture_limit = config::max_unit_list_bytes();
-    // The shell also runs a script without #!.
+    // The command runs through a shell, so that a script without #! works.
     spec.argv = {"/bin/sh", "-c", "exec \"$@\"", "work.command"};
     spec.argv.insert(spec.argv.end(), options_.source.command.begin(),
                      options_.source.command.end());
     spec.label = options_.pool + " work.command";
     withhold_variables(spec, options_.run);
-    // A window that is never extended serves as its timeout.
+    // The command holds no lease. A window that is never extended serves as its
+    // timeout.
     auto& window_clock = system_window_clock();
     spec.window = std::make_shared<lease_window>(
       window_clock, window_clock.now() + list_timeout);
@@ -145,7 +147,8 @@ private:
     }
   }
 
-  /// The output of the command stays out of the store.
+  /// Publishes whether the command has failed. The text never quotes the
+  /// command's output, because it is written to the store.
   void publish(const config::unit_list& got) {
     if (got.problem.empty())
       failures_.on_success({});
@@ -200,7 +203,7 @@ private:
 
   listing_options options_;
   repeat_filter failures_;
-  /// According to the last valid list.
+  /// Whether the last valid list had any units.
   bool has_work_ = false;
   /// The start of the current series of empty outputs.
   std::optional<caf::actor_clock::time_point> blank_since_;

@@ -17,7 +17,8 @@ worker_factory pool_workers(const pool_context& context, live_settings_ptr live,
 worker_factory election_workers(const pool_context& context,
                                 live_settings_ptr live);
 
-/// One of the commands of a pool, with the surroundings that `run` gives it.
+/// Describes how to start one of a pool's commands, with the environment,
+/// directory and user from its `run` options.
 process::child_spec spec_of(const config::pool& settings,
                             const std::vector<std::string>& command,
                             const std::string& work_id);

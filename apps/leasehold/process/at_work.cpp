@@ -29,13 +29,15 @@ std::vector<pid_t> find_at_work(const std::string& work_id,
                                 const std::string& holder_id,
                                 std::int64_t number) {
   auto work = variable("LEASEHOLD_WORK_ID", work_id);
-  // Another store may have given the same number for work of that name.
+  // The holder must match too, because another store may have issued the same
+  // token for the same work ID.
   auto holder = variable("LEASEHOLD_HOLDER_ID", holder_id);
   auto token = variable("LEASEHOLD_TOKEN", std::to_string(number));
   std::vector<pid_t> result;
   for (auto pid : numbered_entries("/proc")) {
     auto all = environment_of(pid);
-    // The --on-lost hook has no LEASEHOLD_PRIOR_EXIT.
+    // Requiring LEASEHOLD_PRIOR_EXIT excludes the --on-lost hook, which lacks
+    // it.
     if (all.find(work) != std::string::npos
         && all.find(holder) != std::string::npos
         && all.find(token) != std::string::npos

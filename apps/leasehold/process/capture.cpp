@@ -20,7 +20,7 @@ launched launch_into(const descriptor& output,
                      const std::vector<std::string>& argv, duration limit) {
   descriptor nothing{::open("/dev/null", O_RDWR | O_CLOEXEC)};
   launch_plan plan;
-  // The shell also runs a script without #!.
+  // The command runs through a shell, so that a script without #! works.
   plan.arguments = {"/bin/sh", "-c", "exec \"$@\"", "sh"};
   plan.arguments.insert(plan.arguments.end(), argv.begin(), argv.end());
   plan.programs = {plan.arguments.front()};
@@ -30,7 +30,8 @@ launched launch_into(const descriptor& output,
   return launch(plan, system_window_clock().now() + limit);
 }
 
-/// Nothing while the command lives; empty if it has succeeded.
+/// Reads one message from the guard. Returns nothing while the command runs, an
+/// empty string if it has succeeded, and otherwise how it has failed.
 std::optional<std::string> read_ending(const descriptor& line, duration limit) {
   guard_message got;
   if (::recv(line.get(), &got, sizeof got, MSG_WAITALL) != sizeof got)
@@ -45,7 +46,8 @@ std::optional<std::string> read_ending(const descriptor& line, duration limit) {
   return got.number == 0 ? "" : fmt::format("exited with {}", got.number);
 }
 
-/// Does not wait for the end of `output`, which a leftover process may hold.
+/// Reads the command's output until the command ends. It does not wait for the
+/// end of the pipe, which a leftover process may keep open.
 captured_output collect_output(const descriptor& output, const descriptor& line,
                                duration limit, std::size_t max_bytes) {
   std::string text;
@@ -76,8 +78,9 @@ captured_output capture_output(const std::vector<std::string>& argv,
   if (started.error != 0)
     return not_started(started.error);
   auto result = collect_output(output->read, started.line, limit, max_bytes);
-  // This makes the guard kill what is left. It may wait long for a process of
-  // another user, and a supervisor may collect it before we do.
+  // Closing the control socket makes the guard kill any leftover processes. We
+  // wait only briefly for the guard: it may be stuck on a process of another
+  // user, or a supervisor may reap it first.
   ::shutdown(started.line.get(), SHUT_WR);
   set_nonblocking(started.line);
   std::string ignored;

@@ -11,7 +11,8 @@ namespace leasehold::process {
 
 struct captured_output {
   std::string text;
-  /// Continues the name of the command; empty if that has exited with 0.
+  /// How the command has failed, in words that follow its name, such as "did
+  /// not end within 5s". Empty if it has exited with 0.
   std::string problem;
 };
 

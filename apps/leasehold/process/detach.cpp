@@ -42,7 +42,8 @@ int shell_code(int status) {
   return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
-/// The relay ends with the pool, so the program writes to the file itself.
+/// Redirects output from the pool's pipe to the log file behind it, because the
+/// detached program may outlive the pool that copies the pipe.
 void bypass_relay() {
   auto relay = internal::environment_value(relay_variable);
   for (auto fd : {STDOUT_FILENO, STDERR_FILENO}) {
@@ -55,13 +56,15 @@ void bypass_relay() {
   ::unsetenv(relay_variable);
 }
 
-/// Lives as long as the program or any of its descendants.
+/// Starts the program, and stays its parent for as long as it or any of its
+/// descendants lives.
 [[noreturn]] void run_subreaper(const std::vector<std::string>& argv,
                                 int result) {
   ::setsid();
   leave_own_cgroup();
   bypass_relay();
-  // It is no part of the run any more.
+  // The detached program is not part of the run, so it gets none of the run's
+  // variables.
   for (auto* name : {"LEASEHOLD_HOLDER_ID", "LEASEHOLD_PRIOR_EXIT",
                      "LEASEHOLD_PRIOR_HOLDER", "LEASEHOLD_SOCKET",
                      "LEASEHOLD_STATE", "LEASEHOLD_TOKEN", "LEASEHOLD_WORK_ID"})
@@ -90,7 +93,8 @@ void bypass_relay() {
 
 int run_detached(const std::vector<std::string>& argv) {
   constexpr auto failed = 126;
-  // Under this name, the waiting process does not delay the end of the run.
+  // Guards ignore a process with this name, so waiting here does not delay the
+  // end of the run.
   ::prctl(PR_SET_NAME, detached_name);
   auto result = make_pipe();
   auto subreaper = result ? ::fork() : -1;

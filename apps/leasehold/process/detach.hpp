@@ -6,7 +6,9 @@
 
 namespace leasehold::process {
 
-/// "INODE:PATH": the pipe that a command writes to, and the file behind it.
+/// The variable that tells a command where its output goes, as "INODE:PATH":
+/// the inode of the pipe that it writes to, and the file to which the pool
+/// copies that pipe.
 inline constexpr const char* relay_variable = "LEASEHOLD_OUTPUT_RELAY";
 
 /// Runs a program that, with its descendants, outlives the calling command, and

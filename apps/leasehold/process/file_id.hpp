@@ -10,13 +10,14 @@ namespace leasehold::process {
 
 using file_status = struct stat;
 
-/// All zero, with errno set, on failure.
+/// Calls fstat. On failure the result is all zero, and errno is set.
 inline file_status status_of(int fd) noexcept {
   file_status result{};
   return ::fstat(fd, &result) == 0 ? result : file_status{};
 }
 
-/// The same for a path. `flags` are those of fstatat.
+/// Calls fstatat with these `flags`. On failure the result is all zero, and
+/// errno is set.
 inline file_status status_of(const std::string& path, int flags = 0) noexcept {
   file_status result{};
   return ::fstatat(AT_FDCWD, path.c_str(), &result, flags) == 0 ? result
@@ -35,7 +36,8 @@ struct file_id {
     return number != 0;
   }
 
-  /// Does not follow a symbolic link. False if the path does not exist.
+  /// Does not follow a symbolic link. The result converts to false if the path
+  /// does not exist.
   static file_id of(const std::string& path) noexcept {
     auto info = status_of(path, AT_SYMLINK_NOFOLLOW);
     return {info.st_dev, info.st_ino};

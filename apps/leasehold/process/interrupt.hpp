@@ -26,7 +26,7 @@ inline sigset_t catch_interrupts() {
   return signal_set(signals);
 }
 
-/// As a shell reports Ctrl-C.
+/// The exit code that a shell reports after Ctrl-C.
 inline constexpr int interrupted_exit = 128 + SIGINT;
 
 /// Sleeps between two steps; false once a signal has been caught.

@@ -14,8 +14,9 @@
 #include <array>
 #include <csignal>
 
-// Sanitizers take each `clone` for a fork, and would keep a frame that is left
-// by an exec.
+// The C library's `clone` under a name that sanitizers do not intercept. They
+// treat each `clone` as a fork, and would keep track of a stack frame that an
+// exec has abandoned.
 extern "C" int unwatched_clone(int (*)(void*), void*, int, void*,
                                ...) asm("__clone");
 
@@ -29,13 +30,15 @@ namespace leasehold::process {
 
 namespace {
 
-// A smaller table is copied in no time, and Valgrind cannot share one.
+// A descriptor table below this size is simply copied. That is fast, and it
+// works under Valgrind, which cannot share a table.
 constexpr int large_table = 128;
 
-/// Low numbers that hold the descriptors of one start.
+/// Reserved low descriptor numbers, to which the descriptors of one start are
+/// copied.
 struct {
   std::mutex mutex;
-  /// What they hold between starts.
+  /// The descriptor that occupies these numbers between starts.
   int filler = -1;
   std::array<int, 6> numbers{};
   std::size_t count = 0;
@@ -47,7 +50,8 @@ struct exec_call {
   const char* argv[2];
   char* const* environment;
   const std::vector<int>& passed;
-  /// The first descriptor that is not copied; 0: the table is a copy already.
+  /// The first descriptor that the new process does not copy; 0 if `clone` has
+  /// already copied the whole table.
   int table_end = 0;
   bool has_failed = false;
 };
@@ -96,7 +100,8 @@ int light_start::pass(int fd) {
   if (fd >= large_table && used_slots_ < low_slots.count
       && ::dup3(fd, low_slots.numbers[used_slots_], O_CLOEXEC) >= 0) {
     fd = low_slots.numbers[used_slots_++];
-    // For good: later descriptors may fill low gaps of a table that is large.
+    // The flag is never reset, because later descriptors may get low numbers
+    // although the table is large.
     low_slots.are_in_use = true;
   }
   pass_in_place(fd);
@@ -116,7 +121,8 @@ pid_t light_start::run(const char* path, const char* name,
     flags |= CLONE_FILES;
     call.table_end = *std::max_element(passed_.begin(), passed_.end()) + 1;
   }
-  // With room for the dynamic linker, which saves all registers.
+  // The stack of the new process. It has room for the dynamic linker, which
+  // saves all registers.
   alignas(16) std::array<char, 32768> stack;
   auto pid = unwatched_clone(make_exec_call, stack.data() + stack.size(), flags,
                              &call);

@@ -9,15 +9,16 @@
 
 namespace leasehold::process {
 
-/// One start of a program, at a cost that depends neither on our memory nor on
-/// the number of our descriptors. The new process shares the memory until its
-/// exec, and copies only the low end of the descriptor table. Threads take
-/// turns.
+/// Starts one program faster than fork can: the cost depends neither on our
+/// memory size nor on the number of our descriptors. The new process shares our
+/// memory until its exec, and copies only the low end of the descriptor table.
+/// A mutex allows one such object at a time.
 class light_start {
 public:
-  /// Reserves a few low numbers, if so many descriptors make that worthwhile.
-  /// Without it, and before Linux 5.9, each start copies the whole table. Call
-  /// it before there are threads.
+  /// Reserves a few low descriptor numbers, if the expected number of
+  /// `descriptors` makes that worthwhile. Without this call, and before Linux
+  /// 5.9, each start copies the whole table. Call it before any thread is
+  /// started.
   static void prepare_for(std::size_t descriptors) noexcept;
 
   light_start();
@@ -27,8 +28,9 @@ public:
 
   ~light_start();
 
-  /// Returns the number under which the program gets `fd`; -1 stays -1. We have
-  /// it under that number too, while this object lives.
+  /// Passes `fd` to the program, and returns the number that it has there; -1
+  /// stays -1. That number is also valid in this process while this object
+  /// lives.
   int pass(int fd);
 
   void pass_in_place(int fd);

@@ -32,7 +32,7 @@ std::string limit_of(__rlimit_resource which) {
 
 std::string explain_shortage(int code) {
   std::string text = std::strerror(code);
-  // The stack of a thread counts as memory.
+  // A memory limit can cause EAGAIN too, because each thread needs a stack.
   if ((code == EAGAIN || code == ENOMEM) && limit_of(RLIMIT_AS) != "unlimited")
     text += "; ulimit -v allows " + limit_of(RLIMIT_AS) + " bytes";
   if (code == EAGAIN)
@@ -45,7 +45,7 @@ std::string explain_shortage(int code) {
 }
 
 void need_threads(std::size_t count) {
-  // A client library may have threads of its own.
+  // A database client library may already have started threads.
   auto before = numbered_entries("/proc/self/task").size();
   {
     std::latch enough{1};

@@ -23,7 +23,7 @@ sigset_t signal_set(const std::vector<int>& signals) noexcept;
 /// the signals.
 process::descriptor open_signalfd(const sigset_t& signals) noexcept;
 
-/// TERM, or RTMIN+3.
+/// Returns a name such as "TERM" or "RTMIN+3".
 std::string signal_name(int number);
 
 /// Turns a closed pipe and `ulimit -f` into errors of write() instead of
@@ -47,7 +47,7 @@ public:
   signal_loop(const std::vector<int>& signals,
               std::function<void(int)> on_signal);
 
-  /// Any thread.
+  /// Queues a task for the loop. Any thread may call it.
   void post(std::function<void()> task) {
     loop_.inbox()->post(std::move(task));
   }
@@ -67,13 +67,14 @@ private:
   process::event_loop::watch watch_;
 };
 
-/// The terminal that this process was started on, if there is one.
+/// Detects the loss of the terminal on which this process was started.
 class hangup_watch {
 public:
   hangup_watch();
 
-  /// After a HUP, which may come a moment before the terminal goes. False if
-  /// there was none, or if HUP was to be ignored (nohup).
+  /// Call it after a HUP, to learn whether the terminal is gone. It waits
+  /// briefly, as the signal may come first. Returns false if there never was a
+  /// terminal, or if HUP is to be ignored (nohup).
   bool is_gone() const;
 
 private:

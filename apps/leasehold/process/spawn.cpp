@@ -59,10 +59,10 @@ std::string& guard_program() {
 /// Asked for each start, as another version may be installed at any time.
 bool takes_our_orders(const std::string& program) {
   descriptor file{::open(program.c_str(), O_RDONLY | O_CLOEXEC)};
-  std::array<char, order_mark_reach> bytes{};
-  order_mark mark;
+  std::array<char, protocol_signature_reach> bytes{};
+  protocol_signature signature;
   return file && ::read(file.get(), bytes.data(), bytes.size()) > 0
-         && ::memmem(bytes.data(), bytes.size(), &mark, sizeof(mark))
+         && ::memmem(bytes.data(), bytes.size(), &signature, sizeof(signature))
               != nullptr;
 }
 
@@ -80,7 +80,7 @@ std::vector<std::string> write_order(const launch_plan& plan, window_time until,
     result.push_back(fmt::format("{}={}", place, word));
   };
   auto cgroup = next_cgroup();
-  put(order_word::mark, order_mark{}.text);
+  put(order_word::signature, protocol_signature{}.text);
   put(order_word::owner, ::getpid());
   put(order_word::kill_at, until.count());
   put(order_word::reserve, plan.reserve.count());

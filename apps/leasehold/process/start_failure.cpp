@@ -26,8 +26,8 @@ std::string beginning_of(const std::string& path) {
   return {bytes.data(), static_cast<std::size_t>(std::max<ssize_t>(n, 0))};
 }
 
-/// For a file that exists, errno is misleading: "No such file" refers to its
-/// interpreter.
+/// Explains why exec has failed for a file that exists. errno is misleading
+/// then: "No such file" refers to the file's interpreter.
 std::string explain_execution(int code, const std::string& path) {
   auto text = beginning_of(path);
   auto is_script = text.starts_with("#!");

@@ -9,18 +9,18 @@
 
 namespace leasehold::process {
 
-/// How long the next of the `waiting` starts is put off, after one that `took`
-/// so long.
+/// Returns how long to pause before the next of `waiting` commands is started,
+/// given that the last start `took` so long.
 ///
-/// A start needs a fraction of a millisecond. The rest is the wait for a
-/// processor, which a renewal meets at each of its many steps. If that is much
-/// for a lease with this `window`, all pools on the machine notice it, and
-/// leave room.
+/// A start needs only a fraction of a millisecond. Any further time was spent
+/// waiting for a processor, and a renewal suffers that delay at each of its
+/// many steps. If the delay is large compared with the lease's `window`, every
+/// pool on the machine notices it and slows its starts down.
 inline window_time pause_after_start(window_time took, window_time window,
                                      std::size_t waiting) noexcept {
   using namespace std::chrono_literals;
-  // A few do no harm, and should not be late because others keep the machine
-  // busy.
+  // A few starts do no harm, and should not be delayed because other programs
+  // keep the machine busy.
   if (waiting < 8)
     return 0ms;
   auto harmless = std::max<window_time>(window / 1000, 2ms);

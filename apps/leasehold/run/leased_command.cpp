@@ -49,7 +49,8 @@ child_plan leased_command::plan() {
 
 std::string leased_command::prepare_files(const assignment& job) {
   display_.end();
-  // Written even without a checkpoint, so that no stale file is taken for one.
+  // The file is written even if there is no checkpoint, so that the command
+  // does not mistake an old file for one.
   if (auto& path = settings_.state_in; !path.empty())
     if (auto code = write_state_in(path, job.found.state.value_or("")))
       return file_error("--state-in", path, code);
@@ -79,14 +80,14 @@ process::child_spec leased_command::begin_term(const assignment& job) {
     spec.stop_command = {"/bin/sh", "-c", settings_.stop_command};
   set_limits(spec, settings_.ttl, settings_.grace);
   if (settings_.is_election && !settings_.quiet && isatty(STDERR_FILENO) != 0)
-    complain(fmt::format("leading {} (token {})", printable(settings_.work_id),
-                         job.tok.number()));
+    print_diagnostic(fmt::format(
+      "leading {} (token {})", printable(settings_.work_id), job.tok.number()));
   return spec;
 }
 
 void leased_command::on_start(process::child_id child) {
   std::lock_guard guard{mtx_};
-  // It may have ended already.
+  // The command may have ended before this callback runs.
   if (term_.report.child)
     return;
   term_.child = child;
@@ -149,7 +150,7 @@ work_result leased_command::collect_result(const child_exit& how) {
     auto reason = file_error("--state-out", settings_.state_out, code);
     if (result.code == ec::none || result.code == ec::retire)
       return failed(reason);
-    complain(reason);
+    print_diagnostic(reason);
   }
   return result;
 }
@@ -184,13 +185,15 @@ term_report leased_command::end_term(const run_report& run,
     return x;
   }
   // The supervisor stops a command shortly before its window closes. A lock
-  // that a wish has stopped is not lost, even if its release fails.
+  // that an operator's pause or handover has stopped is not lost, even if its
+  // release fails.
   auto was_stopped = x.child->stop_requested || x.child->killed;
   auto was_cut_off = !killed_by_user
                      && (settings_.is_lock ? x.child->is_cut_off : was_stopped);
   x.lost = x.code != ec::none && !x.obeyed_wish() && !x.timed_out()
            && (x.lost || was_cut_off || is_loss || x.code == ec::lease_expired);
-  // After a fence, the RUNNER names the new holder.
+  // If the holder was fenced, keep the RUNNER's text, which names the new
+  // holder.
   if (x.lost && x.code != ec::fenced && !ended.why_lost.empty())
     x.detail = ended.why_lost;
   return x;

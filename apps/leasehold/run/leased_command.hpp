@@ -28,7 +28,8 @@ public:
                  std::vector<process::descriptor> passed,
                  std::vector<int> ignored_signals);
 
-  /// For the worker that runs the command. Refers to this object.
+  /// Returns the plan for the worker that runs the command. The plan refers to
+  /// this object.
   child_plan plan();
 
   /// Passes a signal on; false if no command is running. With `may_defer`, a

@@ -69,7 +69,7 @@ process::supervisor_options supervisor_options_for(const run_settings& settings,
   options.owns_all_children = true;
   if (!settings.quiet && isatty(STDERR_FILENO) != 0)
     options.on_rest_waits = [](const std::string& label, duration left) {
-      complain(
+      print_diagnostic(
         fmt::format("the command for {} has exited; waiting up to {} for the "
                     "processes it left behind (Ctrl-C stops them)",
                     printable(label), format_duration(left)));
@@ -93,7 +93,8 @@ caf::actor spawn_caller(caf::actor_system& sys, const Handle& target, Call call,
   });
 }
 
-/// Keeps the holder's remaining time on a terminal current.
+/// Updates the wait display regularly with the time that the current holder's
+/// lease has left.
 caf::behavior refresh_display(caf::event_based_actor* self,
                               const backend_actor& store,
                               const run_settings* settings,
@@ -135,7 +136,8 @@ public:
   }
 
   ~run_program() {
-    // Each release has had its time.
+    // The actors can be killed, because every release has already had time to
+    // complete.
     for (; !actors_.empty(); actors_.pop_back())
       caf::anon_send_exit(actors_.back(), caf::exit_reason::kill);
     caller_ = nullptr;
@@ -163,7 +165,7 @@ private:
     auto& sys = sys_.emplace(cfg_);
     auto store = own(spawn_store(sys));
     lease_ = own(*spawn_lease(sys, store, lease_setup()));
-    // As a timeout, zero means none.
+    // For the RUNNER and the LEADER, a timeout of zero means no limit.
     duration timeout{0};
     auto waits = settings_.wait != duration{0};
     if (waits && settings_.wait)
@@ -243,7 +245,7 @@ private:
       .explains_losses = true,
       .on_wait = [this](auto&, ec why, auto& x) { display_.on_wait(why, x); },
       .repeat = [this](auto&, auto& run, bool) { return on_term(run); },
-      .on_old_state = [](auto& text) { complain(text); },
+      .on_old_state = [](auto& text) { print_diagnostic(text); },
     };
     return options;
   }
@@ -252,10 +254,10 @@ private:
 
   void tell_of_wait(const std::string& text) const {
     if (!settings_.quiet)
-      complain(text
-               + (stop_signal_ == 0 ? "; two stop signals end"
-                                    : "; a second stop signal ends")
-               + " the wait");
+      print_diagnostic(text
+                       + (stop_signal_ == 0 ? "; two stop signals end"
+                                            : "; a second stop signal ends")
+                       + " the wait");
   }
 
   void on_event(const event_view& x) {
@@ -300,10 +302,11 @@ private:
     if (report_file_)
       if (auto error
           = process::write_all(report_file_, to_json_line(x, settings_, code)))
-        complain(
+        print_diagnostic(
           fmt::format("cannot write the report: {}", std::strerror(error)));
     auto repeats = should_repeat(x, settings_);
-    // A stop between two terms ends the program with this code.
+    // If a stop signal comes before the next term, the program exits with this
+    // code.
     exit_code_ = repeats && !settings_.once ? exit_code::ok : code;
     if (!repeats)
       return std::nullopt;
@@ -346,7 +349,8 @@ private:
       forward(number);
   }
 
-  /// While no command runs, the signal applies to us.
+  /// Forwards a signal to the command. While no command runs, the signal acts
+  /// on this process instead.
   void forward(int number) {
     auto is_harmless
       = number == SIGUSR1 || number == SIGUSR2 || number == SIGWINCH;
@@ -380,7 +384,8 @@ private:
                         {"LEASEHOLD_HOLDER_ID", settings_.holder},
                         {"LEASEHOLD_TOKEN", std::to_string(lost_token)}};
     spec.removed_environment = {"LEASEHOLD_STORE"};
-    // A window that is never extended serves as its timeout.
+    // The hook holds no lease. A window that is never extended serves as its
+    // timeout.
     auto& clock = system_window_clock();
     spec.window
       = std::make_shared<lease_window>(clock, clock.now() + hook_timeout);
@@ -421,12 +426,14 @@ private:
   std::atomic<steady_clock::time_point> granted_at_{};
   steady_clock::time_point stopped_at_;
   int running_hooks_ = 0;
-  /// The last term sets these two; the main thread reads them after the reply.
+  /// These two are set at the end of the last term. The main thread reads them
+  /// after the RUNNER or LEADER has replied.
   int exit_code_ = 0;
   token new_lock_;
   std::atomic<bool> done_{false};
 
-  // These start threads, which use everything above.
+  // These members start threads that use all members above, so they are
+  // declared last.
   process::supervisor children_;
   config_base<caf::id_block::leasehold, caf::id_block::leasehold_app> cfg_;
   std::optional<caf::actor_system> sys_;
@@ -440,16 +447,19 @@ private:
 int run_command(const run_settings& settings,
                 const backend::store_source& source, logger& log,
                 std::vector<process::descriptor> passed) {
-  // Our threads take turns, and a heap for each would only slow their start.
+  // Our threads rarely run at the same time, so a malloc arena for each would
+  // only slow their start.
   mallopt(M_ARENA_MAX, 1);
-  // Includes the guard and the command.
+  // The count includes the processes of the guard and the command, which fall
+  // under the same limit.
   process::need_threads(10);
   process::descriptor report_file;
   if (auto& path = settings.report; !path.empty()) {
     report_file = process::above_stdio(process::descriptor{
       open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644)});
     if (!report_file) {
-      complain(fmt::format("--report {}: {}", path, std::strerror(errno)));
+      print_diagnostic(
+        fmt::format("--report {}: {}", path, std::strerror(errno)));
       return exit_code::io_failed;
     }
   }
@@ -460,7 +470,8 @@ int run_command(const run_settings& settings,
       log.write(log_level::warning, "store_filling",
                 {{"detail", space.warning}});
   });
-  // Cron would mail the warning for each short run.
+  // `run` and `lock` delay the first check of certificates, since cron would
+  // otherwise mail a warning for each short run.
   const certificate_watch certificates{
     source,
     {},

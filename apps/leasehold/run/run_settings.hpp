@@ -33,19 +33,19 @@ struct run_settings {
   /// How long to wait for the lease: zero = not at all,
   /// absent = forever.
   std::optional<duration> wait = duration{0};
-  /// How much of that has already passed.
+  /// How much of `wait` has already passed.
   duration waited{0};
   int held_exit = 75;
-  /// Whether the wait includes a pause that is in force at the start.
+  /// Whether to wait even if an operator has paused the work at the start.
   bool waits_for_resume = true;
 
   /// Run only if the last success began at least this long ago.
   duration at_most_every{0};
-  /// Zero: none.
+  /// The values of --late-after and --time-limit; zero if they were not given.
   duration late_after{0};
   duration time_limit{0};
   bool afresh = false;
-  /// The time that the run is for; 0: none.
+  /// The due time that this run serves; 0 if there is none.
   std::int64_t due_us = 0;
   std::uint32_t places = 0;
   bool keeps_stderr = false;
@@ -55,12 +55,12 @@ struct run_settings {
   std::vector<int> retired_codes;
   std::vector<int> completed_codes;
 
-  /// Files; empty: none.
+  /// The paths from --state-in, --state-out and --report; empty if not given.
   std::string state_in;
   std::string state_out;
   std::string report;
 
-  /// For `sh -c`; empty: none.
+  /// Command lines for `sh -c`; empty if not given.
   std::string on_lost;
   std::string stop_command;
 

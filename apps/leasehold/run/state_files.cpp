@@ -15,7 +15,8 @@ namespace leasehold::app {
 
 namespace {
 
-// In seconds, on the coarsest file systems.
+// The resolution of modification times on the coarsest file systems, in
+// seconds.
 constexpr time_t mtime_resolution = 2;
 
 bool is_same_version(const struct stat& x, const struct stat& y) {

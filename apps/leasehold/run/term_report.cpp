@@ -46,7 +46,8 @@ std::string cause_of(const term_report& x) {
 
 std::string loss_message(const term_report& x, const process::child_exit& end,
                          const std::string& work) {
-  // A loss that came after the work must not look as if it had cut it short.
+  // If the lease was lost after the command had ended, the message must not
+  // suggest that the command was interrupted.
   auto effect
     = end.stop_requested || end.killed || end.how == exit_kind::not_started
         ? "the command was stopped"
@@ -69,25 +70,25 @@ void print_notice(const term_report& x, const run_settings& settings) {
   auto wait = settings.wait.value_or(duration{0});
   auto has_waited = wait > duration{0};
   if (cause == "held")
-    complain(fmt::format(
+    print_diagnostic(fmt::format(
       "{}\n  wait {} with --wait {}, or inspect it with: leasehold {} {}{}",
       x.detail, has_waited ? "longer" : "for it",
       format_duration(has_waited ? wait * 2 : std::chrono::minutes{1}),
       settings.places == 0 ? "show" : "list", argument, settings.store_flags));
   else if (cause == "already_retired")
-    complain(fmt::format(
+    print_diagnostic(fmt::format(
       "{} is retired; to run it again: leasehold forget {} --expect-token {}{}",
       work, argument, x.number, settings.store_flags));
   else if (settings.repeats() && !x.stopped && x.child)
-    complain(fmt::format("{} (token {}): {}; standing by again{}", work,
-                         x.number,
-                         x.detail.empty() ? "the command finished" : x.detail,
-                         // We cannot see a Ctrl-C that the command handled.
-                         x.had_terminal ? " (press Ctrl-C now to quit)" : ""));
+    print_diagnostic(
+      fmt::format("{} (token {}): {}; standing by again{}", work, x.number,
+                  x.detail.empty() ? "the command finished" : x.detail,
+                  // We cannot see a Ctrl-C that the command handled.
+                  x.had_terminal ? " (press Ctrl-C now to quit)" : ""));
   else if (x.obeyed_wish() && x.child)
-    complain(x.detail + "; the command was stopped");
+    print_diagnostic(x.detail + "; the command was stopped");
   else if (cause == "paused" || cause == "not_due")
-    complain(x.detail);
+    print_diagnostic(x.detail);
 }
 
 bool lacked_resources(const process::child_exit& x) {
@@ -118,7 +119,8 @@ bool should_repeat(const term_report& x, const run_settings& settings) {
   if (!settings.is_election || x.stopped)
     return false;
   if (!x.child)
-    // It has not led yet: only a loss or an outage is worth waiting out.
+    // The command was never started. Another attempt makes sense only after a
+    // lost lease or an outage.
     return x.lost || (x.number == 0 && is_outage(x.code));
   return !settings.once && x.recorded != exit_mode::retired
          && (x.lost || process::may_start_later(*x.child));
@@ -129,20 +131,20 @@ void print_outcome(const term_report& x, const run_settings& settings,
   auto cause = cause_of(x);
   auto work = printable(settings.work_id);
   if (cause == "lost" && x.child) {
-    complain(loss_message(x, *x.child, work));
+    print_diagnostic(loss_message(x, *x.child, work));
   } else if (cause == "lost") {
-    complain(
+    print_diagnostic(
       fmt::format("the lease on {} is lost: {}; the command was not started",
                   work, x.detail));
   } else if (cause == "not_started" && x.child) {
-    complain(x.child->detail);
+    print_diagnostic(x.child->detail);
   } else if (cause == "timed_out") {
-    complain(work + " was stopped: " + x.detail);
+    print_diagnostic(work + " was stopped: " + x.detail);
   } else if (cause == "state_file") {
-    complain(x.detail);
+    print_diagnostic(x.detail);
   } else if (cause == "store") {
     if (x.child)
-      complain(
+      print_diagnostic(
         fmt::format("the command has ended with 0; only the release of {} "
                     "(token {}) failed{}",
                     work, x.number,

@@ -23,7 +23,7 @@ struct term_report {
   /// When the lease was granted, by the store's clock; 0 if it was not.
   std::int64_t began_us = 0;
 
-  /// From then until its release or loss.
+  /// The time from the grant of the lease to its release or loss.
   duration took{0};
 
   /// Absent if there was no attempt to start the command.
@@ -34,7 +34,7 @@ struct term_report {
   ec also = ec::none;
   std::string detail;
 
-  /// The exit that was recorded; none if none was.
+  /// The exit mode that the store has recorded; `none` if it has recorded none.
   exit_mode recorded = exit_mode::none;
 
   /// The lease was lost while the command ran.
@@ -64,9 +64,9 @@ struct term_report {
   }
 };
 
-/// The exit code of `run`: 79 for a lost lease, 80 or 81 for a wish, else the
-/// command's own code, else that of the error. `held_exit` is for a lease held
-/// by someone else.
+/// The exit code of `run`: 79 for a lost lease, 80 or 81 for a pause or a
+/// handover, else the command's own code, else that of the error. `held_exit`
+/// is for a lease held by someone else.
 int exit_code_of(const term_report& x, int held_exit);
 
 /// Whether `lead` stands by again after this term.

@@ -17,7 +17,8 @@ namespace leasehold::app {
 
 namespace {
 
-// A terminal may go away at any time, which is no reason to stop waiting.
+// Writes to standard error and ignores failures: a terminal may go away at any
+// time, which is no reason to stop waiting.
 void put(const std::string& text) {
   std::fwrite(text.data(), 1, text.size(), stderr);
 }
@@ -50,7 +51,7 @@ void wait_display::update(const backend::listing& record) {
   if (cause_ != ec::lease_held || record.rows.empty())
     return;
   text_ = fmt::format("{} is {}", printable(work_id_),
-                      standing(record.rows.front(), record.now_us));
+                      describe_lease(record.rows.front(), record.now_us));
   show();
 }
 
@@ -67,7 +68,7 @@ void wait_display::end() {
   if (terminal_)
     put("\r\x1b[K");
   else
-    complain(
+    print_diagnostic(
       fmt::format("waited {} for {}", elapsed(took), printable(work_id_)));
 }
 
@@ -77,7 +78,7 @@ void wait_display::show() const {
   if (terminal_)
     put("\r\x1b[Kleasehold: waiting: " + text_);
   else
-    complain("waiting: " + text_);
+    print_diagnostic("waiting: " + text_);
 }
 
 } // namespace leasehold::app

@@ -17,7 +17,7 @@ class wait_display {
 public:
   wait_display(std::string work_id, bool quiet);
 
-  /// See run_policy::on_wait.
+  /// Shows a new cause for the wait; see run_policy::on_wait.
   void on_wait(ec cause, const std::string& detail);
 
   /// Whether a terminal shows the line, and the lease's record belongs in it.
@@ -28,7 +28,7 @@ public:
   /// The current text, if the cause is another holder.
   std::optional<std::string> holder_text() const;
 
-  /// Call it before any other output. Does nothing unless there was a wait.
+  /// Ends the display, if there was a wait. Call it before any other output.
   void end();
 
 private:

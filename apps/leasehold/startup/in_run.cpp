@@ -46,7 +46,7 @@ std::string read_input(std::size_t limit, bool may_be_empty,
                      "previous checkpoint is unchanged",
                      std::strerror(errno)));
   if (end == read_result::over_limit) {
-    complain(
+    print_diagnostic(
       fmt::format("checkpoint: the state on standard input is larger than {} "
                   "bytes, which is the limit; store less, or a reference to it",
                   limit));
@@ -54,7 +54,8 @@ std::string read_input(std::size_t limit, bool may_be_empty,
       runner->put(std::move(state));
     throw command_failed{exit_code::bad_data};
   }
-  // More often than not whoever should have written it has failed.
+  // Empty input usually means that the program before us in the pipe has
+  // failed.
   if (state.empty() && !may_be_empty)
     fail(exit_code::bad_data,
          "checkpoint: standard input is empty; the previous checkpoint is "
@@ -70,9 +71,11 @@ int put(const checkpoint_client& runner, bool may_be_empty,
          fmt::format("--progress {}: expected DONE/TOTAL or DONE in whole "
                      "numbers, such as 40/5000; nothing was stored",
                      printable(progress_flag)));
-  // Whoever writes without end, or for nobody, should hear of it soon.
+  // Ask the runner before reading the input, so that endless input or a run
+  // that is over fails early.
   auto found = ask_window(runner);
-  // A runner that was started before an upgrade does not say it.
+  // A runner of an older version, still running after an upgrade, does not
+  // report its limit.
   auto limit
     = found.max_state_bytes > 0 ? found.max_state_bytes : max_input_bytes;
   require_reply(

@@ -15,11 +15,12 @@ namespace leasehold::app::in_run {
 using process::checkpoint_client;
 using process::checkpoint_result;
 
-/// More than any pool takes.
+/// The limit on a state from standard input, which is more than any pool
+/// accepts.
 inline constexpr auto max_input_bytes = std::size_t{512} * 1024 * 1024;
 
-/// Reads the state to put from standard input. A `runner` is sent a state that
-/// is too large all the same, so that it logs the refusal.
+/// Reads the state to store from standard input. If it is too large, it is
+/// still sent to `runner`, so that the runner logs the refusal.
 std::string read_input(std::size_t limit, bool may_be_empty,
                        const checkpoint_client* runner = nullptr);
 
@@ -30,7 +31,7 @@ std::optional<std::string> ask_state(const checkpoint_client& runner);
 
 checkpoint_result ask_window(const checkpoint_client& runner);
 
-/// Empty if the work may go on.
+/// Returns why the command should stop; empty if it may go on.
 std::string ask_stop_reason(const checkpoint_client& runner);
 
 int print_state(const std::optional<std::string>& state);

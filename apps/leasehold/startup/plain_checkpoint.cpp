@@ -38,7 +38,8 @@ std::optional<int> plain_put(std::span<char* const> options) {
 
 std::optional<int> run_plain_checkpoint(std::span<char* const> words) {
   using namespace in_run;
-  // No other global option changes what the plain forms do.
+  // LEASEHOLD_TIMEOUT is the only global option that affects these forms, so it
+  // alone needs the full parser.
   if (words.size() < 3 || std::string_view{words[1]} != "checkpoint"
       || std::getenv("LEASEHOLD_TIMEOUT") != nullptr)
     return {};

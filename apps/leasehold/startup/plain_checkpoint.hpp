@@ -6,9 +6,9 @@
 
 namespace leasehold::app {
 
-/// Serves the forms of `checkpoint` that a script repeats at every step, before
-/// any option is declared. Returns the exit code, or nothing for any other
-/// command line, mistaken ones included.
+/// A fast path for the forms of `checkpoint` that a script repeats at every
+/// step, which skips the setup of the option parser. Returns the exit code, or
+/// nothing for any other command line, including invalid ones.
 std::optional<int> run_plain_checkpoint(std::span<char* const> words);
 
 } // namespace leasehold::app

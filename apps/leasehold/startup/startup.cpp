@@ -18,9 +18,10 @@ namespace leasehold::app {
 
 namespace {
 
-// A file or a socket that got the number of a closed standard stream would
-// receive what is meant for that stream. Opened the wrong way round, input and
-// output still fail as closed ones do: data that go nowhere are no success.
+// Opens /dev/null for each closed standard stream, because a file or socket
+// that got its number would receive that stream's data. Input is opened for
+// writing and output for reading, so that using them still fails: discarded
+// output must not count as a success.
 void open_standard_streams() {
   constexpr int modes[] = {O_WRONLY, O_RDONLY, O_RDWR};
   for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; ++fd)
@@ -30,8 +31,9 @@ void open_standard_streams() {
 
 std::terminate_handler default_terminate = nullptr;
 
-/// Takes the place of a `catch` in main(), which would unwind the stack: an
-/// actor system that got only some of its threads hangs in its destructor.
+/// Reports an uncaught exception and exits. A `catch` in main() would unwind
+/// the stack, and an actor system that got only some of its threads hangs in
+/// its destructor.
 void end_for_exception() {
   try {
     if (auto thrown = std::current_exception())
@@ -49,7 +51,7 @@ void end_for_exception() {
     if (::gettid() == ::getpid())
       fail_at_once(exit_code::bug, x.what());
   } catch (...) {
-    // The default names its type.
+    // The default handler below prints the type of the exception.
   }
   default_terminate();
 }
@@ -59,16 +61,17 @@ void end_for_exception() {
 void prepare_process() {
   obey_signals_as_init();
   open_standard_streams();
-  // A reader that went away (| head) ends the output, not with a message.
+  // If the reader of our output goes away, as with `| head`, end silently.
   std::signal(SIGPIPE, SIG_DFL);
-  // What "ulimit -f" refuses is an error of write().
+  // A write beyond `ulimit -f` then fails with an error, instead of killing the
+  // process.
   std::signal(SIGXFSZ, SIG_IGN);
   default_terminate = std::set_terminate(end_for_exception);
 }
 
 void run_and_exit(const std::function<int()>& command) {
-  // A thread may still be connecting to a server that does not answer, with
-  // libraries that exit() would clean up under it.
+  // _Exit skips the exit handlers. They would clean up libraries that a thread
+  // may still be using to connect to an unresponsive server.
   try {
     std::_Exit(finish_output(command()));
   } catch (const command_failed& x) {

@@ -17,7 +17,7 @@ void require_usable(const internal::certificate_dates& dates) {
     if (!x.is_usable())
       fail(exit_code::bad_config, x.text);
     if (x.state == internal::validity::expiring)
-      complain("warning: " + x.text);
+      print_diagnostic("warning: " + x.text);
   }
 }
 
@@ -43,7 +43,7 @@ void explain_certificates(const backend::store_source& source,
                           std::string_view error) {
   for (auto& x : internal::certificate_dates{certificates_of(source)}.terms())
     if (!x.is_usable() && error.find(x.text) == error.npos)
-      complain(x.text);
+      print_diagnostic(x.text);
 }
 
 void require_certificates(const backend::store_source& source,

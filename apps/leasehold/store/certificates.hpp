@@ -11,7 +11,7 @@
 namespace leasehold::app {
 
 struct certificate_status {
-  /// "node" or "store".
+  /// What the certificate is for: "node" or "store".
   std::string use;
   internal::certificate_term term;
 };
@@ -19,12 +19,13 @@ struct certificate_status {
 /// The CA and the certificate that a store's URL names, if any.
 tls_files certificates_of(const backend::store_source& source);
 
-/// Names those that are not valid, unless the store's `error` does.
+/// Prints which of the store's certificates are not valid, unless `error`
+/// already names them.
 void explain_certificates(const backend::store_source& source,
                           std::string_view error);
 
-/// Fails unless those of the store and of the node can be used now, and warns
-/// of those that expire soon.
+/// Fails unless the certificates of the store and of the node can be used now,
+/// and warns of those that expire soon.
 void require_certificates(const backend::store_source& source,
                           const config::network_options& network);
 

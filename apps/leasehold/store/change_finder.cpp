@@ -23,7 +23,7 @@ change_finder::change_finder(backend::store& from, std::string prefix,
   // nop
 }
 
-backend::listing change_finder::look() {
+backend::listing change_finder::find_changes() {
   for (auto& range : suspect_ranges())
     if (auto got = read_range(range); got.code != ec::none)
       return got;
@@ -32,11 +32,12 @@ backend::listing change_finder::look() {
 
 std::vector<change_finder::id_range> change_finder::suspect_ranges() {
   const id_range all{{}, {}, backend::history_page_rows};
-  // One statement reads that many anyway.
+  // Digests save nothing if one statement can read all records.
   if (digests_ == nullptr
       || blocks_.size() * block_rows <= backend::history_page_rows)
     return {all};
-  // The first block and what follows the last have no two bounds.
+  // A digest needs a lower and an upper bound. The first block and the records
+  // after the last block lack one, so they are always read.
   auto pos = blocks_.begin();
   std::vector<id_range> result{{{}, pos->first, pos->second.digest.rows}};
   auto add = [&result](id_range next) {
@@ -45,7 +46,8 @@ std::vector<change_finder::id_range> change_finder::suspect_ranges() {
     result.back().last = std::move(next.last);
     result.back().known_rows += next.known_rows;
   };
-  // For a digest of such a range, the server would read all entities.
+  // Avoid ranges that span the records of entities: the server would read all
+  // of those to compute the digest.
   auto spans_entities = [](std::string_view after, std::string_view last) {
     return after < entity_prefix && entity_prefix < last;
   };
@@ -80,7 +82,7 @@ backend::listing change_finder::read_range(const id_range& range) {
   auto after = range.after;
   return list_pages(from_, query, [&](backend::listing& page) {
     now_us_ = page.now_us;
-    // A page that is not full has all that follows.
+    // A page that is not full is the last one, so its range has no upper bound.
     std::optional<std::string> last;
     if (page.rows.size() == query.limit)
       last = page.rows.back().work_id;
@@ -125,7 +127,8 @@ void change_finder::replace(const id_range& range,
   }
   while (next != rows.end())
     take_next(nullptr);
-  // Of equal size, so that none is left small.
+  // Split the records into blocks of equal size, so that the last one is not
+  // tiny.
   auto count = (result.size() + block_rows - 1) / block_rows;
   for (std::span<const seen_row> rest{result}; count > 0; --count) {
     auto part = rest.first(rest.size() / count);

@@ -24,9 +24,10 @@ public:
 
   change_finder(backend::store& from, std::string prefix, on_record report);
 
-  /// Returns the first failure, or else a listing without rows. The next call
-  /// makes up for a failed one, and repeats nothing.
-  backend::listing look();
+  /// Reads the store and reports its changes. Returns the first failure, or
+  /// else a listing without rows. After a failure, the next call reports what
+  /// was missed, and reports nothing twice.
+  backend::listing find_changes();
 
   /// The store's time at the last read.
   std::int64_t now_us() const noexcept {
@@ -54,11 +55,11 @@ private:
   void replace(const id_range& range, std::vector<backend::row> rows);
 
   backend::store& from_;
-  /// Null if the store has none.
+  /// Null if the store cannot compute digests.
   internal::digest_source* digests_;
   const std::string prefix_;
   const on_record report_;
-  /// By their last work ID.
+  /// The remembered records, keyed by the last work ID of each block.
   std::map<std::string, block> blocks_;
   std::int64_t now_us_ = 0;
 };

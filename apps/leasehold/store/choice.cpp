@@ -24,7 +24,7 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr duration default_timeout = 5s;
-// The range that stores accept.
+// The range of timeouts that stores accept.
 constexpr duration shortest_timeout = 100ms;
 constexpr duration longest_timeout = 10min;
 constexpr std::size_t most_state_bytes = std::size_t{512} * 1024 * 1024;
@@ -47,7 +47,7 @@ backend::store_source parse_store(const config::store_options& store,
   return parse_store(store.url, options);
 }
 
-/// The same for different spellings of one URL.
+/// Returns a display name that is the same for different spellings of one URL.
 std::string display_of(std::string url) {
   constexpr std::string_view file = "sqlite:";
   std::error_code ignored;
@@ -80,11 +80,12 @@ backend::store_source choose_store(const globals& flags, store_use use) {
     backend::store_options options;
     options.table = settings.store.table;
     options.timeout = flags.timeout.empty() ? settings.store.timeout : timeout;
-    // The limits of the file's pools were not read.
+    // The file's pools were not read, so allow the largest state that any of
+    // them may have.
     options.max_state_bytes = most_state_bytes;
     auto source = parse_store(settings.store, options, use);
     if (is_overruled && !flags.quiet)
-      complain(explain_given_store(flags, source.display()));
+      print_diagnostic(explain_given_store(flags, source.display()));
     return source;
   }
   if (!flags.store.empty()) {
@@ -126,8 +127,9 @@ duration timeout_of(const globals& flags, duration otherwise) {
                        longest_timeout);
 }
 
-// main() unsets the variable if the flag was given.
-std::string_view giver_of_store(const globals& flags) {
+// The variable is unset at startup if the flag was given, so it tells the two
+// apart.
+std::string_view store_origin(const globals& flags) {
   if (flags.store.empty())
     return {};
   return std::getenv("LEASEHOLD_STORE") == nullptr ? "--store"
@@ -150,7 +152,7 @@ bool use_given_store(const globals& flags, config::file& settings) {
   }
   settings.store.url = flags.store;
   settings.store.url_file.clear();
-  return is_other && giver_of_store(flags) == "LEASEHOLD_STORE";
+  return is_other && store_origin(flags) == "LEASEHOLD_STORE";
 }
 
 std::string explain_given_store(const globals& flags, std::string_view store) {
@@ -163,9 +165,9 @@ std::string store_flags(const globals& flags) {
   std::string result;
   if (is_file_given(flags))
     result = " -c " + shell_word(flags.config);
-  if (giver_of_store(flags) != "--store")
+  if (store_origin(flags) != "--store")
     return result;
-  // The file alone may name another store.
+  // --store is needed too, because the file may name another store.
   return has_password(flags.store) ? ""
                                    : result + " -s " + shell_word(flags.store);
 }

@@ -31,8 +31,9 @@ std::size_t largest_state(const config::file& settings, std::size_t at_least);
 /// The value of `--timeout`, or `otherwise` by default. Fails if it is invalid.
 duration timeout_of(const globals& flags, duration otherwise);
 
-/// "--store" or "LEASEHOLD_STORE"; empty if neither names a store.
-std::string_view giver_of_store(const globals& flags);
+/// Where the store's URL comes from: "--store" or "LEASEHOLD_STORE". Empty if
+/// neither names a store.
+std::string_view store_origin(const globals& flags);
 
 /// Whether --config names the file, and not LEASEHOLD_CONFIG.
 bool is_file_given(const globals& flags);
@@ -42,7 +43,8 @@ bool is_file_given(const globals& flags);
 /// different store: people forget what they exported.
 bool use_given_store(const globals& flags, config::file& settings);
 
-/// The warning for that case; `store` is the display name of the one in use.
+/// The warning that LEASEHOLD_STORE has replaced the file's store. `store` is
+/// the display name of the store in use.
 std::string explain_given_store(const globals& flags, std::string_view store);
 
 /// The flags that a suggested command needs to reach the same store, such as "

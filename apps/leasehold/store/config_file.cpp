@@ -27,9 +27,9 @@ config::load_result read_any_config(const globals& flags) {
 config::load_result require_valid(const globals& flags,
                                   config::load_result loaded) {
   for (auto& problem : loaded.problems)
-    tell(config::to_string(problem, flags.config));
+    print_stderr(config::to_string(problem, flags.config));
   if (!loaded.problems.empty())
-    tell(config::summary(loaded.problems));
+    print_stderr(config::summary(loaded.problems));
   if (!loaded.ok())
     throw command_failed{exit_code::bad_config};
   return loaded;

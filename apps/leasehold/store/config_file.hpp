@@ -11,7 +11,7 @@ namespace leasehold::app {
 /// Reads and checks a configuration file, with this process's environment.
 config::load_result read_config(const globals& flags);
 
-/// The same, for uses that need no pools or elections.
+/// Like `read_config`, but accepts a file without pools or elections.
 config::load_result read_any_config(const globals& flags);
 
 /// Prints the problems of the file, and fails if it cannot be used.

@@ -27,7 +27,8 @@ std::string run_password_command(const std::vector<std::string>& argv) {
   return internal::password_in("the output of " + name, std::move(got.text));
 }
 
-/// Empty if the password is in the URL.
+/// Returns a function that gets the password from a command or a file. It is
+/// empty if the password is in the URL.
 std::function<std::string()>
 separate_password(const config::store_options& store,
                   const internal::url& url) {
@@ -91,7 +92,8 @@ credentials_reader credentials_from(const config::store_options& store) {
       if (!std::exchange(is_first, false) && !path.empty())
         known = read_login_again(path, url);
     } catch (const std::runtime_error&) {
-      // A token must be renewed whatever has become of that file.
+      // A separate password may be a short-lived token, which must be renewed
+      // even if the URL file cannot be read.
       if (!password)
         throw;
     }

@@ -11,7 +11,8 @@ namespace leasehold::app {
 
 using credentials_reader = std::function<backend::credentials()>;
 
-/// For `store_options::get_credentials`; empty if the URL says it all.
+/// Returns the function for `store_options::get_credentials`. It is empty if
+/// the URL contains all credentials.
 credentials_reader credentials_from(const config::store_options& store);
 
 /// Makes the first call of `read` now, and keeps its result or its exception.

@@ -42,7 +42,8 @@ public:
   }
 
   void read_alarms(fleet::type_health& x) {
-    // An alarm has several markers while it moves.
+    // The results are sets, because an alarm has several markers while it is
+    // being rescheduled.
     auto overdue = find_overdue(x, fleet::marker_list::wake);
     auto failing = find_overdue(x, fleet::marker_list::retry);
     x.failing = static_cast<std::uint32_t>(failing.size());
@@ -50,7 +51,8 @@ public:
     x.overdue = static_cast<std::uint32_t>(overdue.size());
     if (x.failing == 0)
       return;
-    // The marker only has the time of the next attempt.
+    // Read the alarm itself, because its marker has only the time of the next
+    // attempt.
     for (auto& row :
          list({.work_id = fleet::alarm_work_id(x.type, x.example_id),
          .with_state = true})
@@ -69,7 +71,8 @@ public:
     });
     if (got.rows.empty())
       return;
-    // A complaint ends with the grant that it is about.
+    // A trouble report counts only while the lease that it was written under is
+    // still held.
     std::map<std::string, std::int64_t> grants;
     for (auto& held : {list({.prefix = fleet::shard_prefix(x.type)}),
                        list({.work_id = x.type})})

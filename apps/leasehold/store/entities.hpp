@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the commands read beside the records of entities: alarms and complaints.
+// Reads what the commands show about entities besides their records: alarms,
+// and the trouble reports of shards.
 #pragma once
 
 #include "leasehold/fleet/entity_records.hpp"
@@ -19,20 +20,23 @@ struct health_reading {
   backend::listing failure;
 };
 
-/// The types and singletons that have such records. It costs two statements for
-/// each type. `failure` is the read that has failed, if one has.
+/// Returns the entity types and singletons that have alarms or trouble reports.
+/// It costs two statements for each type. `failure` is set to the read that has
+/// failed, if any has.
 std::set<std::string> find_types(backend::store& from,
                                  backend::listing& failure);
 
-/// It costs three statements for each type that is in order.
+/// Reads the overdue alarms and trouble reports of these types. It costs three
+/// statements for each healthy type.
 health_reading read_type_health(backend::store& from,
                                 const std::set<std::string>& types);
 
 /// What an operator has tried to do with an entity.
 enum class entity_verb : std::uint8_t { handover, pause, reset };
 
-/// Fails if `name` is an entity and no other work, and names the way. With
-/// `is_prefix`, also if it is the beginning of entities only.
+/// Fails if `name` is an entity and not also a unit, and tells the operator
+/// what to do instead. With `is_prefix`, it also fails if `name` is a prefix
+/// that only entities have.
 void refuse_entity(const backend::store_source& source, backend::store& from,
                    const std::string& name, entity_verb verb,
                    bool is_prefix = false);

@@ -15,8 +15,8 @@ std::string explain_outage(const std::string& detail) {
 }
 
 duration restart_allowance(const backend::store_source& source, duration ttl) {
-  // Twice an ordinary outage: a server that returns is busy with all who log
-  // in.
+  // This allows twice the length of an ordinary outage, because a restarted
+  // server is at first busy with all the clients that log in.
   return source.kind() == "sqlite" ? 0s : std::min<duration>(ttl * 2 / 3, 1min);
 }
 
@@ -32,7 +32,7 @@ prepare_within(duration limit, bool is_quiet,
     if (!is_outage(ready.code) || left <= 0s)
       return ready;
     if (!is_told)
-      complain("waiting: " + explain_outage(ready.detail));
+      print_diagnostic("waiting: " + explain_outage(ready.detail));
     std::this_thread::sleep_for(std::min<duration>(left, 1s));
   }
 }

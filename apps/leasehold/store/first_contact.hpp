@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A process that starts while its store restarts.
+// Lets a process start while its store is restarting.
 #pragma once
 
 #include "leasehold/backend/open.hpp"
@@ -16,7 +16,8 @@ std::string explain_outage(const std::string& detail);
 /// After that, a wrong URL is more likely than a restart.
 duration restart_allowance(const backend::store_source& source, duration ttl);
 
-/// Repeats `prepare` during an outage, for up to `limit`, and says so once.
+/// Repeats `prepare` during an outage, for up to `limit`. Prints one message
+/// about the wait, unless `is_quiet`.
 backend::failure
 prepare_within(duration limit, bool is_quiet,
                const std::function<backend::failure()>& prepare);

@@ -24,7 +24,8 @@ void require_new_table(const backend::store_source& source,
                        const backend::failure& found, std::string_view what) {
   if (found.also != ec::schema_outdated || found.lacks_only_history)
     return;
-  complain(source, fmt::format("cannot use {}: {}", what, found.detail));
+  print_diagnostic(source,
+                   fmt::format("cannot use {}: {}", what, found.detail));
   throw command_failed{exit_code::bad_data};
 }
 
@@ -59,7 +60,8 @@ fleet::view try_view(const backend::store_source& source,
     fleet::drop_spent_drains(all);
     return all;
   }
-  complain(source, "pauses and handovers are not shown: " + got.why().detail);
+  print_diagnostic(source,
+                   "pauses and handovers are not shown: " + got.why().detail);
   return {};
 }
 

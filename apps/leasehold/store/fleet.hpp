@@ -22,13 +22,14 @@ void require_leases(const backend::store_source& source, std::string_view what);
 void require_new_table(const backend::store_source& source,
                        const backend::failure& found, std::string_view what);
 
-/// Both of these, for the options in a file.
+/// Calls `require_leases` and `require_new_table` for the options in a file
+/// that need them.
 void require_support(const backend::store_source& source,
                      const config::file& settings,
                      const backend::failure& found = {});
 
-/// For commands that are useful without it: after a failure, it warns and
-/// returns an empty view.
+/// Reads the fleet's view for a command that also works without it. After a
+/// failure, it warns and returns an empty view.
 fleet::view try_view(const backend::store_source& source, backend::store& from);
 
 /// Passes `take` each unit whose ID starts with `prefix`, in order and a page

@@ -34,7 +34,8 @@ using stored_size = std::optional<std::uint64_t>;
 struct row_packer {
   std::string& out;
 
-  /// Seven bits a byte.
+  /// Writes a varint: seven bits in each byte, and the top bit set if more
+  /// follow.
   void put(std::uint64_t x) const {
     for (; x >= 0x80; x >>= 7)
       out += static_cast<char>(x | 0x80);

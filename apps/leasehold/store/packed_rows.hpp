@@ -17,8 +17,8 @@ struct seen_row {
   std::int64_t at_us = 0;
 };
 
-/// Keeps of each row how it differs from the one before: about 30 bytes if they
-/// are in order. Leaves out states and histories.
+/// Compresses rows by storing only how each differs from the one before, which
+/// takes about 30 bytes if they are sorted. Leaves out states and histories.
 std::string pack_rows(std::span<const seen_row> rows);
 
 /// Appends to `to` what `pack_rows` was given.

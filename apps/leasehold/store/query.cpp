@@ -28,7 +28,8 @@ namespace {
 constexpr std::uint32_t small_page_rows = 64;
 constexpr std::size_t page_history_bytes = 4 << 20;
 
-/// How many rows like the largest of `page` make a page, up to `most`.
+/// How many rows the next page may have, up to `most`, if their histories are
+/// as long as the longest in `page`.
 std::uint32_t fitting_rows(const backend::listing& page, std::uint32_t most) {
   std::size_t rows = most;
   for (auto& x : page.rows)
@@ -71,7 +72,7 @@ backend::listing list_pages(backend::store& from, backend::list_query query,
       query.after = got.rows.back().work_id;
     if (how.fits_histories)
       query.limit = fitting_rows(got, std::min(most_rows, 2 * query.limit));
-    // Deferred if there is no thread to be had.
+    // If no thread can be started, the read is deferred until it is needed.
     if (full && how.reads_ahead && !is_first)
       next = std::async(std::launch::async | std::launch::deferred, read);
     if (!take(got) || !full)
@@ -122,17 +123,18 @@ void require_text(std::string_view flag, const std::string& text) {
          fmt::format("{} {} {}", flag, printable(text), problem));
 }
 
-void complain(const backend::store_source& source, std::string_view text) {
-  complain(fmt::format("store {}: {}", source.display(), text));
+void print_diagnostic(const backend::store_source& source,
+                      std::string_view text) {
+  print_diagnostic(fmt::format("store {}: {}", source.display(), text));
 }
 
 void warn_about(const globals& flags, const backend::store_source& source,
                 const backend::listing& got) {
   if (got.is_replica && !flags.quiet)
-    complain(source,
-             "it is a replica and may be out of date; query the primary");
+    print_diagnostic(
+      source, "it is a replica and may be out of date; query the primary");
   if (!got.detail.empty() && !flags.quiet)
-    complain(source, got.detail);
+    print_diagnostic(source, got.detail);
 }
 
 int report(const backend::store_source& source, ec code, ec also,
@@ -141,7 +143,8 @@ int report(const backend::store_source& source, ec code, ec also,
   auto text = detail.empty() ? std::string{explain(code)} : detail;
   if (also == ec::schema_missing && text.find(remedy) == std::string::npos) {
     auto url = source.display();
-    // A masked URL cannot be pasted.
+    // If the URL's password is masked, the suggested command cannot include the
+    // URL.
     text
       += fmt::format("{}create it with: {}{}",
                      text.find('\n') == std::string::npos ? "; " : "\n", remedy,
@@ -149,7 +152,7 @@ int report(const backend::store_source& source, ec code, ec also,
                        ? " -s " + shell_word(url)
                        : ", with the URL in LEASEHOLD_STORE");
   }
-  complain(source, text);
+  print_diagnostic(source, text);
   explain_certificates(source, text);
   return exit_code_of(code, also);
 }
@@ -215,7 +218,7 @@ void require_token(const globals& flags, const found_lease& found,
   fail(exit_code::refused,
        fmt::format("{} is {}; you expected token {}, so nothing was changed\n"
                    "  inspect it with: leasehold show {}{}",
-                   printable(x.work_id), standing(x, found.got.now_us),
+                   printable(x.work_id), describe_lease(x, found.got.now_us),
                    expected, shell_word(as_name(x.work_id)),
                    store_flags(flags)));
 }

@@ -25,8 +25,8 @@ struct found_lease {
 };
 
 struct paging {
-  /// Another thread reads on while `take` runs, which may then use `from` only
-  /// for the first page.
+  /// Another thread reads the next page while `take` runs. `take` may then use
+  /// the session only during the first page.
   bool reads_ahead = false;
 
   /// Includes the records of entities even if the query does not ask for them.
@@ -64,7 +64,8 @@ void require_unit(const std::string& text);
 void require_text(std::string_view flag, const std::string& text);
 
 /// Prints "leasehold: store URL: TEXT".
-void complain(const backend::store_source& source, std::string_view text);
+void print_diagnostic(const backend::store_source& source,
+                      std::string_view text);
 
 /// Warns if a listing may be stale or has skipped a record.
 void warn_about(const globals& flags, const backend::store_source& source,

@@ -18,7 +18,7 @@ public:
   }
 
   bool operator()(internal::listener_stop stop) {
-    // A short command is over before the first reading.
+    // The pause comes first, so that a short command ends without any reading.
     while (!stop.is_requested(pause_ms_)) {
       auto space = read_(stop.fd);
       auto percent = space.used_bytes / (space.quota_bytes / 100 + 1);

@@ -13,7 +13,8 @@ namespace leasehold::app {
 using on_space = std::function<void(const internal::store_space&, bool warns)>;
 
 /// Reads how full the store is, on a thread of its own, until the result is
-/// destroyed. The faster it fills, the more often. Null without a quota.
+/// destroyed. It reads more often while the store fills quickly. Returns null
+/// if the store has no quota.
 std::unique_ptr<backend::listener>
 watch_quota(const backend::store_source& source, on_space tell);
 

@@ -24,8 +24,8 @@ namespace leasehold::app {
 /// Whether `--output` asks for a document: json, ndjson or yaml.
 bool wants_document(const globals& flags);
 
-/// The same, but ignores LEASEHOLD_OUTPUT: for commands whose plain output
-/// other programs read.
+/// Like `wants_document`, but ignores LEASEHOLD_OUTPUT. It is for commands
+/// whose plain output other programs read.
 bool asks_for_document(const globals& flags);
 
 /// The text of one document, with a newline at its end. Bytes that are not
@@ -33,7 +33,7 @@ bool asks_for_document(const globals& flags);
 std::string to_document(const nlohmann::ordered_json& what,
                         const std::string& output);
 
-/// Prints it in the format of `--output`.
+/// Prints a document in the format of `--output`.
 void print_document(const globals& flags, const nlohmann::ordered_json& what);
 
 /// JSON that is safe for a terminal; on one line if `indent` is -1.
@@ -41,7 +41,7 @@ std::string to_json_text(const nlohmann::ordered_json& what, int indent);
 
 nlohmann::ordered_json text_or_null(const std::string& text);
 
-/// RFC 3339; null for 0.
+/// Returns the time in RFC 3339 format, or null for 0.
 nlohmann::ordered_json time_or_null(std::int64_t time_us);
 
 /// Writes JSON or YAML field by field, so that a long list needs no memory.
@@ -74,7 +74,7 @@ public:
 
   void text(std::string_view key, std::string_view value);
 
-  /// Null if it is empty.
+  /// Writes a string, or null if it is empty.
   void text_or_null(std::string_view key, std::string_view value);
 
   template <std::integral Number>
@@ -88,20 +88,21 @@ public:
 
   void seconds(std::string_view key, std::int64_t microseconds);
 
-  /// RFC 3339.
+  /// Writes a time in RFC 3339 format.
   void time(std::string_view key, std::int64_t time_us);
 
-  /// Null for 0.
+  /// Writes a time, or null for 0.
   void time_or_null(std::string_view key, std::int64_t time_us);
 
   std::string_view written() const noexcept {
     return {buffer_.data(), size_};
   }
 
-  /// Prints what is written, and forgets it.
+  /// Prints the buffer and empties it.
   void print();
 
-  /// The same, if that is worth a system call; returns whether it was.
+  /// Calls `print` if the buffer is full enough to be worth a system call.
+  /// Returns whether it did.
   bool print_if_full();
 
 private:
@@ -112,17 +113,18 @@ private:
 
   void begin(std::string_view key, bool is_list);
 
-  /// Returns where to write up to `bytes`; `keep` takes the end.
+  /// Returns a pointer at which up to `bytes` can be written. Afterwards, pass
+  /// the end of what was written to `keep`.
   char* make_room(std::size_t bytes) {
-    // And for indentation and punctuation.
+    // Reserve extra room for indentation and punctuation.
     auto needed = size_ + bytes + indent_ * levels_.size() + 16;
     if (buffer_.size() < needed) [[unlikely]]
       buffer_.resize(2 * needed);
     return buffer_.data() + size_;
   }
 
-  /// The same after the key and all else that goes before a value; `bytes` is 0
-  /// for an object or a list.
+  /// Writes the key and the punctuation before a value, and returns a pointer
+  /// as `make_room` does. `bytes` is 0 for an object or a list.
   char* start_value(std::string_view key, std::size_t bytes);
 
   void keep(const char* end) {
@@ -137,7 +139,7 @@ private:
   const bool is_one_line_;
   const std::size_t indent_;
   std::vector<level> levels_;
-  /// A record has most of its times twice.
+  /// A cache of formatted times, since a record shows most of its times twice.
   std::array<std::pair<std::chrono::milliseconds, std::string>, 7> times_;
   std::string buffer_;
   std::size_t size_ = 0;

@@ -12,7 +12,8 @@ namespace leasehold::app {
 
 namespace {
 
-/// A leading character that looks like a space but is not U+0020.
+/// Returns the first character of `text` if it looks like a space but is not
+/// U+0020.
 hidden_character unusual_space(std::string_view text) {
   auto [value, size] = internal::decode_utf8(text);
   auto matches = value == 0xA0 || (value >= 0x2000 && value <= 0x200A)

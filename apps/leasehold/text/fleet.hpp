@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How members and wishes are shown, to people and to programs.
+// How the members of a fleet and the requests of operators (`fleet::wish`) are
+// shown, to people and to programs.
 #pragma once
 
 #include "leasehold/fleet/overview.hpp"
@@ -27,22 +28,27 @@ std::array<std::int64_t, 3> next_due_times(const fleet::schedule& times,
 /// `schedule` is as schedule::text returns it.
 std::string schedule_text(const std::string& schedule, std::int64_t now_us);
 
-/// The schedule of a running pool; empty if it has none, or no name.
+/// The schedule of a running pool. Empty if the pool has none, or `pool` is
+/// empty.
 std::string schedule_of(const fleet::view& all, const std::string& pool);
 
-/// By pool, how its members disagree about the schedule.
+/// For each pool whose members disagree about the schedule, a text that says
+/// how.
 std::map<std::string, std::string> schedule_conflicts(const fleet::view& all);
 
-/// By pool: names the members that fail what others can run. Safe to print.
+/// For each pool, a text that names the members on which units fail that other
+/// members can run. The texts are safe to print.
 std::map<std::string, std::string> failing_members(const fleet::view& all);
 
 /// The command that mends the trouble of a unit; empty if it has none.
 std::string remedy_of(const fleet::unit_report& x, const fleet::view& all);
 
-/// One line that says what a wish applies to, who made it, why and until when.
+/// One line that says what an operator's request applies to, who made it, why
+/// and until when.
 std::string wish_text(const fleet::wish& x);
 
-/// The same with times from now, and the reason early enough to survive a cut.
+/// Like `wish_text`, with relative times. The reason comes early, so that it
+/// remains visible if the line is truncated.
 std::string wish_summary(const fleet::wish& x, std::int64_t now_us);
 
 /// The prefix of a pause or the holder of a drain; empty for a handover.
@@ -65,7 +71,8 @@ nlohmann::ordered_json to_json(const std::vector<fleet::wish>& all);
 
 nlohmann::ordered_json to_json(const std::vector<fleet::member>& all);
 
-/// A lease with the wishes that apply to it, its condition and its last run.
+/// Writes the fields of a unit: its lease, the operators' requests that apply
+/// to it, its condition and its last run.
 void write_fields(document_writer& out, const fleet::unit_report& x,
                   const fleet::view& all);
 

@@ -42,8 +42,8 @@ int finish_output(int code) {
   flush_output();
   if (output_error == 0)
     return code;
-  complain(fmt::format("cannot write to standard output: {}",
-                       std::strerror(output_error)));
+  print_diagnostic(fmt::format("cannot write to standard output: {}",
+                               std::strerror(output_error)));
   return exit_code::io_failed;
 }
 
@@ -59,7 +59,7 @@ void do_without_closed_streams() {
   }
 }
 
-void tell(std::string_view text) {
+void print_stderr(std::string_view text) {
   if (held_messages != nullptr)
     return held_messages->push_back(without_passwords(std::string{text}));
   // Keeps the order when both streams go to the same place.
@@ -69,8 +69,8 @@ void tell(std::string_view text) {
   std::fwrite(line.data(), 1, line.size(), stderr);
 }
 
-void complain(std::string_view text) {
-  tell(fmt::format("leasehold: {}", text));
+void print_diagnostic(std::string_view text) {
+  print_stderr(fmt::format("leasehold: {}", text));
 }
 
 void hold_messages(std::vector<std::string>* to) {
@@ -78,7 +78,7 @@ void hold_messages(std::vector<std::string>* to) {
 }
 
 void fail(int code, std::string_view text) {
-  complain(text);
+  print_diagnostic(text);
   throw command_failed{code};
 }
 
@@ -86,7 +86,7 @@ void fail_at_once(int code, std::string_view text) {
   if (sudden_failure_report != nullptr)
     code = sudden_failure_report(text);
   else
-    complain(text);
+    print_diagnostic(text);
   std::_Exit(code);
 }
 

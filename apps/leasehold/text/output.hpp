@@ -22,24 +22,25 @@ int finish_output(int code);
 void do_without_closed_streams();
 
 /// Writes a line to standard error, ignoring failures.
-void tell(std::string_view text);
+void print_stderr(std::string_view text);
 
-/// "leasehold: TEXT" on standard error.
-void complain(std::string_view text);
+/// Prints an error or a warning on standard error, as "leasehold: TEXT".
+void print_diagnostic(std::string_view text);
 
-/// Appends the lines of `tell` and `complain` to `to` instead of writing them,
-/// until it is called with null. For the main thread.
+/// Appends the lines of `print_stderr` and `print_diagnostic` to `to` instead
+/// of writing them, until it is called with null. For the main thread.
 void hold_messages(std::vector<std::string>* to);
 
-/// Complains, and ends the command with `code` by throwing `command_failed`.
-/// For the main thread, while no lease is held.
+/// Prints an error, and ends the command with `code` by throwing
+/// `command_failed`. Call it only on the main thread, while no lease is held.
 [[noreturn]] void fail(int code, std::string_view text);
 
-/// Complains and ends the process, from any thread and without unwinding.
+/// Prints an error and ends the process, from any thread and without unwinding.
 [[noreturn]] void fail_at_once(int code, std::string_view text);
 
-/// Lets `report` replace the complaint and the exit code of `fail_at_once`.
-/// @pre There is one thread.
+/// Makes `fail_at_once` call `report`, which prints the error instead and
+/// returns the exit code.
+/// @pre No other thread exists.
 void report_sudden_failures(int (*report)(std::string_view text));
 
 /// Asks before an irreversible action, unless `--yes` was given. Fails unless

@@ -12,7 +12,7 @@
 
 namespace leasehold::app {
 
-/// "1 k", "17 M": for people.
+/// A rounded size for people, such as "1 k" or "17 M".
 std::string short_size(std::uint64_t bytes);
 
 /// A latency: "0.3ms", "12ms", "1.5s".

@@ -54,8 +54,9 @@ bool was_left_unused(const backend::row& x) {
          && x.details.reason == release_reason::unused;
 }
 
-/// Whether the record shows a lock, and not a run. Members that find a unit in
-/// its backoff also return their lease unused.
+/// Whether the record was last used as a lock, and not for a run. An unused
+/// release alone does not prove that: members also release a unit unused when
+/// they find it in its backoff.
 bool shows_lock(const fleet::unit_report& x) {
   return x.record && was_left_unused(*x.record)
          && x.standing == unit_standing{};
@@ -174,7 +175,7 @@ std::string shown_holder(std::string_view holder_id) {
   return shown_id(without_operator_tag(holder_id));
 }
 
-std::string standing(const backend::row& x, std::int64_t now_us) {
+std::string describe_lease(const backend::row& x, std::int64_t now_us) {
   auto state = state_of(x, now_us);
   auto holder = printable(without_operator_tag(x.holder_id));
   if (state == "held")
@@ -266,7 +267,8 @@ void print_records(const globals& flags,
   constexpr std::array<std::size_t, 1> elastic{note_column};
   constexpr std::array<std::size_t, 3> last{left_column, progress_column,
                                             note_column};
-  // Only a holder that takes half a line by itself is ever shortened.
+  // The holder is shortened only as a last resort, when it takes half a line by
+  // itself.
   constexpr std::array<std::size_t, 1> holder{holder_column};
   print(to_table(lines, minor, elastic, on,
                  {.last = last, .name = work_column, .last_elastic = holder}));

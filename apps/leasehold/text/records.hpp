@@ -18,14 +18,15 @@ namespace leasehold::app {
 /// "held", "lapsed" (expired, nobody released it), "free" or "retired".
 std::string_view state_of(const backend::row& x, std::int64_t now_us);
 
-/// As above, or "quarantined", "paused" or "late".
+/// The state of the unit's record, or else "quarantined", "paused" or "late".
 std::string_view state_of(const fleet::unit_report& x, std::int64_t now_us);
 
 /// The fields of docs/reference/json.md, without the state; unknown values are
 /// null, never absent.
 nlohmann::ordered_json to_json(const backend::row& x, std::int64_t now_us);
 
-/// The same, with the times of its `last` run, if that is not null.
+/// Writes the fields of `to_json`, and the times of the `last` run unless that
+/// is null.
 void write_fields(document_writer& out, const backend::row& x,
                   const run_record* last, std::int64_t now_us);
 
@@ -35,8 +36,9 @@ std::string left_of(const backend::row& x, std::int64_t now_us);
 /// The current or lapsed holder; empty after a release.
 const std::string& holder_of(const backend::row& x);
 
-/// "held by node-b (token 412) for another 18s, or longer if it is renewed"
-std::string standing(const backend::row& x, std::int64_t now_us);
+/// Describes a lease, as in "held by node-b (token 412) for another 18s, or
+/// longer if it is renewed".
+std::string describe_lease(const backend::row& x, std::int64_t now_us);
 
 /// "held", with a symbol on a terminal; `state` comes from `state_of`.
 cell state_cell(std::string_view state, const canvas& on);
@@ -64,12 +66,13 @@ void print_records(const globals& flags,
                    const fleet::view& all, table_part part,
                    const std::vector<std::string>& when = {});
 
-/// The same for rows, as if there were no members and wishes.
+/// Prints the table of `list` for bare records, without what members and
+/// operators' requests add.
 void print_records(const globals& flags, const std::vector<backend::row>& rows,
                    std::int64_t now_us,
                    const std::vector<std::string>& when = {});
 
-/// As `shown_id`, and an operator by name alone.
+/// Like `shown_id`, but shows only the name if the holder is an operator.
 std::string shown_holder(std::string_view holder_id);
 
 } // namespace leasehold::app

@@ -242,7 +242,7 @@ std::string run_text(const run_record& x, std::int64_t now_us) {
 std::optional<unsigned> percent_of(const run_progress& x) {
   if (x.total == 0)
     return std::nullopt;
-  // All of it only once all is done.
+  // Show 100% only when all is done, and never because of rounding.
   return x.done >= x.total
            ? 100u
            : std::min(static_cast<unsigned>(100 * static_cast<double>(x.done)

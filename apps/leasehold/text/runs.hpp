@@ -23,23 +23,24 @@ std::string time_ago(std::int64_t when_us, std::int64_t now_us);
 std::string local_time(std::int64_t when_us,
                        const char* format = "%Y-%m-%d %H:%M:%S");
 
-/// Until its end, or until now.
+/// The duration of a run: until its end, or until now if it has not ended.
 duration length_of(const run_record& x, std::int64_t now_us);
 
-/// "handed over"
+/// How a run ended, in words such as "handed over".
 std::string ending_text(run_ending x);
 
 tone tone_of(run_ending x);
 
 tone tone_of(fleet::unit_condition x);
 
-/// With a symbol on a terminal.
+/// A cell whose text gets the symbol of its tone in front, on a terminal.
 cell marked_cell(std::string text, tone color, const canvas& on);
 
 /// Why a run ended as it did; empty if there is nothing to say.
 std::string why_text(const run_record& x);
 
-/// "failed 9h ago (Thu 02:00) on node-b: the command exited with 3"
+/// Describes a run, as in "failed 9h ago (Thu 02:00) on node-b: the command
+/// exited with 3".
 std::string run_text(const run_record& x, std::int64_t now_us);
 
 /// The output of a command for a terminal, each line behind "  | ".
@@ -54,7 +55,7 @@ std::string progress_text(const std::optional<run_progress>& x);
 /// The reason for the condition of a unit; empty if it needs none.
 std::string condition_text(const fleet::unit_report& x, const fleet::view& all);
 
-/// A short form of that, for a narrow column.
+/// A short form of `condition_text`, for a narrow column.
 std::string brief_text(const fleet::unit_report& x, const fleet::view& all);
 
 /// The run that makes a unit quarantined, failed or failing; else null.

@@ -15,7 +15,7 @@ namespace leasehold::app {
 
 namespace {
 
-// Narrower columns would say nothing.
+// No column is shortened below this width, at which it would become unreadable.
 constexpr std::size_t narrowest_column = 8;
 constexpr std::size_t gap = 2;
 
@@ -56,7 +56,8 @@ internal::utf8_character first_of(std::string_view text) {
   return result.size > 0 ? result : internal::utf8_character{U'?', 1};
 }
 
-// The C library's own tables need a locale that may not be installed.
+// How many terminal columns a character takes. wcwidth is not used, because it
+// needs a locale that may not be installed.
 std::size_t width_of(std::uint32_t x) {
   auto within = [x](std::uint32_t low, std::uint32_t high) {
     return x >= low && x <= high;
@@ -81,7 +82,7 @@ std::size_t width_of(std::string_view text) {
   return result;
 }
 
-/// The longest start of `text` that fits.
+/// The longest prefix of `text` that fits into `width` columns.
 std::string_view fitting(std::string_view text, std::size_t width) {
   std::size_t used = 0;
   std::size_t end = 0;
@@ -103,7 +104,7 @@ std::string cut(std::string_view text, std::size_t width, bool utf8) {
 
 using widths = std::vector<std::size_t>;
 
-// A column without a width is left out.
+// The width of the whole table. Columns of width 0 are left out.
 std::size_t total(const widths& of) {
   std::size_t result = 0;
   for (auto x : of)
@@ -138,7 +139,7 @@ void narrow_to_fit(widths& all, std::size_t name,
       all[name] = std::max(all[name], width);
 }
 
-/// A column that is left out gets no width.
+/// Computes the width of each column. A column that is left out gets 0.
 widths lay_out(const std::vector<std::vector<cell>>& lines,
                std::span<const std::size_t> minor,
                std::span<const std::size_t> elastic, std::size_t limit,

@@ -15,7 +15,8 @@
 
 namespace leasehold::app {
 
-/// A cell's color, which only ever repeats what a symbol says.
+/// A cell's color. It only repeats what a symbol says, so nothing is lost
+/// without colors.
 enum class tone : std::uint8_t { plain, good, quiet, attention, bad };
 
 /// The capabilities of standard output.
@@ -53,7 +54,7 @@ struct table_fallback {
   /// A column whose longest cells get a line to themselves, as in df.
   std::optional<std::size_t> name = {};
 
-  /// Columns to shorten if all that fails.
+  /// Columns to shorten as a last resort.
   std::span<const std::size_t> last_elastic = {};
 };
 

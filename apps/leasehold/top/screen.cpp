@@ -54,7 +54,7 @@ void add_line(std::vector<std::string>& to, const std::string& text, tone color,
   add_lines(to, to_table({{{text, color}}}, {}, {}, on));
 }
 
-/// A name and a text that goes on in further lines.
+/// Adds a name and its text, which is wrapped into further lines if necessary.
 void add_fact(std::vector<std::string>& to, std::string_view name,
               const std::string& raw, const canvas& on) {
   constexpr std::size_t indent = 14;
@@ -215,7 +215,8 @@ screen::lines screen::heading(const canvas& on) const {
              tone::bad, on);
   if (!seen_.caveat.empty())
     add_line(result, seen_.caveat, tone::attention, on);
-  // One line each, so that the units keep their room.
+  // Problems and entity types get one line each, so that room remains for the
+  // units.
   if (auto& problems = seen_.all->problems; !problems.empty())
     add_line(result,
              (problems.size() == 1
@@ -263,7 +264,8 @@ void screen::add_news(lines& to, const canvas& on, std::size_t most) const {
              to_string(wishes[i].kind) + ' '
                + on_one_line(wish_summary(wishes[i], now_us)),
              tone::attention, on);
-  // Such a unit is among the healthy ones, far down.
+  // Name the most important past failure here, because its unit is sorted far
+  // down, among the healthy ones.
   const unit_report* worst = nullptr;
   auto rank = [](auto* x) {
     auto& run = *x->last_failure();
@@ -313,7 +315,8 @@ void screen::add_units(lines& to, const canvas& on, std::size_t rows) {
           ? "-"
           : approximate(duration{all.now_us - last_change_us(x)})},
        {top_note(x, all)}});
-    // A colour would end the highlight.
+    // The escape sequence that ends a colour would also end the highlight of
+    // the row.
     if (is_chosen)
       table.back()[1].color = tone::plain;
   }

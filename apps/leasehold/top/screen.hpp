@@ -21,10 +21,11 @@ public:
 
   void update(fleet_snapshot seen);
 
-  /// A key as `take_key` names it. Returns false to quit.
+  /// Handles a key, named as by `take_key`. Returns false to quit.
   bool press(const std::string& key);
 
-  /// At most `rows` lines; with 0 rows all units, without cursor and keys.
+  /// Returns at most `rows` lines. If `rows` is 0, they show all units, without
+  /// the cursor and the help on keys.
   std::vector<std::string> draw(const canvas& on, std::size_t rows);
 
 private:
@@ -34,7 +35,7 @@ private:
 
   void type(const std::string& key);
 
-  /// Returns whether `key` is one that moves.
+  /// Moves `position` if `key` is a navigation key, and returns whether it is.
   bool move(const std::string& key, std::size_t& position,
             std::size_t count) const;
 
@@ -45,7 +46,8 @@ private:
 
   void add_members(lines& to, const canvas& on, std::size_t most) const;
 
-  /// The wishes, and the last failure that no condition shows.
+  /// Adds lines for the requests of operators, and for the last failure that no
+  /// unit's condition shows.
   void add_news(lines& to, const canvas& on, std::size_t most) const;
 
   void add_units(lines& to, const canvas& on, std::size_t rows);
@@ -56,7 +58,7 @@ private:
 
   std::string store_name_;
   fleet_snapshot seen_;
-  /// Point into `seen_`.
+  /// The units that are shown. They point into `seen_`.
   unit_refs units_;
   std::vector<holder_load> loads_;
 
@@ -69,7 +71,7 @@ private:
   std::string chosen_;
   std::size_t cursor_ = 0;
   std::size_t first_unit_ = 0;
-  /// Of the help or the one unit.
+  /// The scroll position in the help, or in the details of one unit.
   std::size_t first_line_ = 0;
   std::size_t page_rows_ = 1;
 };

@@ -23,7 +23,8 @@ namespace leasehold::app::top {
 
 namespace {
 
-// The alternate screen, without a cursor, and lines that are cut at the edge.
+// Switches to the alternate screen, hides the cursor, and turns line wrapping
+// off.
 constexpr std::string_view enter_screen = "\x1b[?1049h\x1b[?25l\x1b[?7l";
 constexpr std::string_view leave_screen = "\x1b[0m\x1b[?7h\x1b[?25h\x1b[?1049l";
 
@@ -78,7 +79,8 @@ full_screen::full_screen() {
                          SIGTSTP, SIGCONT, SIGWINCH});
   auto caught = signal_set(all);
   signals_ = open_signalfd(caught);
-  // In the background, this is where the process waits for its turn.
+  // A process in the background is suspended by tcdrain until it is brought to
+  // the foreground.
   if (!signals_ || ::tcdrain(STDIN_FILENO) != 0
       || ::tcgetattr(STDIN_FILENO, &saved_) != 0)
     throw std::system_error{errno, std::generic_category(),

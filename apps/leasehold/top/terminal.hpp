@@ -18,8 +18,9 @@ namespace leasehold::app::top {
 /// such as "up", "enter", "f10" or "ctrl-l". Empty for one that has no name.
 std::string take_key(std::string_view& input);
 
-/// The whole screen of the terminal, for as long as this lives. It is left as
-/// it was found, also for Ctrl-Z and for every signal that can be caught.
+/// Takes over the terminal's screen for as long as this object lives. The
+/// terminal is restored afterwards, and also on Ctrl-Z and on every signal that
+/// can be caught.
 class full_screen {
 public:
   /// @pre Standard input and output are a terminal, and all other threads block

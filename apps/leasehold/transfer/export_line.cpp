@@ -14,7 +14,8 @@ namespace {
 
 constexpr std::string_view check_field = R"(,"check":")";
 
-/// A number that JSON tools would round.
+/// A 64-bit number that is written as a string, because JSON tools would round
+/// it.
 struct wide_number {
   std::int64_t& value;
 };
@@ -54,7 +55,7 @@ void require_field(bool holds, std::string_view field,
     throw bad_line{fmt::format("its {} {}", field, problem)};
 }
 
-/// What every store can hold.
+/// Refuses a record that some kind of store could not hold.
 void check_record(const exported_record& named) {
   auto& x = named.rec;
   auto check_id = [](std::string_view field, const std::string& id) {
@@ -82,7 +83,8 @@ void check_record(const exported_record& named) {
                   "is not within the years 1 to 9999");
 }
 
-/// Leaves out what is empty, but not the first field, which names the kind.
+/// Writes the fields of a line. It leaves out empty ones, except for the first
+/// field, which names the kind of line.
 class field_writer {
 public:
   explicit field_writer(std::string& to) : to_(to) {
@@ -133,7 +135,7 @@ private:
   bool is_first_ = true;
 };
 
-/// Takes the events of a JSON object without nesting.
+/// A SAX handler that reads one JSON object without nested values.
 class field_reader : public nlohmann::json_sax<nlohmann::json> {
 public:
   bool start_object(std::size_t) override {
@@ -261,7 +263,7 @@ void write_export_line(std::string& to, export_line what) {
 
 export_line read_export_line(std::string_view text) {
   field_reader fields;
-  // The parser would take a NUL for the end.
+  // The JSON parser would treat a NUL as the end of the text.
   if (text.find('\0') != text.npos || !nlohmann::json::sax_parse(text, &fields)
       || !fields.line)
     throw bad_line{"it is not one JSON object with plain values"};

@@ -27,13 +27,13 @@ struct export_end {
 
 using export_line = std::variant<export_head, exported_record, export_end>;
 
-/// Says what is wrong with a line, without showing a state.
+/// The error for an invalid line. Its message never contains a state.
 struct bad_line : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-/// Appends it, with a newline.
-/// @throws bad_line if an import would refuse it.
+/// Appends one line to `to`, with a newline.
+/// @throws bad_line if an import would refuse the line.
 void write_export_line(std::string& to, export_line what);
 
 /// @throws bad_line

@@ -16,7 +16,7 @@ namespace {
 
 constexpr std::size_t longest_head = 4096;
 
-/// The largest state in base64, and a long history.
+/// A line has room for the largest state in base64, and a long history.
 constexpr std::size_t longest_record = 700 << 20;
 
 void refuse_other_formats(std::string_view start) {

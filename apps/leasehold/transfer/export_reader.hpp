@@ -13,13 +13,15 @@ public:
     // nop
   }
 
-  /// Call it first.
+  /// Reads the first line. Call it before `next`.
   export_head read_head();
 
-  /// Nothing after the last record, when the input has ended.
+  /// Returns the next record, or nothing after the last one, when the input has
+  /// ended.
   std::optional<exported_record> next();
 
-  /// Its `records` are those that were read so far.
+  /// The totals of the export. Until its end, `records` counts those that were
+  /// read so far.
   const export_end& end() const noexcept {
     return end_;
   }
@@ -38,7 +40,7 @@ private:
   /// The next line that is not blank; empty at the end.
   std::string_view next_line(std::size_t longest);
 
-  /// Returns false at the end.
+  /// Reads more input into the buffer. Returns false at the end of the input.
   bool read_more();
 
   const int fd_;

@@ -15,7 +15,8 @@ namespace leasehold::app {
 
 namespace {
 
-/// The work ID of a wish is only a digest.
+/// Names a record for people. An operator's request is described in words,
+/// since its work ID is only a digest.
 std::string name_of_record(const internal::named_record& x) {
   backend::listing one;
   if (fleet::is_wish_record(x.work_id))
@@ -30,7 +31,8 @@ std::string name_of_record(const internal::named_record& x) {
 
 void record_sample::add(const internal::named_record& x) {
   constexpr std::int64_t most_named = 20;
-  // Members that are gone have no effect, and would hide the other names.
+  // The records of members are not counted: those of stopped members have no
+  // effect, and would crowd out the other names.
   if (!fleet::is_member_record(x.work_id) && ++count <= most_named)
     names.push_back(name_of_record(x));
 }
@@ -52,14 +54,15 @@ void importer::prepare(const globals& flags, mode how) {
                  "database or ?table=");
   if (found.starts_with(filling_seal))
     return clear();
-  // Before the seal, so that a wrong URL harms nobody, and under it.
-  if (require_room(how, found.empty()) && how == mode::replace) {
+  // The store is checked twice: before it is sealed, so that a wrong URL does
+  // not block a store in use, and again afterwards, when it cannot change.
+  if (check_existing_records(how, found.empty()) && how == mode::replace) {
     report_.deleted = survey_records(source_);
     confirm(flags, fmt::format("--replace deletes from {} its {}",
                                source_.display(), report_.deleted.text()));
   }
   put_seal(merging_seal);
-  has_records_ = require_room(how, found.empty());
+  has_records_ = check_existing_records(how, found.empty());
   if (!has_records_)
     put_seal(filling_seal);
   else if (how == mode::replace)
@@ -76,7 +79,8 @@ void importer::fill(export_reader& from, transfer_progress progress) {
     while (has_more && from.bytes() < full) {
       auto x = from.next();
       has_more = x.has_value();
-      // The clock of the old store may have been ahead.
+      // A lease that had lapsed must not become held again because the clock of
+      // the old store was ahead.
       if (x && !x->is_held && x->rec.is_held(now_us_))
         x->rec.expires_us = now_us_ - 1000;
       if (x) {
@@ -103,8 +107,9 @@ void importer::jump_tokens(std::int64_t last_token) {
   report_.jumped_by = target - last_token;
 }
 
-void importer::keep_lead(std::int64_t last_token) {
-  // With tokens=clock, the clock is to catch up with them soon.
+void importer::keep_tokens_ahead(std::int64_t last_token) {
+  // With tokens=clock there is no jump, because the clock should soon catch up
+  // with the tokens.
   if (!to_.runs_ahead() && internal::is_ahead_of(last_token, now_us_)
       && last_token < now_us_ + internal::long_lead_us
       && !has_clock_tokens(source_))
@@ -123,7 +128,7 @@ void importer::unseal() {
   seal_.clear();
 }
 
-bool importer::require_room(mode how, bool may_have_holders) {
+bool importer::check_existing_records(mode how, bool may_have_holders) {
   auto first = first_record(source_);
   auto& rows = first.rows;
   now_us_ = first.now_us;
@@ -178,7 +183,8 @@ void importer::write(const std::vector<internal::named_record>& batch,
   }
 }
 
-// Both are in byte order, and this reads ahead of what has been written.
+// The store and the export are both sorted by the bytes of the work ID. This
+// reads the store's records before the import overwrites them.
 void importer::compare_up_to(const internal::named_record* next) {
   constexpr std::size_t page_records = 256;
   for (; has_records_ && own_after_; own_.pop_front()) {

@@ -12,7 +12,7 @@ namespace leasehold::app {
 struct record_sample {
   void add(const internal::named_record& x);
 
-  /// 2 records: "a", "b"
+  /// Returns a text such as `2 records: "a", "b"`.
   std::string text() const;
 
   std::int64_t count = 0;
@@ -21,10 +21,10 @@ struct record_sample {
 
 /// What an import has done besides writing its records.
 struct import_report {
-  /// The store had them, and the export does not.
+  /// The records that the store had and the export lacks.
   record_sample left_over;
 
-  /// The store had changed them later than the export's.
+  /// The records that were newer in the store than in the export.
   record_sample newer;
 
   /// What `mode::replace` has deleted.
@@ -37,8 +37,9 @@ struct import_report {
   std::int64_t jumped_by = 0;
 };
 
-/// Fills a store under a seal (ADR 81). Errors are `session_error`, or those of
-/// the reader.
+/// Writes an export into a store, which is sealed meanwhile so that it grants
+/// no leases (ADR 81). Throws `session_error`, or the errors of
+/// `export_reader`.
 class importer {
 public:
   /// What becomes of the records that the store has.
@@ -49,25 +50,29 @@ public:
     // nop
   }
 
-  /// Creates and seals the store. It takes an unfinished import over.
+  /// Creates the store's table and seals the store. If an earlier import was
+  /// not finished, this one takes its place.
   void prepare(const globals& flags, mode how);
 
-  /// Reads the next records while the store writes the last ones.
+  /// Imports all records. It reads the next batch while the store writes the
+  /// previous one.
   void fill(export_reader& from, transfer_progress progress);
 
-  /// The exported store may have gone on to issue tokens after `last_token`.
+  /// Advances the token counter, because the exported store may have issued
+  /// further tokens after `last_token`.
   void jump_tokens(std::int64_t last_token);
 
-  /// After a move. Tokens that are a little ahead of the clock, as those of
-  /// Redis are, go far ahead, so that a restore still knows them as such.
-  void keep_lead(std::int64_t last_token);
+  /// Call it after a move. If the tokens are slightly ahead of the clock, as
+  /// those of Redis are, it advances them far ahead, so that a later restore
+  /// can still tell that they run ahead.
+  void keep_tokens_ahead(std::int64_t last_token);
 
   /// Deletes all records.
   void clear();
 
   void unseal();
 
-  /// Empty unless it has left a seal.
+  /// The seal that this import has put on the store; empty if it has left none.
   const std::string& seal() const noexcept {
     return seal_;
   }
@@ -77,8 +82,9 @@ public:
   }
 
 private:
-  /// Returns whether the store has records.
-  bool require_room(mode how, bool may_have_holders);
+  /// Fails if the store has records that `how` does not allow, or held leases.
+  /// Returns whether it has any records.
+  bool check_existing_records(mode how, bool may_have_holders);
 
   void put_seal(std::string_view kind);
 
@@ -87,7 +93,8 @@ private:
   void write(const std::vector<internal::named_record>& batch,
              std::int64_t last_token, std::int64_t first_line);
 
-  /// Reports on the store's own records up to `next`, or all the rest for null.
+  /// Compares the store's existing records up to `next` with the export, and
+  /// notes the differences in the report. Null means all remaining records.
   void compare_up_to(const internal::named_record* next);
 
   const backend::store_source& source_;
@@ -99,7 +106,8 @@ private:
   std::int64_t last_token_ = 0;
   import_report report_;
 
-  /// The store's own records that come next, and where the following begin.
+  /// The next page of the store's existing records, and the work ID after which
+  /// the following page begins.
   std::deque<internal::named_record> own_;
   std::optional<std::string> own_after_ = "";
 };

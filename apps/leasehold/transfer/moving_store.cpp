@@ -149,7 +149,8 @@ void transfer_progress::show(std::int64_t records) {
   if (!is_wanted_ || now < next_)
     return;
   next_ = now + std::chrono::milliseconds{200};
-  // The cursor goes back, for what the other end of a pipe has to say.
+  // The cursor returns to the start of the line, so that a message from the
+  // other end of a pipe starts there.
   std::fputs(
     fmt::format("\r\x1b[K{} {} so far\r", count_of_records(records), verb_)
       .c_str(),

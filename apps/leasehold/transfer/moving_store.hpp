@@ -17,14 +17,15 @@ inline constexpr std::string_view merging_seal = "merging_";
 int with_transfer(const backend::store_source& source,
                   const std::function<void(internal::table_transfer&)>& use);
 
-/// Ends the function that `with_transfer` has called.
+/// Throws an error that `with_transfer` reports as a problem of the store.
 [[noreturn]] void refuse_store(const std::string& why);
 
 /// The store's time, and its first record if it has one. Fails without a table.
 backend::listing first_record(const backend::store_source& source);
 
 struct record_survey {
-  /// 3 records, of which "a" was changed last, at TIME
+  /// Returns a text such as `3 records, of which "a" was changed last, at
+  /// TIME`.
   std::string text() const;
 
   std::int64_t count = 0;
@@ -39,10 +40,12 @@ record_survey survey_records(const backend::store_source& source);
 /// Why a store with this seal grants no leases, and the next step.
 std::string explain_seal(std::string_view seal);
 
-/// The same for the seal that a store has; empty for none, and after an error.
+/// Reads the store's seal and explains it. The result is empty if there is no
+/// seal, and after an error.
 std::string seal_warning(const backend::store_source& source);
 
-/// Prints a line if INT or TERM ends the process. It must be a literal.
+/// Prints `line` if INT or TERM ends the process. `line` must be a string
+/// literal.
 void explain_interrupts(const char* line);
 
 /// Names the leases that are held; empty if there are none.
@@ -51,7 +54,8 @@ std::string find_held_leases(const backend::store_source& source);
 /// "1 record", "2 records"
 std::string count_of_records(std::int64_t count);
 
-/// Counts records in the last line of a terminal, and removes it at the end.
+/// Shows the number of records so far in the last line of a terminal, and
+/// erases that line at the end.
 class transfer_progress {
 public:
   /// `verb` is "exported" or "imported".

@@ -51,7 +51,7 @@ std::string path_of(const process::child_spec& spec) {
   return path + ':' + own;
 }
 
-/// 2027-03-01T02:00:00Z, or nothing.
+/// Formats a due time as 2027-03-01T02:00:00Z; empty for 0.
 std::string due_variable(std::int64_t due_us) {
   return due_us == 0 ? "" : internal::due_text(due_us);
 }
@@ -64,7 +64,8 @@ void add_lease_variables(process::child_spec& spec, const assignment& job,
     spec.environment.emplace_back(name, std::move(value));
   };
   set("PATH", path_of(spec));
-  // Ours come last: in nested runs the inner lease wins.
+  // Our variables are added last, so that in nested runs those of the inner
+  // lease win.
   set("LEASEHOLD_WORK_ID", job.tok.work_id());
   set("LEASEHOLD_HOLDER_ID", job.tok.holder_id());
   if (has_tokens)
@@ -81,9 +82,9 @@ void add_lease_variables(process::child_spec& spec, const assignment& job,
   set("LEASEHOLD_PLACE", info.place.work_id());
   set("LEASEHOLD_PLACE_TOKEN",
       info.place.empty() ? "" : std::to_string(info.place.number()));
-  // Only for the stop command, which gets it from the guard.
+  // Only the stop command gets this variable, from the guard.
   spec.removed_environment.emplace_back("LEASEHOLD_STOP_REASON");
-  // May hold a password.
+  // The store's URL may contain a password.
   spec.removed_environment.emplace_back("LEASEHOLD_STORE");
 }
 
@@ -111,7 +112,8 @@ void add_failure_variables(process::child_spec& spec, const token& tok,
 
 void withhold_variables(process::child_spec& spec, const config::command& run) {
   auto& removed = spec.removed_environment;
-  // Even if it names another store than the pool uses.
+  // LEASEHOLD_STORE is removed even if it names another store than the pool
+  // uses.
   removed.emplace_back("LEASEHOLD_STORE");
   for (auto& name : run.store_variables)
     if (!matches(name, run.passed_variables))

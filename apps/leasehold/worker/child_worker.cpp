@@ -29,13 +29,16 @@ using namespace std::chrono_literals;
 // One signal to many processes reaches all of them within this time.
 constexpr auto signal_spread = 250ms;
 
-// Between checks for a renewal, after a command was cut off.
+// How often the worker checks for a renewal, after it has stopped a command
+// because the window was closing.
 constexpr auto renewal_poll = 100ms;
 
-// Progress is for people, and costs a statement.
+// Progress is stored at most this often: only people read it, and each write
+// costs a statement.
 constexpr auto progress_interval = 1s;
 
-// A lock that is shorter saves the write of its note.
+// A lock is noted in the history only after this delay, so that a shorter one
+// saves that write.
 constexpr std::chrono::milliseconds lock_note_delay{100};
 
 process::child_reply refusal_of(const caf::error& err) {
@@ -46,7 +49,7 @@ process::child_reply refusal_of(const caf::error& err) {
   return refusal;
 }
 
-/// Whether a stop signal that was not ours has ended it.
+/// Whether the child was ended by a stop signal that leasehold did not send.
 bool was_stopped_by_others(const process::child_exit& how) {
   auto signal = process::shell_exit_code(how) - 128;
   return !how.stop_requested && !how.killed
@@ -54,7 +57,8 @@ bool was_stopped_by_others(const process::child_exit& how) {
              || signal == SIGQUIT);
 }
 
-/// Has a call of the child repeated only for as long as the child waits for it.
+/// Makes the LEASE retry a request of the child only for as long as the child
+/// stays connected.
 internal::repeats_ptr repeats_for(const process::child_request& request) {
   struct until_hang_up : internal::call_repeats {
     explicit until_hang_up(const std::stop_token& hang_up)
@@ -100,7 +104,7 @@ protected:
         note_limit(also_of(msg.reason));
         if (is_checking_ && msg.reason != caf::exit_reason::user_shutdown)
           job_.control->repeats()->is_given_up = true;
-        // A delayed checkpoint may be the last one.
+        // Store a delayed checkpoint now, since it may be the command's last.
         flush_delayed();
         handle(msg.reason == caf::exit_reason::user_shutdown
                  ? event::stop_requested
@@ -205,7 +209,8 @@ private:
       spec.error_tail = errors_ = std::make_shared<process::output_tail>();
     stop_before_ = spec.stop_before;
     child_ = children_.start(std::move(spec), std::move(events));
-    // So that its record raises no alarm after a kill.
+    // Record that the lease is only a lock, so that a kill of this process does
+    // not show up as a crashed run.
     note_.is_lock = is_progress_due_
       = plan_.is_lock && plan_.has_tokens && job_.info.place.empty();
     if (note_.is_lock)
@@ -214,7 +219,8 @@ private:
       plan_.on_start(child_);
   }
 
-  /// Takes the second code of an exit message from the SLOT.
+  /// Notes which time limit the child has exceeded, if any. `why` is the second
+  /// error code of an exit message from the SLOT.
   void note_limit(ec why) {
     if (why == ec::deadline_exceeded || why == ec::work_failed)
       overdue_ = why;
@@ -238,7 +244,8 @@ private:
       else if (!std::exchange(end.has_waited, true))
         return remind(end, signal_spread);
     }
-    // A loss has its own report.
+    // A kill after a lost lease is not reported here, because `on_lost` reports
+    // it.
     if (how.killed && how.stop_requested && !how.is_cut_off
         && job_.window->held() && plan_.on_killed)
       plan_.on_killed(job_);
@@ -258,7 +265,8 @@ private:
   }
 
   void deny_success() {
-    // Only a failure makes a pool wait before it repeats a run that is due.
+    // In a pool the run counts as failed, because only a failure makes the pool
+    // wait before it repeats a run that is due.
     if (plan_.is_in_pool) {
       result_
         = failed("the command was a dry run, or stopped by its own choice");
@@ -281,21 +289,23 @@ private:
   }
 
   void begin_final_check() {
-    // The command has ended, so no time limit or wish applies to this wait.
+    // The command has ended, so neither a time limit nor an operator's request
+    // may interrupt this wait.
     job_.control->request_stop();
     is_checking_ = true;
     remind(final_check_due{}, 1s);
     check_final_state();
   }
 
-  /// Says why the program does not end, and bounds that wait.
+  /// Tells the user why the program does not end yet, and limits the wait for
+  /// the store.
   void watch_final_check() {
     if (!is_checking_)
       return;
     auto left
       = ended_at_ + internal::longest_release_wait - steady_clock::now();
     if (left <= 0s) {
-      // The release must not get another minute.
+      // Stop at once, or the release would wait another minute for the store.
       return post_anon(job_.slot, slot_stop{stop_mode::now});
     }
     if (plan_.on_state_waits)
@@ -303,7 +313,8 @@ private:
     remind(final_check_due{}, left);
   }
 
-  /// Unlike a read, the renewal waits for a commit that is on its way.
+  /// Renews the lease before it reads the state: unlike a read, a renewal waits
+  /// for a transaction of the command that is still committing.
   void check_final_state() {
     ask_lease(renew_request{job_.tok, job_.control->repeats()})
       .then(
@@ -320,8 +331,9 @@ private:
         [this](const caf::error& err) { on_final_check(err); });
   }
 
-  /// The bytes show neither a transaction that stored the same state again, nor
-  /// whether the file is newer.
+  /// Finds out whether the state file or the command's last transaction is
+  /// newer. Comparing the states cannot tell that, nor reveal a transaction
+  /// that has stored the same state again.
   void compare_times() {
     list_request request;
     request.query.work_id = job_.tok.work_id();
@@ -339,7 +351,8 @@ private:
             return end_check();
           auto now = system_clock::now();
           auto written = plan_.state_time();
-          // A time in the future is that of a file server's clock.
+          // A modification time in the future comes from a file server's clock,
+          // and cannot be trusted.
           end_check(written > now || written <= now - *age);
         },
         [this](const caf::error& err) { on_final_check(err); });
@@ -355,21 +368,24 @@ private:
     end_check();
   }
 
-  /// `is_file_older` than the last transaction; absent if that is unknown.
+  /// `is_file_older` says whether the state file is older than the command's
+  /// last transaction; it is absent if that is unknown.
   void end_check(std::optional<bool> is_file_older = std::nullopt) {
     is_checking_ = false;
     store_delayed();
     if (result_.state && is_file_older.value_or(tracker_.by_transaction())) {
       result_.state.reset();
-      complain("--state-out was not stored, because the command stored its "
-               "state in a transaction");
+      print_diagnostic(
+        "--state-out was not stored, because the command stored its "
+        "state in a transaction");
     }
     handle(event::checked);
   }
 
   // -- after a cut-off --------------------------------------------------------
 
-  /// Whatever its exit code, the command has neither failed nor finished.
+  /// Records the run as lost. The command was stopped because the window was
+  /// closing, so it has neither failed nor finished, whatever its exit code.
   void mark_as_lost() {
     note_.ending = run_ending::lost;
     note_.detail = "it was stopped, as no renewal was confirmed in time";
@@ -395,8 +411,9 @@ private:
             [this](const caf::error&) { handle(event::saved); });
   }
 
-  /// The LEASE then reports a loss like any other. The declared exit makes the
-  /// SLOT release the lease, which would otherwise stay idle for a whole ttl.
+  /// Marks the window as lost, so that the LEASE reports a loss like any other.
+  /// The exit mode makes the SLOT release the lease, which would otherwise stay
+  /// idle for a whole ttl.
   void give_up() {
     store_note();
     result_.exit = exit_mode::abandoned;
@@ -480,7 +497,8 @@ private:
   /// A put within `min_interval` is delayed. A newer state replaces a delayed
   /// one, and both are answered.
   void put(child_call asked) {
-    // Clients that hang up could otherwise leave any number of states here.
+    // Keep only the newest delayed state. Clients that disconnect without
+    // waiting could otherwise pile up any number of states.
     if (!delayed_.empty())
       delayed_.back().request.state.reset();
     delayed_.push_back(std::move(asked));
@@ -489,7 +507,8 @@ private:
     if (wait <= wait.zero() || state_.interrupt == worker_interrupt::stop
         || job_.control->stop_requested())
       return store_delayed();
-    // Any change after this read is newer than this put.
+    // Read the stored state as a baseline: a transaction that changes it later
+    // is newer than this put.
     read_state([](auto&) {});
     if (delayed_.size() == 1)
       remind(checkpoint_due{}, wait);
@@ -519,7 +538,8 @@ private:
     if (tracker_.is_request_superseded())
       return reply(success());
     last_put_ = steady_clock::now();
-    // Viewers derive progress from a small state, unless a note overrides it.
+    // Viewers derive the progress from a small state, unless the history has an
+    // explicit value. If it has, keep that value up to date.
     if (!progress && note_.progress && state)
       progress = progress_in(*state);
     auto digest = state_tracker::digest_of(state);
@@ -551,7 +571,8 @@ private:
   work_result result_;
   run_note note_;
   process::output_tail_ptr errors_;
-  /// The limit for which the SLOT has stopped it.
+  /// The error code of the time limit for which the SLOT has stopped the child;
+  /// `none` if it has not.
   ec overdue_ = ec::none;
   bool is_checking_ = false;
   /// The command has said that its exit code 0 is no success.

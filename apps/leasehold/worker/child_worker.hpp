@@ -11,10 +11,11 @@
 
 namespace leasehold::app {
 
-/// From the supervisor's thread to a child worker.
+/// Messages from the supervisor's thread to a child worker.
 struct child_ended {
   process::child_exit how;
-  /// It has waited for a stop signal to reach this process too.
+  /// Whether the worker has already waited to see if the signal that ended the
+  /// child reaches this process too.
   bool has_waited = false;
 };
 
@@ -29,7 +30,8 @@ struct checkpoint_due {};
 struct progress_due {};
 
 struct final_check_due {
-  /// Otherwise the check is still under way.
+  /// Whether to repeat the check of the final state. If false, that check is
+  /// still under way.
   bool is_repeat = false;
 };
 
@@ -47,30 +49,32 @@ struct child_plan {
   /// The worker adds the lease's variables, state and window.
   std::function<process::child_spec(const assignment&)> spec;
   std::function<work_result(const process::child_exit&)> result;
-  /// When the state in that result was written, and the store that knows when
-  /// a transaction stored one.
+  /// `state_time` returns when the state in the result was written. `store` is
+  /// asked when a transaction last stored a state, so that the newer one wins.
   std::function<std::chrono::system_clock::time_point()> state_time;
   backend_actor store;
   /// Called in the supervisor's thread. `on_request` is the worker's own.
   process::child_events events;
-  /// The supervisor has the child, which may have ended already.
+  /// Called when the child was handed to the supervisor. It may have ended
+  /// already.
   std::function<void(process::child_id)> on_start;
-  /// The child is stopped for lack of progress.
+  /// Called when the child is stopped for lack of progress.
   std::function<void(const assignment&)> on_stalled;
-  /// The run ends, and its lease was lost.
+  /// Called at the end of a run whose lease was lost.
   std::function<void(const assignment&)> on_lost;
-  /// The command was asked to stop, and then had to be killed.
+  /// Called if the command was asked to stop, and then had to be killed.
   std::function<void(const assignment&)> on_killed;
-  /// The final state has waited a second for the store.
+  /// Called when storing the final state has taken more than a second.
   std::function<void()> on_state_waits;
-  /// A checkpoint was not stored.
+  /// Called when a checkpoint was not stored.
   std::function<void(const assignment&, const caf::error&)> on_refused;
   /// Whether this process has got a stop signal. A service manager or a
   /// terminal may send that to the command as well.
   std::function<bool()> is_stopping;
-  /// Whether the note of a failure has the end of its standard error.
+  /// Whether the history entry of a failed run includes the end of the
+  /// command's standard error.
   bool keeps_stderr = false;
-  /// See run_note.
+  /// The value for `run_note::late_after`.
   duration late_after{0};
   /// False for tables of plain locks, whose tokens are random.
   bool has_tokens = true;
@@ -78,7 +82,7 @@ struct child_plan {
   bool is_afresh = false;
   /// False for `run`, `lead` and `lock`.
   bool is_in_pool = false;
-  /// See used_as_lock.
+  /// Whether the lease serves only as a lock; see used_as_lock.
   bool is_lock = false;
   /// The least time between two checkpoints.
   duration min_interval{0};

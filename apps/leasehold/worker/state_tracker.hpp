@@ -10,13 +10,14 @@
 
 namespace leasehold::app {
 
-/// Tells the checkpoints of one run from changes that its command has made in
-/// SQL transactions, which only a read of the state reveals.
+/// Distinguishes the states that a run has stored as checkpoints from those
+/// that its command has stored in SQL transactions. Only a read of the state
+/// reveals the latter.
 class state_tracker {
 public:
   using state = std::optional<std::string>;
 
-  /// Absent and empty are the same.
+  /// An absent state and an empty one have the same digest.
   static std::size_t digest_of(const state& x) {
     return std::hash<std::string_view>{}(x ? *x : std::string_view{});
   }

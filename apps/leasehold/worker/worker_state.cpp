@@ -23,7 +23,8 @@ std::optional<worker_step> next(worker_state state, worker_event event) {
   }
   if (is_stop)
     state.interrupt = std::max(state.interrupt, worker_interrupt::stop);
-  // A stop polls at once, and may overtake the timer of an earlier poll.
+  // A stop polls the window at once, so the result of an earlier poll may still
+  // arrive in a later phase. Ignore it.
   if ((event == renewed || event == not_renewed)
       && (now == phase::saving || now == phase::giving_up))
     return go(now);

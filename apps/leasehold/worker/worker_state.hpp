@@ -12,7 +12,8 @@ enum class worker_phase : std::uint8_t {
   running,
   /// The child has ended. Its final state is compared with the stored one.
   checking,
-  /// The same for a child that was cut off: stopped as its window was closing.
+  /// Like `checking`, for a child that was cut off: stopped because its window
+  /// was closing.
   checking_cut_off,
   /// After a cut-off: either the window closes or a renewal is confirmed.
   awaiting_renewal,
@@ -38,11 +39,11 @@ struct worker_state {
 };
 
 enum class worker_event : std::uint8_t {
-  // From the SLOT and the HOLD.
+  // Events from the SLOT and the HOLD.
   stop_requested,
   kill_requested,
   lease_ended,
-  // About the child.
+  // Events of the child process.
   start_failed,
   exited,
   cut_off,

@@ -40,14 +40,17 @@ class AsyncJob(BaseJob):
     def __init__(self, request: Request, run: Run, grant: Grant) -> None:
         super().__init__(request, run, grant)
         self._loop = asyncio.get_running_loop()
-        self._task = asyncio.current_task()  # Until a loss cancels it.
+        # The task that a loss cancels; None once it has been cancelled.
+        self._task = asyncio.current_task()
         self._cancels: list[tuple[str, str]] = []
         self._timer: asyncio.TimerHandle | None = None
-        # One thread, so that no call overtakes one whose caller was cancelled.
-        # An executor would refuse the release once the main thread has ended.
+        # All calls run on one thread, so that none overtakes an earlier call
+        # whose caller was cancelled. An executor cannot be used: it would
+        # refuse the release once the main thread has ended.
         self._calls: queue.SimpleQueue[Any] = queue.SimpleQueue()
         self._unanswered: set[Patience] = set()
-        self._last_call: Pending | None = None  # Which has yet to be awaited.
+        # The last checkpoint call, which the user has yet to await.
+        self._last_call: Pending | None = None
         self._has_warned_of_await = False
         threading.Thread(target=self._serve, daemon=True).start()
 
@@ -56,8 +59,8 @@ class AsyncJob(BaseJob):
 
     def checkpoint_in(self, connection: Any, state: object, *,
                       table: str | None = None) -> Pending:
-        """On a blocking connection the call is complete when it returns, so it
-        needs no `await`."""
+        """Like `Job.checkpoint_in`. On a blocking connection the call is
+        complete when it returns, so it needs no `await`."""
         from ._frameworks import driver_of
         driver = driver_of(connection)
         if driver.is_async:
@@ -67,7 +70,9 @@ class AsyncJob(BaseJob):
             is_over = threading.Event()
             self._calls.put(([], [], lambda: None, is_over.set))
             while not (is_over.wait(1) or self._loss):
-                pass  # The thread ends with the block.
+                # Wait in steps: the thread ends with the block, and would then
+                # never set the event.
+                pass
         self._replace_last_call(None)
         with self._cancelling_at_once():
             self._store_in(driver, encode(state), table)
@@ -109,7 +114,8 @@ class AsyncJob(BaseJob):
                 await driver.execute_async(call)
 
     def _has_cancelled_call(self) -> bool:
-        """A cancelled checkpoint in flight could overwrite the next one."""
+        """Whether a cancelled call is still in flight. If it is a checkpoint,
+        it could overwrite the next one."""
         return not self._loss and any(
             x.is_over for x in list(self._unanswered))
 
@@ -121,7 +127,8 @@ class AsyncJob(BaseJob):
         return call
 
     def _replace_last_call(self, call: Pending | None) -> None:
-        """A call that nobody else refers to can no longer be awaited."""
+        """Warns if the previous call was not awaited and never can be, because
+        nothing else refers to it."""
         last, self._last_call = self._last_call, call
         if last and is_unstarted(last):
             reference, last = weakref.ref(last), None
@@ -135,7 +142,8 @@ class AsyncJob(BaseJob):
         self._has_warned_of_await = True
 
     async def _let_calls_start(self) -> None:
-        """Checkpoints in tasks of their own then precede the release."""
+        """Yields to the loop once, so that checkpoints that run as tasks of
+        their own start before the release."""
         if self._last_call and is_unstarted(self._last_call):
             await asyncio.sleep(0)
 
@@ -163,7 +171,8 @@ class AsyncJob(BaseJob):
 
     @asynccontextmanager
     async def _cancelling_first(self) -> AsyncIterator[None]:
-        """A loss ends the work in the same way, whoever notices it first."""
+        """Turns a LeaseLost from a call into a cancellation of the task, so
+        that a loss ends the work in the same way whoever notices it."""
         try:
             yield
         except LeaseLost:
@@ -183,11 +192,13 @@ class AsyncJob(BaseJob):
             self._cancel(self._loss)
             self._task = None
         else:
-            # After a frozen process thaws, this runs before its task can.
+            # When a suspended process continues, this timer fires before the
+            # task can run again.
             self._timer = self._loop.call_later(left, self._cancel_if_lost)
 
     def _cancel_if_overdue(self) -> None:
-        """The task may still store a last checkpoint, within its grace."""
+        """Cancels the task at its time limit. The task may still store a last
+        checkpoint during its grace period."""
         if self._status()[1] == "timeout":
             self._cancel(("work_failed", f"{self.work_id!r} did not end "
                           "within its time limit"))
@@ -216,7 +227,9 @@ class AsyncJob(BaseJob):
             if isinstance(cancelled, CancelledByLoss):
                 self.check()
             if own and task.cancelling() <= cancels_before + own:
-                raise error(*self._cancels[0])  # Nobody else has cancelled it.
+                # Only leasehold has cancelled the task, so raise the cause
+                # instead.
+                raise error(*self._cancels[0])
             raise
         except ExceptionGroup as group:
             if not group.split(LeaseLost)[1]:
@@ -229,7 +242,8 @@ class AsyncJob(BaseJob):
             self._timer.cancel()
 
     def _store_unless_cancelled(self, data: bytes, patience: Patience) -> None:
-        if self._loss or not patience.is_over:  # A loss raises.
+        # After a loss, `_store` is called so that it raises LeaseLost.
+        if self._loss or not patience.is_over:
             self._store(data, patience)
 
     def _serve(self) -> None:
@@ -242,8 +256,8 @@ class AsyncJob(BaseJob):
             self._loop.call_soon_threadsafe(on_done)
 
     async def _ask(self, *call: Any, is_last: bool = False) -> Any:
-        """Makes a call on the thread. A cancellation ends its patience, and
-        waits only for the last one."""
+        """Runs a call on the job's thread. A cancellation ends the call's
+        retries, and waits for its result only if `is_last`."""
         if self._loss is ENDED:
             raise error(*ENDED)
         results: list[Any] = []
@@ -255,8 +269,9 @@ class AsyncJob(BaseJob):
             is_done.set()
 
         def note_interrupt() -> None:
-            """At a second Ctrl-C, asyncio.run cancels its tasks again while it
-            handles KeyboardInterrupt. Only a callback can see that."""
+            """Detects a second Ctrl-C. asyncio.run then cancels its tasks
+            again while it handles KeyboardInterrupt, which only a callback can
+            see."""
             patience.is_hurried |= sys.exc_info()[0] is KeyboardInterrupt
 
         self._calls.put((results, problems, on_done, *call, patience))
@@ -271,7 +286,9 @@ class AsyncJob(BaseJob):
                 with shield_from_anyio() if problems else nullcontext():
                     await is_done.wait()
             except asyncio.CancelledError as cancelled:
-                # The thread may not have seen the cause of a release yet.
+                # This is a second cancellation if one has ended the retries,
+                # or has caused this release. The thread may not have seen the
+                # latter yet.
                 if patience.is_over or isinstance(call[-1], type(cancelled)):
                     self._loop.call_soon(note_interrupt)
                 patience.end()
@@ -287,7 +304,8 @@ async def async_block(request: Request) -> AsyncIterator[AsyncJob]:
         await on_own_thread(request.prepare)
     with request.begin(asyncio.current_task()) as run:
         await await_event(run, ON_ANSWER)
-        # A pool has to ask its store for the state.
+        # Under a pool, `grant` blocks while the pool reads the state from its
+        # store.
         grant = (await on_own_thread(lambda _: run.grant())
                  if request.is_pooled else run.grant())
         job, process = AsyncJob(request, run, grant), os.getpid()

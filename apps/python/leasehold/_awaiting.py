@@ -28,7 +28,9 @@ def watching(run: Run, event: int, then: Callable[[], None]) -> Iterator[None]:
         loop.add_reader(descriptor, on_readable)
         yield
     finally:
-        if os.getpid() == process:  # A forked child shares the selector.
+        # A forked child shares the selector with its parent, and must not
+        # change it.
+        if os.getpid() == process:
             loop.remove_reader(descriptor)
         os.close(descriptor)
 
@@ -42,13 +44,15 @@ async def await_event(run: Run, event: int,
 
 
 def shield_from_anyio() -> Any:
-    """anyio would cancel the task again in each turn of the loop."""
+    """Returns a scope in which anyio does not cancel the task. It would
+    otherwise cancel it again in each turn of the loop."""
     anyio = sys.modules.get("anyio")
     return anyio.CancelScope(shield=True) if anyio else nullcontext()
 
 
 async def on_own_thread(function: Callable[[Patience], Any]) -> Any:
-    """An outage would fill the loop's pool of threads."""
+    """Runs `function` on a new thread. In the loop's executor, calls that wait
+    for the end of an outage would use up all threads."""
     loop, patience = asyncio.get_running_loop(), Patience()
     is_done, results, problems = asyncio.Event(), [], []
 
@@ -57,7 +61,8 @@ async def on_own_thread(function: Callable[[Patience], Any]) -> Any:
             results.append(function(patience))
         except Exception as problem:
             problems.append(problem)
-        with suppress(RuntimeError):  # The loop is closed.
+        # RuntimeError means that the loop has been closed.
+        with suppress(RuntimeError):
             loop.call_soon_threadsafe(is_done.set)
 
     threading.Thread(target=work, daemon=True).start()
@@ -77,7 +82,7 @@ def is_on_event_loop() -> bool:
 
 
 def is_unstarted(call: Pending) -> bool:
-    """A call that was cancelled or closed has started."""
+    """Whether the call was never awaited, cancelled or closed."""
     return inspect.getcoroutinestate(call) == inspect.CORO_CREATED
 
 
@@ -98,10 +103,13 @@ class Done(Pending):
 
 
 def mark_as_coroutine(function: Any) -> None:
-    """Mocks and adapters look for this mark."""
+    """Makes `inspect` report a coroutine function, which mocks and adapters
+    check for."""
     if mark := getattr(inspect, "markcoroutinefunction", None):
         mark(function)
-    else:  # Python 3.11 looks only at this flag, and runs the code as before.
+    # Python 3.11 checks only this flag, which does not change how the function
+    # runs.
+    else:
         code = function.__code__
         function.__code__ = code.replace(
             co_flags=code.co_flags | inspect.CO_COROUTINE)

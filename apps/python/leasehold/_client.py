@@ -30,7 +30,8 @@ def sqlite_url(file: "str | os.PathLike[str]") -> str:
 
 
 def warn_of_root_folder(path: str) -> None:
-    """In SQLAlchemy, three slashes begin a relative path."""
+    """Warns of sqlite:///FILE, which is a relative path in SQLAlchemy but an
+    absolute one here."""
     file = path.partition("?")[0]
     rest = file.removeprefix("///")
     if rest != file and ("/" not in rest or rest.startswith(("./", "../"))):
@@ -46,12 +47,14 @@ def working_directory() -> str:
 
 
 class Client:
-    """Owns a handle."""
+    """Owns one leasehold_client of the C library."""
 
     def __init__(self, url: str, options: c.Options) -> None:
         self.handle = c_void_p()
-        self.runs: dict[object, int] = {}  # The thread of each unended one.
-        # Bound now, since modules are gone when the interpreter ends.
+        # For each run that has not ended, the ID of its thread.
+        self.runs: dict[object, int] = {}
+        # `__del__` needs these, and cannot look them up in modules while the
+        # interpreter shuts down.
         self._library, self._byref = c.library(), byref
         self._unreserve = partial(sqlite.reserved.pop, id(self), None)
         if path := sqlite_path(url):
@@ -67,7 +70,7 @@ class Client:
         try:
             self._library.leasehold_begin_close(self.handle, byref(call))
             while call and time.monotonic() < end:
-                green.give_way(began)
+                green.yield_to_others(began)
                 self._library.leasehold_continue(byref(call))
         finally:
             if call:
@@ -76,7 +79,8 @@ class Client:
             self._unreserve()
 
     def __del__(self) -> None:
-        # This may run anywhere, so the wait for releases is left to the exit.
+        # A finalizer may run on any thread at any time, so it must not block.
+        # The exit handler waits for the releases instead.
         if hasattr(self, "_unreserve"):
             call = type(self.handle)()
             self._library.leasehold_begin_close(self.handle, self._byref(call))
@@ -102,7 +106,8 @@ class Clients:
                         "the other process")
 
     def on_other_store(self, url: str) -> "Clients":
-        """They share the texts of the options, so keep this object too."""
+        """Returns clients with the same options for another URL. They point to
+        this object's strings, so it must outlive them."""
         return Clients(url, c.Options.from_buffer_copy(self._options))
 
     def own(self) -> Client | None:
@@ -128,7 +133,8 @@ class Clients:
             c.library().leasehold_stop(client.handle)
 
     def shutdown(self, seconds: float) -> None:
-        if not self.is_stopped:  # A second stop would give the releases up.
+        # A second stop would abort the pending releases.
+        if not self.is_stopped:
             self.stop()
         runs = client.runs if (client := self.own()) else {}
         caller, end = _thread.get_ident(), time.monotonic() + seconds
@@ -158,12 +164,14 @@ class Clients:
         except Error as why:
             self._failure = time.monotonic(), why.code, str(why)
             raise
-        # The table is there, so children can also start during an outage.
+        # The first client has found or created the table. Forked children skip
+        # that check, so that they can start during an outage.
         self._options.schema = b"off"
         return client
 
     def _anchored_url(self) -> str:
-        """Names the same file also after a change of the directory."""
+        """Returns the URL with a relative SQLite path made absolute, if the
+        working directory has changed since `open`."""
         path = sqlite_path(self.url)
         if path[:1] in "/~:?" or self._folder in ("", working_directory()):
             return self.url

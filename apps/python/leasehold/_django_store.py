@@ -20,14 +20,15 @@ def refusal(name: str, why: str) -> Error:
 
 
 def is_test_name(name: str, chosen: str) -> bool:
-    """Parallel tests append a number to the name that TEST has chosen."""
+    """Whether `name` is that of a test database. `chosen` is the name in
+    Django's TEST setting, to which parallel tests append a number."""
     stem, suffix = (re.escape(x) for x in os.path.splitext(chosen))
     return name.startswith("test_") or bool(
         chosen and re.fullmatch(rf"{stem}(_\d+)?{suffix}", name))
 
 
 def url_of_test_database(connection: Any) -> str:
-    """Ends where the next parameter can be appended."""
+    """Returns the store URL, ready for another parameter to be appended."""
     settings, vendor = connection.settings_dict, connection.vendor
     name = str(settings["NAME"])
     if vendor == "sqlite" and connection.is_in_memory_db():
@@ -69,7 +70,8 @@ def server_url(vendor: str, settings: dict[str, Any]) -> str:
 
 
 def clear_table(connection: Any, table: str) -> None:
-    """Django empties only its own tables between tests."""
+    """Empties the table of leases, since Django empties only its own tables
+    between tests."""
     name = ".".join(map(connection.ops.quote_name, table.split(".")))
     with connection.cursor() as cursor:
         cursor.execute(f"delete from {name}")

@@ -31,7 +31,9 @@ class Driver:
     def __init__(self, connection: Any) -> None:
         self.db = connection
         self.is_async = hasattr(connection, "__aenter__")
-        self.loan: Any = None  # A pool's handle, which rolls back at its end.
+        # The handle from a connection pool, which rolls back when it is
+        # released.
+        self.loan: Any = None
 
     def commits_by_itself(self) -> bool:
         return getattr(self.db, "autocommit", None) is True
@@ -42,7 +44,7 @@ class Driver:
         return False
 
     def is_open(self) -> bool:
-        """This may raise in the same way."""
+        """Whether the connection is open. This may raise after a close."""
         return False
 
     def may_be_in_transaction(self) -> bool:
@@ -58,7 +60,8 @@ class Driver:
         return False
 
     def has_seen_rollback(self) -> bool:
-        """Most drivers do not tell how the routine's transaction ended."""
+        """Whether the transaction of the last checkpoint is known to have been
+        rolled back. Most drivers do not tell."""
         return False
 
     def refuse_autocommit(self) -> None:
@@ -67,7 +70,8 @@ class Driver:
 
     @contextmanager
     def only_refusing_autocommit(self) -> Iterator[None]:
-        """With a store in memory, the connection may be a mock, or closed."""
+        """Suppresses all errors but leasehold's own. With a store in memory,
+        the connection may be a mock, or closed."""
         try:
             yield
         except Error:
@@ -82,7 +86,7 @@ class Driver:
             raise sqlite.refusal("the file of the leases")
 
     def prepare(self, check: Callable[[], None]) -> None:
-        """Does all that precedes the call of the routine."""
+        """Runs the checks that precede the call of the SQL routine."""
         if self.is_async:
             raise TypeError("this connection needs a job of `async with`")
         check()
@@ -191,7 +195,9 @@ class PyMySql(Driver):
         if not self.db.get_autocommit():
             return False
         if not self.is_async:
-            self.db.ping(reconnect=False)  # An error leaves the status stale.
+            # The ping refreshes the transaction status, which is stale after
+            # an error.
+            self.db.ping(reconnect=False)
         return not self.has_begun()
 
     def has_begun(self) -> bool:
@@ -216,8 +222,9 @@ class MySqlClient(Driver):
         return self.is_open()
 
     def _ask_if_begun(self) -> bool:
-        """The driver hides the status. Only a transaction refuses this
-        statement, which otherwise asks for the default."""
+        """Whether a transaction is open. The driver does not tell, so this
+        sends a harmless statement that the server refuses only inside a
+        transaction."""
         in_transaction = 1568
         try:
             with closing(self.db.cursor()) as cursor:
@@ -232,7 +239,7 @@ class MySqlClient(Driver):
         return bool(self.db.open)
 
 
-#: By the package of the connection's class.
+#: The driver for each package that defines a class of connections.
 DRIVERS = {"sqlite3": Sqlite, "aiosqlite": Sqlite, "psycopg": Psycopg,
            "psycopg2": Psycopg, "asyncpg": Asyncpg, "pymysql": PyMySql,
            "aiomysql": PyMySql, "MySQLdb": MySqlClient}

@@ -13,7 +13,8 @@ from ._transaction import STATEMENTS, Call
 
 
 class HiddenBytes(bytes):
-    """SQLAlchemy shows the values of a statement in its errors and its log."""
+    """Bytes with a masked repr, because SQLAlchemy shows the values of a
+    statement in its errors and its log."""
 
     def __repr__(self) -> str:
         return "<checkpoint>"
@@ -28,7 +29,8 @@ class Django(Driver):
     remedy = "call this inside `with transaction.atomic()`"
 
     def __init__(self, connection: Any) -> None:
-        # `django.db.connection` stands for another one in each thread.
+        # `django.db.connection` is a proxy for a different connection in each
+        # thread, so get the real one.
         if not hasattr(connection.__class__, "vendor"):
             connection = sys.modules["django.db"].connections[connection.alias]
         super().__init__(connection)
@@ -42,7 +44,8 @@ class Django(Driver):
                     or driver_of(self.db.connection).has_begun())
 
     def execute(self, call: Call) -> None:
-        """Django's own cursor would log the state."""
+        """Uses the driver's connection directly, because Django's own cursor
+        would log the state."""
         self.db.validate_no_broken_transaction()
         self.db.ensure_connection()
         try:
@@ -65,10 +68,11 @@ def note_ending(ending: str, connection: Any) -> None:
 
 
 def connection_of(session: Any) -> Any:
-    """A session may know its one engine only by the classes that it maps."""
+    """Returns the connection of a session, even if the session is bound to its
+    only engine through the classes that it maps."""
     if not hasattr(session, "flush"):
         return session  # It is a connection already.
-    # Version 1.4 has no public name for them.
+    # SQLAlchemy 1.4 has no public attribute for a session's binds.
     binds = getattr(session, "binds", getattr(session, "_Session__binds", {}))
     if session.bind is None and len(engines := set(binds.values())) == 1:
         return session.connection(bind_arguments={"bind": engines.pop()})
@@ -76,7 +80,8 @@ def connection_of(session: Any) -> Any:
 
 
 def is_legacy(connection: Any) -> bool:
-    """Version 1.4 commits each statement outside of `begin`, by default."""
+    """Whether the connection has the default behaviour of SQLAlchemy 1.4,
+    which commits each statement outside of `begin`."""
     return bool(sys.modules["sqlalchemy"].__version__.startswith("1.")
                 and not isinstance(
                     connection, import_module("sqlalchemy.future").Connection))
@@ -91,7 +96,9 @@ class Alchemy(Driver):
         is_scoped = hasattr(given, "session_factory")
         super().__init__(given() if is_scoped else given)
         self.connection: Any = None
-        self._blocking = self.db  # Or what stands for it inside `run_sync`.
+        # For an async session, this becomes its blocking form inside
+        # `run_sync`.
+        self._blocking = self.db
         self._ending: list[str] = []
 
     def commits_by_itself(self) -> bool:
@@ -100,7 +107,8 @@ class Alchemy(Driver):
             return True
         pooled = self.connection.connection
         below = find_driver(pooled.driver_connection)
-        # The adapter of asyncpg begins only with the first statement.
+        # SQLAlchemy's adapter for asyncpg begins a transaction only with the
+        # first statement, so ask the adapter and not the driver.
         if below is None or isinstance(below, Asyncpg):
             return Driver(pooled.dbapi_connection).commits_by_itself()
         if below.is_async:
@@ -116,7 +124,8 @@ class Alchemy(Driver):
         return self._ending == ["rollback"]
 
     def check(self) -> None:
-        # The checkpoint locks the lease, so it comes last.
+        # Flush pending changes first. The checkpoint locks the lease's record,
+        # so it should be the last statement.
         if hasattr(self._blocking, "flush"):
             self._blocking.flush()
         name = connection_of(self._blocking).dialect.name
@@ -131,7 +140,8 @@ class Alchemy(Driver):
         text, (work, token, state) = call.render(self.dialect, self.marks)
         hidden = (HiddenText(state) if isinstance(state, str)
                   else HiddenBytes(state))
-        # Given like this, the values get no types that would convert them.
+        # Passed in this way, the values get no SQLAlchemy types, which would
+        # convert them.
         self.connection.execute(
             sys.modules["sqlalchemy"].text(text),
             {"work": work, "token": token, "state": hidden}).close()
@@ -158,8 +168,9 @@ class Alchemy(Driver):
 
 class SqliteOfPeewee(Sqlite):
     def execute(self, call: Call) -> None:
-        """A refusal ends the transaction. The rollback of peewee would then
-        fail, and its error would hide the loss."""
+        """Begins a new transaction if a refused checkpoint has ended the old
+        one. Otherwise peewee's rollback would fail, and its error would hide
+        the lost lease."""
         try:
             super().execute(call)
         except Exception:
@@ -177,7 +188,8 @@ def below_peewee(database: Any) -> Driver | None:
 
 def find_driver(given: Any) -> Driver | None:
     can_commit = hasattr(given, "commit") or hasattr(given, "transaction")
-    # Not `type`, since the proxies of tracing libraries show the inner class.
+    # This uses `__class__` and not `type`, so that it sees through the proxies
+    # of tracing libraries.
     for kind in given.__class__.__mro__ if can_commit else ():
         package = str(kind.__module__).partition(".")[0]
         if package in DRIVERS and hasattr(given, "cursor"):

@@ -15,15 +15,17 @@ def patcher() -> str:
     return name if name in ("gevent", "eventlet") else ""
 
 
-def give_way(began: float) -> None:
-    """Pauses between two looks at a call, the longer the older the call is."""
+def yield_to_others(began: float) -> None:
+    """Lets other green threads run between two polls of a call. The pause
+    grows with the age of the call."""
     if patcher():
         time.sleep(min(SHORTEST_PAUSE + (time.monotonic() - began) / 4,
                        LONGEST_PAUSE))
 
 
 def is_readable(descriptor: int, seconds: float) -> bool:
-    if not hasattr(select, "poll"):  # eventlet removes it.
+    # eventlet removes `select.poll`.
+    if not hasattr(select, "poll"):
         return bool(select.select([descriptor], [], [], seconds)[0])
     poller = select.poll()
     poller.register(descriptor, select.POLLIN)
@@ -41,8 +43,9 @@ def wait_in_background(descriptor: int) -> None:
 
 
 def on_real_thread(function: Callable[[], None]) -> None:
-    """For a call of the C library that cannot be taken in steps. The pools of
-    the patchers also serve name lookups, and one does not survive a fork."""
+    """Runs a blocking call of the C library on a thread of the operating
+    system. The thread pools of gevent and eventlet are not used: they also
+    serve name lookups, and one of them does not survive a fork."""
     results: list[Exception | None] = []
 
     def attempt() -> None:
@@ -61,6 +64,6 @@ def on_real_thread(function: Callable[[], None]) -> None:
     start(attempt, ())
     began = time.monotonic()
     while not results:
-        give_way(began)
+        yield_to_others(began)
     if results[0]:
         raise results[0]

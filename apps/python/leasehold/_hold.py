@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One context manager for both kinds of block."""
+"""The context manager that serves both `with` and `async with`."""
 
 from typing import TYPE_CHECKING, Any
 

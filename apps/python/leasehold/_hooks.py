@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The places where `leasehold.testing` takes part."""
+"""The hooks through which `leasehold.testing` changes the package's
+behaviour."""
 
 import atexit
 from typing import Any, Callable
 
 
 class Hooks:
-    """Outside of tests they change nothing."""
+    """The default hooks, which are active outside of tests and change
+    nothing."""
 
     def clients_for(self, own: Any) -> Any:
         """The clients that a Leases object uses."""
@@ -16,13 +18,13 @@ class Hooks:
         """The reply to `current_job`; or None, to ask the real pool."""
 
     def on_grant(self, job: Any) -> None:
-        """The block is about to begin."""
+        """Called before the block of a job begins."""
 
     def on_checkpoint(self, job: Any) -> None:
-        """The job is about to send a checkpoint of either kind."""
+        """Called before `checkpoint` or `checkpoint_in` sends a state."""
 
     def advice_on_database(self) -> str:
-        """For a connection in whose database the lease is not."""
+        """The advice for a connection whose database lacks the lease."""
         return ("connect to the SQL database of the leases, check table=, or "
                 "run `leasehold schema apply`")
 
@@ -30,7 +32,7 @@ class Hooks:
         atexit.register(function)
 
     def on_end(self, job: Any) -> None:
-        """The lease is about to be released."""
+        """Called before the lease is released."""
 
 
 active = Hooks()

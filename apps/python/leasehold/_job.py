@@ -28,7 +28,8 @@ to_json = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
 
 
 def encode(state: object) -> bytes:
-    if type(state) is int:  # The usual state, for which `to_json` is slow.
+    # An int is the most common state, and this is faster than `to_json`.
+    if type(state) is int:
         return b"%d" % state
     if isinstance(state, (bytes, bytearray, memoryview)):
         return bytes(state)
@@ -45,7 +46,8 @@ class BaseJob:
         self._request, self._run, self._grant = request, run, grant
         self._state = State(run, grant, request.address)
         self._last_commit = LastCommit(request, run, grant, self._state)
-        self._failure: str | None = None  # Of a block that raises nothing.
+        # Why the run has failed, if its block raises nothing.
+        self._failure: str | None = None
         self._loss: tuple[str, str] | None = None
         self._exit = FINISHED
         if request.is_dry_run and request.is_afresh and self.prior.completed:
@@ -111,7 +113,8 @@ class BaseJob:
                         "read its bytes from job.raw_state") from None
 
     def _may_call_routine(self) -> bool:
-        """Work that has the token can store a state with its own SQL."""
+        """Whether the user has read the token, and so may store a state with
+        SQL of their own."""
         return ("token" in vars(self)
                 and self._grant.store not in WITHOUT_ROUTINES)
 
@@ -138,7 +141,8 @@ class BaseJob:
         self._state.pretend(state)
 
     def _takes_plain_checkpoint(self, table: str | None) -> bool:
-        """A store in memory has no part in any transaction."""
+        """Whether `checkpoint_in` falls back to a plain checkpoint, because a
+        store in memory cannot take part in a transaction."""
         return self._grant.store == "memory" and not table
 
     def _store_in(self, driver: "Driver", state: bytes,
@@ -159,11 +163,14 @@ class BaseJob:
         hooks.active.on_checkpoint(self)
         self._status()
         if self._may_call_routine() and not self._loss:
-            with suppress(Error):  # So that a later change shows as later.
+            # Read the state first, so that what the user's own SQL has stored
+            # earlier is not mistaken for a later change.
+            with suppress(Error):
                 self._state.read_briefly()
         self._last_commit.driver = driver
         try:
-            # After a loss, a token that no lease has undoes the transaction.
+            # After a loss, send the invalid token -1, so that the routine
+            # refuses it and the transaction is undone.
             with self._state.offering(state):
                 yield Call(routine, self.work_id,
                            -1 if self._loss else self._grant.token, state)
@@ -185,8 +192,10 @@ class BaseJob:
             self._fail("its checkpoint was rolled back")
 
     def _check_exit(self, patience: Patience) -> None:
-        """The script exits inside its block, so a pool sees only its code."""
-        if self.stop_requested:  # Then a rollback is no failure.
+        """Checks the last commit when the script exits inside its block. A
+        pool sees only the exit code, so it must be told of a failure."""
+        # After a stop request, a rollback is no failure.
+        if self.stop_requested:
             patience.end()
         try:
             self._check_end(patience)
@@ -203,7 +212,8 @@ class BaseJob:
         """Releases the lease after its block."""
         hooks.active.on_end(self)
         if self._state.is_in_doubt and isinstance(cause, Exception):
-            with suppress(Error):  # For `state` after the block.
+            # Read the state, so that `state` is correct after the block.
+            with suppress(Error):
                 self._state.read_briefly()
         self._loss = ENDED
         log(DEBUG, "the block of %r has ended", self.work_id)
@@ -216,13 +226,16 @@ class BaseJob:
             patience.end()
         patience.is_hurried |= all(isinstance(x, KeyboardInterrupt)
                                    for x in (cause, cause.__context__))
-        # Only the type: every reader of the history would see the message.
+        # The history gets only the exception's type, because its message may
+        # be private.
         failure = f"its block raised {type(cause).__name__}"
         is_green_timeout = type(cause).__name__ == "Timeout"
         has_failed = isinstance(cause, Exception) or is_green_timeout or (
             isinstance(cause, SystemExit) and cause.code)
         with suppress(Error):
-            if isinstance(cause, LeaseLost):  # We may be the first to know.
+            # The user's transaction may have noticed the loss first, so give
+            # the library a moment to notice it too.
+            if isinstance(cause, LeaseLost):
                 wait_for(self._run, ON_LOSS, 0.05)
             self._run.release(ABANDONED, failure if has_failed else None,
                               patience)
@@ -245,8 +258,9 @@ class Job(BaseJob):
 
     def checkpoint_in(self, connection: Any, state: object, *,
                       table: str | None = None) -> None:
-        """The same in the open transaction of a connection, of Django, or of a
-        session of SQLAlchemy. Call it last, and then commit."""
+        """Like `checkpoint`, but as part of the open transaction of a database
+        connection, of Django, or of a SQLAlchemy session. Call it last, and
+        then commit."""
         from ._frameworks import driver_of
         self._store_in(driver_of(connection), encode(state), table)
 

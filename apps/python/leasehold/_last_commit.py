@@ -24,7 +24,8 @@ class LastCommit:
                  state: State) -> None:
         self._request, self._run = request, run
         self._grant, self._state = grant, state
-        self.driver: Driver | None = None  # Of the last checkpoint_in.
+        # The connection of the last checkpoint_in.
+        self.driver: Driver | None = None
         # What the end of the block has found on that connection.
         self.may_be_in_transaction = False
         self._had_connection = self._is_open = self._has_seen_rollback = False
@@ -40,7 +41,8 @@ class LastCommit:
 
     def check(self, patience: Patience, may_have_own_sql: bool,
               is_stopped: bool) -> bool:
-        """Returns whether the run has failed, if that raises no Error."""
+        """Returns whether the run has failed for lack of a commit. Some such
+        cases raise an Error instead."""
         state, is_dry_run = self._state, self._request.is_dry_run
         if not (state.is_stale or is_dry_run and self._had_connection):
             return False
@@ -64,15 +66,18 @@ class LastCommit:
         return self._report(has_progress, is_stopped)
 
     def _read_final_state(self, patience: Patience) -> bytes:
-        """An open transaction locks the lease's record. That looks like an
-        outage, but no wait would end it."""
+        """Reads the state at the end of the block. An open transaction locks
+        the lease's record, which looks like an outage, but waiting would not
+        end it."""
         state = self._state
         try:
             if self.may_be_in_transaction:
-                state.read(patience)  # Waits out an outage, but for no lock.
+                # A read waits for the end of an outage, but no lock blocks it.
+                state.read(patience)
                 if state.is_in_doubt or state.is_repeat:
                     patience.end()
-            self._run.renew(patience)  # Waits for a commit that is on its way.
+            # A renewal waits for a commit that is still in progress.
+            self._run.renew(patience)
             stored = state.read(patience)
         except Unavailable as why:
             text = (f"{self._grant.work_id!r} is locked, or its store is "
@@ -91,8 +96,9 @@ class LastCommit:
                 self._report(True, is_stopped)
 
     def _report(self, has_progress: bool, is_stopped: bool) -> bool:
-        """Which cases raise is fixed by what programs for earlier versions
-        rely on (ADR 94)."""
+        """Reports a checkpoint_in that was never committed. Only some cases
+        raise, because programs written for earlier versions rely on that
+        (ADR 94)."""
         text = (f"the last checkpoint_in of {self._grant.work_id!r} was never "
                 "committed; commit before the session or the block ends, or "
                 "pass dry_run=True if the rollback is meant")

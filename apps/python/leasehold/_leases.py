@@ -17,8 +17,10 @@ from ._request import OwnRequest
 if TYPE_CHECKING:
     from datetime import timedelta
 
-SIGTERM = 15  # The module `signal` takes long to load.
-SIGACTION_BYTES = 512  # More than the struct has on any system.
+# A literal, because the module `signal` takes long to import.
+SIGTERM = 15
+# This is larger than `struct sigaction` on any system.
+SIGACTION_BYTES = 512
 
 
 class Holder(NamedTuple):
@@ -114,8 +116,8 @@ class Leases:
             if callable(former) and former is not signal.default_int_handler:
                 former(number, frame)
 
-        # Servers ask that the signal interrupt no system call, and
-        # `signal.signal` would undo that.
+        # Web servers set SA_RESTART for the signal, which `signal.signal`
+        # would clear. So save the action and restore it.
         libc, action = CDLL(None), create_string_buffer(SIGACTION_BYTES)
         libc.sigaction(int(number), None, action)
         with suppress(ValueError):

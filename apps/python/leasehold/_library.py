@@ -52,7 +52,8 @@ def candidates() -> Iterator[str]:
     prefix = __file__.rpartition("/lib/python3/dist-packages/")[0]
     yield f"{prefix}/lib/{FILE}" if prefix else FILE
     yield FILE
-    # An install that the loader does not know of, such as the tarball.
+    # Then look next to the program `leasehold`, for an installation that the
+    # dynamic loader does not know, such as the tarball.
     for folder in filter(os.path.isabs, os.get_exec_path()):
         program = os.path.realpath(f"{folder}/leasehold")
         paths = (f"{os.path.dirname(program)}/../{x}/{FILE}"
@@ -62,14 +63,16 @@ def candidates() -> Iterator[str]:
 
 @functools.cache
 def library() -> CDLL:
-    # A process has one SQLite, and Python may need a newer one than we do.
+    # A process loads only one libsqlite3. Let Python load its own first, since
+    # it may need a newer version than we do.
     with contextlib.suppress(ImportError):
         importlib.import_module("_sqlite3")
     why = None
     for path in candidates():
         exists = "/" in path and os.path.exists(path)
         try:
-            # Through a link, the tarball's would not find its own libraries.
+            # Resolve symbolic links, or the library from the tarball would not
+            # find the libraries that come with it.
             found = CDLL(os.path.realpath(path) if exists else path)
             found.leasehold_code_name.restype = c_char_p
             found.leasehold_message.restype = c_char_p
@@ -89,7 +92,8 @@ def library() -> CDLL:
 
 @functools.cache
 def await_releases_in_child(process: int) -> None:
-    """A child of multiprocessing runs only that module's exit handlers."""
+    """Makes a child of multiprocessing wait for its releases at exit. Such a
+    child runs only that module's exit handlers."""
     if util := sys.modules.get("multiprocessing.util"):
         util.Finalize(None, library().leasehold_await_releases, exitpriority=0)
 
@@ -116,7 +120,8 @@ def in_seconds(value: Any) -> Any:
 
 
 def positive(name: str, value: Any, unit: str = "seconds") -> Any:
-    """For C, which takes 0 for the default and cuts large numbers off."""
+    """Validates a number for the C library, which reads 0 as the default and
+    would truncate a large number. None becomes 0."""
     if value is None:
         return 0
     value = in_seconds(value)

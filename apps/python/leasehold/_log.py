@@ -19,7 +19,8 @@ LAST_LINES_SECONDS = 1
 
 
 def log(level: int, text: str, *values: object) -> None:
-    """A program that has not imported `logging` is spared that import."""
+    """Logs through `logging` if the program has set it up, and else prints
+    warnings. This avoids the slow import of `logging`."""
     if "logging" in sys.modules:
         import logging
         logger = logging.getLogger("leasehold")
@@ -40,13 +41,17 @@ def follow_library(process: int) -> None:
     def next_line() -> bytes:
         if is_green:
             green.wait_in_background(descriptor.value)
-        if os.getpid() != process:  # A green thread outlives a fork.
+        # A green thread survives a fork, and must not read the parent's
+        # socket.
+        if os.getpid() != process:
             return b""
         return posix.read(descriptor.value, LONGEST_LINE)
 
     def read() -> None:
         while line := next_line():
-            with suppress(Exception):  # Of a handler of the program.
+            # An exception from the program's log handler must not end this
+            # thread.
+            with suppress(Exception):
                 log(WARNING, "%s", line.decode(errors="replace"))
         is_reading.release()
 

@@ -17,12 +17,13 @@ CLEANUP_SECONDS = 5
 
 
 def give_up(call: c_void_p) -> None:
-    """Waits for the attempt in flight, which could overwrite what follows."""
+    """Ends the retries of a call, and waits for the attempt in flight, which
+    could otherwise overwrite a later write."""
     try:
         c.library().leasehold_give_up(call)
         began = time.monotonic()
         while call:
-            green.give_way(began)
+            green.yield_to_others(began)
             c.library().leasehold_continue(byref(call))
     finally:
         c.library().leasehold_leave(call)
@@ -33,7 +34,9 @@ class OwnRun:
 
     def __init__(self, handle: c_void_p) -> None:
         self._handle, self._is_released = handle, False
-        self.has_ended = False  # An interrupt may cut a release short.
+        # Unlike `_is_released`, this stays false if an interrupt cuts the
+        # release short.
+        self.has_ended = False
         if green.patcher():
             c.library().leasehold_set_step(0)
 
@@ -41,12 +44,13 @@ class OwnRun:
         try:
             c.call(name, self._handle, *arguments, **recoded)
         except Error as why:
-            if self._is_released:  # By another thread, meanwhile.
+            # Another thread has released the lease meanwhile.
+            if self._is_released:
                 raise error("lease_expired", str(why)) from None
             raise
 
-    def _outlast(self, patience: Patience | None, name: str,
-                 *arguments: object) -> None:
+    def _call_in_steps(self, patience: Patience | None, name: str,
+                       *arguments: object) -> None:
         """Waits in steps, so that signal handlers run meanwhile."""
         call = c_void_p()
         try:
@@ -61,7 +65,7 @@ class OwnRun:
                     c.library().leasehold_leave(call)
                     call.value = None
                     raise error("unavailable", "the store is slow to answer")
-                green.give_way(began)
+                green.yield_to_others(began)
                 c.call("leasehold_continue", byref(call))
         except BaseException as why:
             if call:
@@ -93,19 +97,19 @@ class OwnRun:
 
     def read(self, patience: Patience | None) -> bytes:
         state, size = c_void_p(), c_size_t()
-        self._outlast(patience, "leasehold_begin_read", byref(state),
-                      byref(size))
+        self._call_in_steps(patience, "leasehold_begin_read", byref(state),
+                            byref(size))
         return string_at(state, size.value)
 
     def checkpoint(self, state: bytes, patience: Patience | None) -> None:
-        self._outlast(patience, "leasehold_begin_checkpoint", state,
-                      c_size_t(len(state)))
+        self._call_in_steps(patience, "leasehold_begin_checkpoint", state,
+                            c_size_t(len(state)))
 
     def renew(self, patience: Patience) -> None:
-        self._outlast(patience, "leasehold_begin_renew")
+        self._call_in_steps(patience, "leasehold_begin_renew")
 
     def deny_success(self, ending: str) -> None:
-        """The release does that."""
+        """Does nothing: `release` itself records how the run has ended."""
 
     def release(self, mode: int, failure: str | None,
                 patience: Patience) -> None:
@@ -117,13 +121,14 @@ class OwnRun:
                    c.text("failure", failure), byref(call))
             self.has_ended = True
             while call and not (patience.is_over and time.monotonic() > end):
-                green.give_way(began)
+                green.yield_to_others(began)
                 c.call("leasehold_continue", byref(call))
                 if call and patience.is_hurried:
                     c.library().leasehold_give_up(call)
                     break
         except (KeyboardInterrupt, SystemExit):
-            if patience.is_over:  # A second signal.
+            # A second signal ends the retries of the release.
+            if patience.is_over:
                 c.library().leasehold_give_up(call)
             raise
         finally:

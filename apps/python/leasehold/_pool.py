@@ -20,13 +20,16 @@ from ._hold import Hold
 from ._run import (ABANDONED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED, Grant,
                    Patience, Prior, Request, wait_for)
 
-SOCKET_RETURN_SECONDS = 3  # A pool recreates one that a cleaner has removed.
+# How long to wait for the pool to recreate a socket that a cleaner of /tmp has
+# removed.
+SOCKET_RETURN_SECONDS = 3
 OUTAGE_EXIT_CODE = 69
 RESEND_SECONDS = 30
 INTAKE_SECONDS = 0.1
 
-# A forked child, as of multiprocessing, gets back the handlers that ours have
-# replaced. Its signals wait for that, since Python would drop them.
+# A forked child, such as one of multiprocessing, gets back the signal handlers
+# that ours have replaced. Those signals are blocked until then, since Python
+# would drop them.
 replaced: dict[int, Any] = {}
 forking = threading.local()
 
@@ -87,7 +90,8 @@ class PoolRequest(Request):
                 "leasehold: job.retire() needs current_job(retired_exit=N), "
                 "with a code from the pool's exit-codes.retired"))
         if run.exit == ABANDONED and not run.is_stopped_by_pool:
-            raise SystemExit(128 + run.signal)  # 0 would count as a success.
+            # The pool would count the exit code 0 as a success.
+            raise SystemExit(128 + run.signal)
 
 
 def variable(name: str) -> Any:
@@ -95,7 +99,8 @@ def variable(name: str) -> Any:
 
 
 def is_foreign(link: socket.socket) -> bool:
-    """Whether another user listens who is no ancestor of this process."""
+    """Whether the socket's listener belongs to another user, and is not an
+    ancestor of this process."""
     peer, user, _ = struct.unpack(
         "iII", link.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
     process = peer if user in (0, os.geteuid()) or not peer else os.getppid()
@@ -106,13 +111,15 @@ def is_foreign(link: socket.socket) -> bool:
 
 
 def hang_up(link: socket.socket) -> None:
-    """The pool then stops repeating the request."""
+    """Closes the connection, which makes the pool stop retrying the
+    request."""
     with suppress(OSError):
         link.shutdown(socket.SHUT_RDWR)
 
 
 def exchange(path: str, request: bytes, patience: Patience | None) -> bytes:
-    """On a new connection, so that threads and signal handlers share none."""
+    """Sends one request and returns the reply. Each request has its own
+    connection, so that threads and signal handlers share none."""
     end = time.monotonic() + SOCKET_RETURN_SECONDS
     while not os.path.exists(path) and time.monotonic() < end:
         time.sleep(0.05)
@@ -121,13 +128,16 @@ def exchange(path: str, request: bytes, patience: Patience | None) -> bytes:
         link.connect(path)
         if is_foreign(link):
             raise ConnectionRefusedError("it now belongs to another user")
-        with suppress(ConnectionError):  # A pool may refuse it half read.
+        # The pool may refuse the request, and reply, before it has read all of
+        # it.
+        with suppress(ConnectionError):
             link.sendall(request, socket.MSG_NOSIGNAL)
         if patience and patience.seconds < float("inf"):
             if not is_readable(link.fileno(), patience.seconds):
                 return b""
         elif patience:
-            # Not at once, or the pool might read the next request first.
+            # Give the pool time to read this request before a hang-up is
+            # allowed, or it might handle the next request first.
             if not is_readable(link.fileno(), INTAKE_SECONDS):
                 patience.at_end(partial(hang_up, link))
         return replies.readline()
@@ -184,7 +194,8 @@ class PoolRun:
                     reply["message"])
 
     def _ask_store(self, patience: Patience | None, **request: str) -> Any:
-        """The pool waits out an outage, but one before 0.3.0 reports it."""
+        """Sends a request that needs the store, and retries it during an
+        outage. Pools since version 0.3.0 retry by themselves."""
         end, pause = time.monotonic() + RESEND_SECONDS, 0.1
         while True:
             try:
@@ -192,7 +203,8 @@ class PoolRun:
             except Unavailable:
                 if not (patience and patience.is_over):
                     wait_for(self, ON_LOSS, pause)
-                self.window()  # Raises after a loss.
+                # This raises if the lease is lost.
+                self.window()
                 if time.monotonic() > end or (patience and patience.is_over):
                     raise
             pause = min(2 * pause, 1)
@@ -219,7 +231,8 @@ class PoolRun:
         return left, reason or ("stop" if ON_STOP in self._passed else None)
 
     def read(self, patience: Patience | None) -> bytes:
-        # Unlike a write, it needs no hang-up, which would cost the answer.
+        # A read cannot overwrite anything, so it need not be ended by a
+        # hang-up, which would lose the answer.
         ask = self._ask if patience and patience.is_over else self._ask_store
         if patience and patience.is_over and patience.seconds == float("inf"):
             patience = None
@@ -228,19 +241,23 @@ class PoolRun:
 
     def checkpoint(self, state: bytes, patience: Patience | None) -> None:
         if ON_STOP in self._passed:
-            self.window()  # Raises if it was stopped as lost.
+            # This raises if the reason for the stop is a lost lease.
+            self.window()
         text = binascii.b2a_base64(state, newline=False).decode()
         self._ask_store(patience, op="put", state_base64=text)
 
     def renew(self, patience: Patience) -> None:
-        """No transaction of the script lasts until the pool's release."""
+        """Does nothing. The pool releases the lease after the script has
+        ended, when none of its transactions can be open."""
 
     def deny_success(self, ending: str) -> None:
-        with suppress(Error):  # A pool before 0.4.0 refuses it.
+        # A pool older than version 0.4.0 refuses this request.
+        with suppress(Error):
             self._ask(None, op=ending)
 
     def release(self, mode: int, failure: str | None,
                 patience: Patience) -> None:
-        """The pool does that, by the exit code of the script."""
+        """Only notes the exit mode. The pool releases the lease, according to
+        the script's exit code."""
         self.exit = mode
         self._announce(ON_STOP, ON_LOSS)

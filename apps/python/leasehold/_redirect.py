@@ -34,7 +34,9 @@ class Pool:
 
     def __init__(self, job: Job) -> None:
         self.job = job
-        self.endings: set[str] = set()  # What an exit code of 0 counts as.
+        # The requests "fail" and "stop", which change what the exit code 0
+        # means.
+        self.endings: set[str] = set()
         self.exit_handlers: list[Callable[[], None]] = []
 
     def answer(self, request: dict[str, str]) -> dict[str, Any]:
@@ -73,9 +75,12 @@ class Redirect(hooks.Hooks):
         self._stand_ins: dict[Clients, Clients] = {}
         self._kinds: dict[Clients, str] = {}
         self._jobs: list[BaseJob] = []
-        self._doomed: list[BaseJob] = []  # Their leases end with their blocks.
+        # Jobs that were told of a loss. Their leases are revoked when their
+        # blocks end.
+        self._to_revoke: list[BaseJob] = []
         self._pool: Pool | None = None
-        self.events: list[Event] = []  # Those that have yet to happen.
+        # The losses and stops that the test has ordered for later.
+        self.events: list[Event] = []
 
     def __enter__(self) -> "Redirect":
         self._former, hooks.active = hooks.active, self
@@ -97,9 +102,10 @@ class Redirect(hooks.Hooks):
         jobs = self._jobs_of(name)
         for work_id in {x.work_id for x in jobs}:
             self._break(work_id)
-        self._doomed = [x for x in self._doomed if x not in jobs]
+        self._to_revoke = [x for x in self._to_revoke if x not in jobs]
         for job in jobs:
-            with suppress(Error):  # The refusal tells the job of its loss.
+            # The store refuses this renewal, which tells the job of its loss.
+            with suppress(Error):
                 job._run.renew(Patience(is_over=True))
             job._status(asks_store=True)
         self._signal(jobs)
@@ -159,8 +165,9 @@ class Redirect(hooks.Hooks):
 
     def on_checkpoint(self, job: BaseJob) -> None:
         if not job._loss and self._take_due("lose", job):
-            # The user's transaction may lock the store until the block ends.
-            self._doomed.append(job)
+            # The lease is revoked only when the block ends, because the user's
+            # transaction may lock the store until then.
+            self._to_revoke.append(job)
             job._loss = "fenced", (f"{job.work_id!r} was taken away by the "
                                    "test; stop working")
         if job._loss:
@@ -172,7 +179,7 @@ class Redirect(hooks.Hooks):
             self.stop(job.work_id)
 
     def on_end(self, job: BaseJob) -> None:
-        if job in self._doomed:
+        if job in self._to_revoke:
             with suppress(Error):
                 self.lose(job.work_id)
         with suppress(ValueError):
@@ -202,7 +209,7 @@ class Redirect(hooks.Hooks):
                         f"{why}; inside a transaction, pass after=0") from None
 
     def _signal(self, jobs: list[BaseJob]) -> None:
-        """A pool would send a signal to its script."""
+        """Asks the jobs of `current_job` to stop, as a pool's signal would."""
         for run in (x._run for x in jobs):
             if isinstance(run, PoolRun):
                 with suppress(LeaseLost):

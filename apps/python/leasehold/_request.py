@@ -15,7 +15,7 @@ from ._log import WARNING, log
 from ._own_run import OwnRun
 from ._run import ABANDONED, Patience, Request, Run
 
-REOPEN_SECONDS, WARNING_SECONDS, STOP_LOOK_SECONDS = 1, 60, 0.1
+REOPEN_SECONDS, WARNING_SECONDS, STOP_POLL_SECONDS = 1, 60, 0.1
 STOPPED = "cancelled", "stopped before the work began"
 
 #: For each process, thread, store and work ID: the runs that have not ended,
@@ -30,7 +30,9 @@ class OwnRequest(Request):
         self._work = c.text("work_id", work_id)
         self.address, self.has_time_limit = clients.url, bool(terms.time_limit)
         self.is_afresh, self.is_dry_run = bool(terms.afresh), is_dry_run
-        if is_dry_run:  # Even the start of such a run may clear the state.
+        # With `afresh`, even the start of a run may clear the state, which a
+        # dry run must not do.
+        if is_dry_run:
             terms.afresh = False
 
     def is_prepared(self) -> bool:
@@ -46,7 +48,7 @@ class OwnRequest(Request):
                     clients.is_closed and next_try > began):
                 raise error(*STOPPED)
             if time.monotonic() < next_try:
-                time.sleep(STOP_LOOK_SECONDS)
+                time.sleep(STOP_POLL_SECONDS)
                 continue
             try:
                 clients.open()
@@ -59,7 +61,8 @@ class OwnRequest(Request):
                     log(WARNING, "%r could not be acquired: %s; the wait goes "
                         "on", self.name, why)
         if terms.timeout:
-            # The first attempt needs some time too.
+            # Leave the first attempt to acquire some time, even if opening the
+            # store has used up the timeout.
             terms.timeout = max(end - time.monotonic(), min(terms.timeout, 1))
 
     @contextmanager
@@ -90,7 +93,8 @@ class OwnRequest(Request):
 
     def _warn_if_blocked_by(self, others: dict[OwnRun, object],
                             task: object) -> None:
-        """A wait outside a task also keeps all tasks of its thread waiting."""
+        """Warns if the caller would wait for a lease that it holds itself. A
+        wait outside of a task also blocks all tasks of its thread."""
         tasks = list(others.values())
         own = tasks.count(task) + tasks.count(None) if task else len(tasks)
         if own >= max(self._terms.places, 1):

@@ -6,7 +6,7 @@ from typing import Callable, ContextManager, Literal, NamedTuple, Protocol
 
 from ._green import is_readable
 
-# As in leasehold.h.
+# The values of the enums in leasehold.h.
 ON_ANSWER, ON_STOP, ON_LOSS, ON_TIME_LIMIT = range(4)
 FINISHED, ABANDONED, RETIRED = 1, 2, 3
 
@@ -40,11 +40,13 @@ class Grant(NamedTuple):
 
 
 class Patience:
-    """Lets any thread cut short one call's wait for an outage to end."""
+    """Says how long one call keeps retrying during an outage. Any thread can
+    end the retries."""
 
     def __init__(self, is_over: bool = False,
                  seconds: float = float("inf")) -> None:
-        self.seconds = seconds  # Then a read is left without its answer.
+        # After this time, a read returns without its answer.
+        self.seconds = seconds
         self.is_over = is_over
         self.is_hurried = False  # A second Ctrl-C has come.
         self._give_up: Callable[[], object] = lambda: None
@@ -54,7 +56,8 @@ class Patience:
         self._give_up()
 
     def at_end(self, give_up: Callable[[], object]) -> None:
-        """`give_up` may be called twice, and after the call has ended."""
+        """Sets the function that `end` calls. It may be called twice, and
+        after the call has ended."""
         self._give_up = give_up
         if self.is_over:
             give_up()
@@ -78,7 +81,7 @@ class Run(Protocol):
 
 
 class Request:
-    """The way to a Run."""
+    """A request for a lease, which produces a Run."""
 
     address = ""  #: of the store or the pool
     name = ""  #: the work ID, or the name of its semaphore
@@ -91,7 +94,8 @@ class Request:
         """Does what may block, so that `begin` need not."""
 
     def begin(self, task: object = None) -> ContextManager[Run]:
-        """Asks for the lease. The exit ends a run that no job has released."""
+        """Asks for the lease. Leaving the context ends a run that no job has
+        released."""
         raise NotImplementedError
 
 

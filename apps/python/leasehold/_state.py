@@ -9,14 +9,15 @@ from typing import Iterator
 from ._errors import Error, Unavailable, error
 from ._run import Grant, Patience, Run
 
-#: This many states of checkpoint_in can be told from those of other SQL.
+#: So many states of checkpoint_in are remembered, to tell them from states
+#: that the user's own SQL has stored.
 REMEMBERED_STATES = 100_000
 
-#: How long an attribute may block an event loop.
+#: How long reading `job.state` may block an event loop.
 BRIEF_SECONDS = 0.25
 
-#: A store that took longer is not asked briefly again for this long. The waits
-#: of all jobs on a loop would otherwise add up.
+#: If a store does not answer within BRIEF_SECONDS, it gets no brief reads for
+#: this long. The waits of all jobs on a loop would otherwise add up.
 PAUSE_SECONDS = 1
 
 #: For each such store, the end of its pause.
@@ -32,15 +33,19 @@ class State:
         self.is_stale = False  # The last write was no plain checkpoint.
         self.is_in_doubt = False  # That write has not been seen in the store.
         self.is_repeat = False  # It has the same state as the one before.
-        self.uncommitted: bytes | None = None  # Its state, until that shows.
+        # The state of that write, until it is seen in the store.
+        self.uncommitted: bytes | None = None
         self.has_seen_own_sql = False  # The user's SQL has stored a state.
         self.is_pretended = False  # The known state is one of a dry run.
         self._run, self._work_id, self._address = run, grant.work_id, address
-        self._newest: bytes | None = None  # Of the last plain checkpoint.
-        self._offered: deque[int] = deque(maxlen=REMEMBERED_STATES)  # Hashes.
+        # The state of the last plain checkpoint.
+        self._newest: bytes | None = None
+        # The hashes of the states that checkpoint_in has sent.
+        self._offered: deque[int] = deque(maxlen=REMEMBERED_STATES)
 
     def current(self, may_have_own_sql: bool, is_on_loop: bool) -> bytes:
-        """The value of the attribute."""
+        """Returns the value of `job.raw_state`, and asks the store if a
+        transaction may have changed it."""
         if self.is_pretended or not (self.is_stale or may_have_own_sql):
             return self.known
         try:
@@ -82,7 +87,8 @@ class State:
         self._newest = state
         self._run.checkpoint(state, patience)
         paused_until.pop(self._address, None)
-        # Another thread or a signal handler may have overtaken it.
+        # Another thread or a signal handler may have written a newer state
+        # meanwhile.
         self.is_stale = self.is_in_doubt = self._newest is not state
         self.known, self.uncommitted = state, None
 

@@ -29,7 +29,8 @@ class Call(NamedTuple):
             self.routine.replace(".", separator), *marks)
         if dialect != "mysql":
             return text, (self.work_id, self.token, self.state)
-        # In hex, which no character set changes.
+        # MySQL gets both values in hex, which no character set conversion can
+        # change.
         work_id, state = self.work_id.encode().hex(), self.state.hex()
         return text, (work_id, self.token, state)
 
@@ -42,7 +43,8 @@ def routine_of(grant: Grant, table: str | None) -> str:
                     "the leases in the connection's PostgreSQL, MySQL or "
                     "SQLite database, or call job.checkpoint after the commit")
     table = table or grant.table or "leasehold_leases"
-    # The routines of a longer name have a digest in theirs.
+    # For a table with a longer name, the routine's name contains a digest, and
+    # cannot be derived here.
     if not re.fullmatch(r"(\w+\.)?\w{1,52}", table, re.ASCII):
         raise ValueError(f"the table {table!r} names no checkpoint routine; "
                          "pass as table= what `leasehold schema print "
@@ -51,8 +53,10 @@ def routine_of(grant: Grant, table: str | None) -> str:
 
 
 def refusal_in(problem: Exception) -> str:
-    """Empty for an error that the caller knows best, such as a deadlock."""
-    line = str(problem).partition("\n")[0]  # Others may show the state.
+    """Returns why the routine has refused the call. The result is empty for
+    any other error, such as a deadlock, which is the caller's to handle."""
+    # Only the first line is used, because the others may show the state.
+    line = str(problem).partition("\n")[0]
     if FENCED in line:
         return FENCED
     return line if "not exist" in line or "no such" in line else ""

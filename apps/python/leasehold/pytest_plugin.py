@@ -24,7 +24,8 @@ atexit.register(between_tests.close)
 
 @pytest.fixture(autouse=True, scope="session")
 def _leasehold_environment() -> Iterator[None]:
-    """For child processes. Django's settings have read the real URL by now."""
+    """Points child processes to the test store. Django's settings have read
+    the real URL by now."""
     with variables(STORE=url, SOCKET=None):
         yield
 
@@ -42,5 +43,6 @@ def lease_store(request: Any) -> Iterator[Store]:
 
 @pytest.fixture
 def django_lease_store(lease_store: Store, transactional_db: None) -> Store:
-    """The same in Django's test database, as `checkpoint_in` needs it."""
+    """Like `lease_store`, but in Django's test database, which `checkpoint_in`
+    needs."""
     return lease_store

@@ -18,7 +18,8 @@ from ._run import ABANDONED
 
 __all__ = ["Store"]
 
-#: A child process that tries this socket shows its name in the error.
+#: The socket's path is a hint, because a child process that tries to use it
+#: shows the path in its error.
 NO_SOCKET = "/nowhere/start-a-child-process-with-leasehold-run"
 
 
@@ -43,7 +44,8 @@ class Store:
             if self._django is None:
                 self.path = Path(undo.enter_context(
                     tempfile.TemporaryDirectory()), "leases.db")
-                # So that no lease of a real store has the same token.
+                # With tokens from the clock, no lease of a real store has the
+                # same token.
                 url = f"{sqlite_url(self.path)}?tokens=clock&"
             else:
                 url = url_of_test_database(self._django)
@@ -120,14 +122,16 @@ class Store:
 
 
 def restore_handler(handler: Any) -> None:
-    """After `stop_on_signal`, SIGTERM would no longer end the tests."""
+    """Restores the handler of SIGTERM. After `stop_on_signal`, that signal
+    would otherwise not end the tests."""
     if handler is not None and signal.getsignal(signal.SIGTERM) != handler:
         signal.signal(signal.SIGTERM, handler)
 
 
 @contextmanager
 def variables(**values: str | None) -> Iterator[None]:
-    """None removes one. Other changes to the environment outlast the block."""
+    """Sets LEASEHOLD_ variables during the block; None removes one. Other
+    changes to the environment outlast the block."""
     names = {f"LEASEHOLD_{name}": x for name, x in values.items()}
     former = {name: os.environ[name] for name in names if name in os.environ}
     for name, value in names.items():

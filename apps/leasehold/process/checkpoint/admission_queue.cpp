@@ -8,8 +8,8 @@ namespace leasehold::process {
 
 namespace {
 
-// Enough to keep the parsing thread busy. An owner's first request is admitted
-// beyond this, if there is memory.
+// So many requests keep the parsing thread busy. An owner's first request is
+// admitted beyond this limit, if there is enough memory.
 constexpr std::size_t max_admitted = 4;
 
 } // namespace
@@ -72,7 +72,8 @@ void admission_queue::admit_waiting() {
     last_turns_[chosen.mapped().owner] = ++last_key_;
     chosen.mapped().on_admitted();
   }
-  // While requests wait, an owner that returns keeps its rank.
+  // The order of turns is kept as long as requests wait, so that an owner
+  // cannot jump the queue by sending a new request.
   if (waiting_.empty())
     last_turns_.clear();
 }

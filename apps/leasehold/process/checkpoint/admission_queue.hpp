@@ -20,7 +20,8 @@ public:
     void operator()(admission_queue* queue) const noexcept;
   };
 
-  /// The place of one request, admitted or waiting. Destroying it frees that.
+  /// A request's place in the queue, whether admitted or waiting. Destroying
+  /// the ticket frees the place.
   using ticket = std::unique_ptr<admission_queue, releaser>;
 
   /// Counts the buffers of one connection toward the memory in use.
@@ -71,7 +72,8 @@ private:
   std::uint64_t last_key_ = 0;
   std::map<std::uint64_t, const void*> admitted_;
   std::map<std::uint64_t, request> waiting_;
-  /// Each owner's last admission, as a key. Cleared when no request waits.
+  /// For each owner, the key of its last admitted request, which decides whose
+  /// turn is next. Cleared when no request waits.
   std::map<const void*, std::uint64_t> last_turns_;
   std::size_t bytes_ = 0;
 };

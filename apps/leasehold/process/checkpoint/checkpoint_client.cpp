@@ -24,13 +24,15 @@ namespace {
 
 using steady = std::chrono::steady_clock;
 
-// Far above any state that a store takes, so no runner sends more.
+// This is far larger than any state that a store accepts, so no valid reply
+// exceeds it.
 constexpr std::size_t max_reply_bytes = std::size_t{1024} * 1024 * 1024;
 
 // A runner recreates a socket that was removed from /tmp, usually within 1 s.
 constexpr auto socket_return_timeout = 3s;
 
-// A runner with a thousand busy commands takes seconds to tell a window.
+// A runner with a thousand busy commands may take seconds to answer a `window`
+// request.
 constexpr auto window_timeout = 10s;
 
 checkpoint_result failed_result(ec code, int exit_code, std::string message) {
@@ -45,7 +47,8 @@ checkpoint_result failed_result(ec code, std::string message) {
   return failed_result(code, checkpoint_exit_code(code), std::move(message));
 }
 
-/// Whether the parent of the runtime folder is gone, which no runner removes.
+/// Whether the directory that contained the runtime folder is gone. A runner
+/// never removes that directory, so something else has.
 bool is_base_removed(const std::string& socket) {
   auto folder = socket.substr(0, socket.rfind('/'));
   auto base = folder.substr(0, folder.rfind('/'));
@@ -63,7 +66,8 @@ checkpoint_result no_connection(const std::string& path, int error) {
                   "set TMPDIR to a directory that outlives the command",
                   path));
   switch (error) {
-    // The socket lives as long as its run, or its owner was killed.
+    // The socket exists for as long as its run. So the run is over, or its
+    // runner was killed.
     case ENOENT:
     case ENOTDIR:
     case ECONNREFUSED:
@@ -130,7 +134,8 @@ descriptor connect_to(const std::string& path, steady::time_point until) {
   return fd;
 }
 
-// False with errno set; 0 when the connection ended before the line did.
+// Reads one line. Returns false on failure, with errno set; errno is 0 if the
+// connection ended in the middle of the line.
 bool receive_line(int fd, std::string& line, steady::time_point until) {
   if (read_all(fd, max_reply_bytes, line, until, '\n') != read_result::complete)
     return false;
@@ -167,7 +172,8 @@ checkpoint_client::put(std::string state,
                        std::optional<run_progress> progress) const {
   child_request request{checkpoint_op::put, std::move(state), progress};
   auto got = ask(request);
-  // A runner that was started before an upgrade knows no progress.
+  // A runner of an older version, still running after an upgrade, refuses the
+  // field `progress`. Send the request again without it.
   if (!progress || !got.message.starts_with("unknown member"))
     return got;
   request.progress.reset();
@@ -221,7 +227,8 @@ checkpoint_result checkpoint_client::ask(const child_request& request) const {
                   socket_path_));
   std::string line;
   auto code = 0;
-  // Both the request and its answer may wait behind those of other commands.
+  // After a timeout, keep waiting while the lease lasts, because a busy runner
+  // may be serving other commands first.
   auto waits_on = [&] {
     if (code != ETIMEDOUT || !follows_window_
         || request.op == checkpoint_op::window

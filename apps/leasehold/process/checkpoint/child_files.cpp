@@ -18,7 +18,8 @@ namespace {
 using namespace std::chrono_literals;
 using std::chrono::steady_clock;
 
-// Cleaners of /tmp remove files after days.
+// The files are touched this often, because cleaners of /tmp remove those that
+// were unused for days.
 constexpr auto touch_interval = 1h;
 
 } // namespace
@@ -60,11 +61,13 @@ socket_file child_files::renew(bool has_socket) {
     touch_if_due();
     return {};
   }
-  // The child knows only the old path, which another user may have taken.
+  // The child knows only the old path. If another user has taken that, the
+  // files cannot be restored.
   if (!folder_.restore() || folder_.path() != home_)
     return {};
   if (!has_state()) {
-    // The child may have written to it, and no checkpoint is that long.
+    // Restore the state file from our open descriptor, unless the child has
+    // made it longer than any checkpoint can be.
     std::string bytes;
     ::lseek(state_.get(), 0, SEEK_SET);
     if (read_all(state_.get(), state_limit_, bytes) != read_result::over_limit)

@@ -28,13 +28,14 @@ public:
   /// Removes the state file.
   ~child_files();
 
-  /// Empty with errno set on failure.
+  /// Creates the socket. On failure the result is empty, and errno is set.
   socket_file make_socket() const;
 
-  /// False with errno set on failure.
+  /// Writes the state file. Returns false on failure, with errno set.
   bool make_state(std::string_view bytes);
 
-  /// See socket_file::renewal.
+  /// Recreates the files that were removed. Returns a new socket unless
+  /// `has_socket`; see socket_file::renewal.
   socket_file renew(bool has_socket);
 
   const std::string& socket_path() const noexcept {

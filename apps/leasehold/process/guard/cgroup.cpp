@@ -19,7 +19,7 @@ constexpr std::string_view cgroup_prefix = "/lease-";
 std::string mount_point() {
   std::ifstream in{"/proc/self/mountinfo"};
   for (std::string line; std::getline(in, line);)
-    // 35 24 0:30 / /sys/fs/cgroup rw,nosuid - cgroup2 cgroup2 rw
+    // An example: 35 24 0:30 / /sys/fs/cgroup rw,nosuid - cgroup2 cgroup2 rw
     if (line.find(" - cgroup2 ") != std::string::npos) {
       std::istringstream words{line};
       std::string path;

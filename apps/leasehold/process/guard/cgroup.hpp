@@ -8,8 +8,8 @@
 /// we may not signal. Root may signal any process and needs none.
 namespace leasehold::process {
 
-/// The path of a cgroup that is not there yet; empty where we may not make
-/// one.
+/// Returns the path for a new cgroup, without creating it. The path is empty if
+/// we may not create cgroups.
 std::string next_cgroup();
 
 /// Moves this process from a command's cgroup to the parent cgroup.

@@ -47,7 +47,7 @@ bool is_digit(char c) noexcept {
   return c >= '0' && c <= '9';
 }
 
-/// Reads a number and moves behind it.
+/// Parses a number, and advances `at` past it.
 int take_number(const char*& at) noexcept {
   auto result = 0;
   while (is_digit(*at))
@@ -90,11 +90,12 @@ bool read_proc(pid_t pid, const char* name, char* into,
   return size + 1 < room;
 }
 
-// The fourth field of /proc/PID/stat; the second may contain anything.
+// The parent is the fourth field of /proc/PID/stat. The second is the name,
+// which may contain spaces and parentheses.
 pid_t read_parent(pid_t pid) noexcept {
   char text[256];
   read_proc(pid, "stat", text, sizeof(text));
-  // `) S PARENT`
+  // The text after the name has the form `) STATE PARENT`.
   const char* at = std::strrchr(text, ')');
   if (at == nullptr || std::strlen(at) < 4)
     return 0;
@@ -155,7 +156,8 @@ bool pid_list::add_listed(const char* path) noexcept {
 }
 
 void pid_list::add_children(pid_t parent) noexcept {
-  // The PIDs of another namespace would name other processes.
+  // If /proc belongs to another PID namespace, its IDs would name the wrong
+  // processes.
   if (!has_proc())
     return;
   short_path tasks;
@@ -166,7 +168,8 @@ void pid_list::add_children(pid_t parent) noexcept {
                     path.add("/").add(thread).add("/children");
                     is_listed = add_listed(path.get()) || is_listed;
                   });
-  // Kernels without CONFIG_PROC_CHILDREN.
+  // Kernels without CONFIG_PROC_CHILDREN do not list children, so check the
+  // parent of every process.
   if (!is_listed && ::access("/proc/thread-self/children", F_OK) != 0)
     for_each_number("/proc", [&](pid_t pid, int) {
       if (read_parent(pid) == parent)
@@ -189,7 +192,8 @@ void read_name(pid_t pid, char (&into)[16]) noexcept {
 void close_from(int first) noexcept {
   if (::syscall(SYS_close_range, first, ~0U, 0) == 0)
     return;
-  // Kernels before 5.9, and containers that forbid it.
+  // Fall back to /proc on kernels before 5.9, and in containers that forbid
+  // close_range.
   for_each_number("/proc/self/fd", [first](int fd, int own) {
     if (fd >= first && fd != own)
       ::close(fd);
@@ -199,7 +203,8 @@ void close_from(int first) noexcept {
 bool close_on_exec_from(int first) noexcept {
   if (::syscall(SYS_close_range, first, ~0U, CLOSE_RANGE_CLOEXEC) == 0)
     return true;
-  // Kernels before 5.11, and containers that forbid it.
+  // Fall back to /proc on kernels before 5.11, and in containers that forbid
+  // close_range.
   auto is_listed = false;
   for_each_number("/proc/self/fd", [first, &is_listed](int fd, int) {
     is_listed = true;

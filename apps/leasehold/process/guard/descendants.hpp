@@ -12,7 +12,7 @@ namespace leasehold::process {
 /// Whether /proc is mounted, and for our PID namespace.
 bool has_proc() noexcept;
 
-/// Any number of processes. Grows by mapping pages, not on the heap.
+/// A list of process IDs. It grows with mmap, since it must not use the heap.
 class pid_list {
 public:
   pid_list() noexcept = default;
@@ -22,13 +22,14 @@ public:
 
   void add(pid_t pid) noexcept;
 
-  /// Includes zombies. May miss children while the parent starts or ends
-  /// threads, so callers repeat it.
+  /// Adds the children of `parent`, including zombies. It may miss some while
+  /// the parent starts or ends threads, so callers repeat it.
   void add_children(pid_t parent) noexcept;
 
   void add_all() noexcept;
 
-  /// The numbers in a file; false if it cannot be opened.
+  /// Adds the process IDs that a file lists. Returns false if the file cannot
+  /// be opened.
   bool add_listed(const char* path) noexcept;
 
   /// False if some were left out for lack of memory.
@@ -59,10 +60,11 @@ private:
   bool is_complete_ = true;
 };
 
-/// 0 if it is gone.
+/// Returns the parent of a process; 0 if the process is gone.
 pid_t read_parent(pid_t pid) noexcept;
 
-/// Reads /proc/PID/NAME as text; empty if it is gone. False if it is cut.
+/// Reads /proc/PID/NAME as text, which is empty if the process is gone. Returns
+/// false if the text was truncated.
 bool read_proc(pid_t pid, const char* name, char* into,
                std::size_t room) noexcept;
 
@@ -73,7 +75,8 @@ void read_name(pid_t pid, char (&into)[16]) noexcept;
 /// Closes all descriptors from `first` on.
 void close_from(int first) noexcept;
 
-/// The same, but at the next exec. False if they cannot be listed.
+/// Marks all descriptors from `first` on as close-on-exec. Returns false if
+/// they cannot be listed.
 bool close_on_exec_from(int first) noexcept;
 
 } // namespace leasehold::process

@@ -35,7 +35,7 @@ constexpr auto kill_timeout = 50 * millisecond;
 
 constexpr auto longest_stop = 1000 * millisecond * longest_stop_seconds;
 
-// As system_window_clock() tells it, without the C++ library.
+// Reads the same clock as system_window_clock(), without the C++ library.
 std::int64_t now() noexcept {
   timespec time{};
   ::clock_gettime(CLOCK_BOOTTIME, &time);
@@ -71,9 +71,11 @@ public:
     sigset_t all;
     ::sigfillset(&all);
     auto signals = ::signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
-    // Counts the time in which the machine sleeps, too.
+    // CLOCK_BOOTTIME also counts the time during which the machine is
+    // suspended.
     auto alarm = ::timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
-    // A command that has not called exec yet may keep the control socket open.
+    // The control socket alone does not reveal the owner's death, because a
+    // command that has not called exec yet may keep it open.
     ::prctl(PR_SET_PDEATHSIG, owner_died());
     if (::getppid() != task_.owner)
       lose_owner();
@@ -95,7 +97,8 @@ private:
   // -- the owner --------------------------------------------------------------
 
   void report(guard_message what) const noexcept {
-    // The owner may be dead, or not reading.
+    // The send neither blocks nor raises SIGPIPE, since the owner may be dead
+    // or not reading.
     ::send(task_.line, &what, sizeof(what), MSG_NOSIGNAL | MSG_DONTWAIT);
   }
 
@@ -164,7 +167,8 @@ private:
           lose_owner();
       } else if (number != SIGCHLD && has_owner()
                  && is_from_command(static_cast<pid_t>(info.ssi_pid))) {
-        // A command that signals its parent means leasehold.
+        // A command that signals its parent wants to reach leasehold, so
+        // forward the signal.
         ::kill(task_.owner, number);
       } else if (number == SIGTERM) {
         is_signalled_ = true;
@@ -177,24 +181,26 @@ private:
            && (sender == task_.command || ::getpgid(sender) == task_.command);
   }
 
-  /// To the command's process group.
+  /// Sends a signal to the command's process group.
   bool signal_group(int number) const noexcept {
     // Once the command is reaped, its PID may be reused.
     if (has_ended_)
       return true;
-    // It may not have made its group yet.
+    // The command may not have created its process group yet.
     return ::kill(-task_.command, number) == 0
            || (errno == ESRCH && ::kill(task_.command, number) == 0);
   }
 
-  /// A stopped process would not see the signal before it goes on.
+  /// Continues the process first, since a suspended one would not handle the
+  /// signal.
   static void ask(pid_t target, int number) noexcept {
     ::kill(target, SIGCONT);
     ::kill(target, number);
   }
 
   void ask_all(int number) const noexcept {
-    // List them first: the children of a process that exits are reparented.
+    // List the descendants before signalling any, because the children of a
+    // process that exits are reparented.
     pid_list others;
     find_outside_of_group(others);
     signal_group(SIGCONT);
@@ -209,15 +215,16 @@ private:
     return group == task_.command ? !has_ended_ : ::getpgid(group) == group;
   }
 
-  /// For each descendant, the target to signal: its group, itself, or 0.
-  /// Parents come first, so that no shell starts its next step.
+  /// Fills `all` with one target to signal for each descendant: its group, the
+  /// process itself, or 0 for none. Parents come before their children, so that
+  /// no shell starts its next command.
   void find_outside_of_group(pid_list& all) const noexcept {
     all.add_children(::getpid());
     for (std::size_t i = 0; i < all.size(); ++i) {
       auto pid = all.begin()[i];
       pid_t target = 0;
       // A nested guard has its own leasehold, which forwards the signal.
-      if (!is_detached(pid) && pid != stopper_ && !is_guard(pid)) {
+      if (!is_detached(pid) && pid != stop_pid_ && !is_guard(pid)) {
         auto group = ::getpgid(pid);
         if (group == pid && pid != task_.command)
           target = -pid;
@@ -251,7 +258,8 @@ private:
       return;
     pid_list children;
     children.add_children(::getpid());
-    // More could fill the socket, and the final message would be lost.
+    // Only a few are reported, because a full socket would lose the final
+    // message.
     std::size_t named = 0;
     for (auto pid : children)
       if (named < max_names && !is_detached(pid)) {
@@ -260,8 +268,9 @@ private:
       }
   }
 
-  // Each layer that dies leaves its children to us, so the next round finds
-  // them. The parents go first: a shell would begin its next step.
+  // Kills the direct children. Their children are then reparented to us, and
+  // the next round finds them. Parents are killed first, because a shell would
+  // otherwise start its next command.
   void kill_round() noexcept {
     if (task_.cgroup != nullptr)
       write_file(task_.cgroup, "cgroup.kill", "1");
@@ -269,16 +278,18 @@ private:
     signal_group(SIGKILL);
     pid_list children;
     children.add_children(::getpid());
-    // Then only the command's own group can be reached.
+    // Without /proc, only the command's own group can be killed. Report that
+    // unknown processes remain.
     if (children.size() == 0 && unreachable_ == 0
         && killing_since_ + kill_timeout < now() && !has_proc()) {
       unreachable_ = -1;
       report(unknown_rest());
     }
     for (auto pid : children) {
-      if (pid == stopper_ || is_detached(pid))
+      if (pid == stop_pid_ || is_detached(pid))
         continue;
-      // The cgroup may need a moment for it.
+      // Report a process that we may not signal, but only after cgroup.kill has
+      // had a moment to end it.
       if (::kill(pid, SIGKILL) != 0 && errno == EPERM && pid != unreachable_
           && killing_since_ + kill_timeout < now())
         report_process(guard_message::out_of_reach, unreachable_ = pid);
@@ -300,9 +311,10 @@ private:
         return;
       if (info.si_pid == task_.command)
         report_command(info);
-      else if (info.si_pid == stopper_ && info.si_code != CLD_STOPPED)
-        end_stopper(info);
-      // Its children are ours now.
+      else if (info.si_pid == stop_pid_ && info.si_code != CLD_STOPPED)
+        end_stop_command(info);
+      // The children of the reaped process were reparented to us, so the next
+      // round of killing is due at once.
       next_round_ = 0;
       pause_ = first_pause;
     }
@@ -317,7 +329,8 @@ private:
     if (message.what == guard_message::ended) {
       has_ended_ = true;
       has_exited_itself_ = !is_stopping_ && !is_killing_;
-      // The last two are how docker and ssh say that they have lost their work.
+      // Docker exits with 125, and ssh with 255, when it has lost contact with
+      // the real work, which may still be running.
       is_done_ = has_exited_itself_ && info.si_code == CLD_EXITED
                  && info.si_status != 125 && info.si_status != 255;
       message.pid = find_left_behind();
@@ -333,12 +346,13 @@ private:
     for (auto pid : children)
       if (!is_detached(pid))
         return pid;
-    // Without /proc only the kernel's own "no children" will do.
+    // Without /proc, an empty list proves nothing. Only ECHILD from waitid
+    // shows that no child is left.
     return !children.is_complete() || !has_proc() ? -1 : 0;
   }
 
   static pid_t find_left_behind() noexcept {
-    // Mostly there is none, and /proc takes much longer to say so.
+    // Usually no child is left, and waitid tells that much faster than /proc.
     siginfo_t info{};
     if (::waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT | __WALL) != 0
         && errno == ECHILD)
@@ -348,8 +362,8 @@ private:
     return find_other(children);
   }
 
-  /// While processes come and go some may be missing in a list, so that alone
-  /// is no proof.
+  /// Whether all remaining children are detached. It checks twice, because one
+  /// listing may miss processes that start or end meanwhile.
   static bool has_only_detached() noexcept {
     for (auto i = 0; i < 2; ++i) {
       pid_list children;
@@ -362,25 +376,27 @@ private:
 
   bool is_alone() const noexcept {
     return !has_children_
-           || (has_ended_ && stopper_ == 0 && has_only_detached());
+           || (has_ended_ && stop_pid_ == 0 && has_only_detached());
   }
 
   void end_if_done() noexcept {
-    if (stopper_ != 0 && !is_stopper_late_ && end_of_stopper() <= now()) {
-      is_stopper_late_ = true;
-      report_stopper(0, 0);
-      ::kill(-stopper_, SIGKILL);
+    if (stop_pid_ != 0 && !is_stop_command_late_
+        && stop_command_deadline() <= now()) {
+      is_stop_command_late_ = true;
+      report_stop_command(0, 0);
+      ::kill(-stop_pid_, SIGKILL);
     }
     if (!is_alone())
       return;
-    // Processes that are still in the group are about to detach.
+    // Disarm the tripwire, since any process that is still in the command's
+    // group is about to detach.
     aim_tripwire(tripwire_ends, 0);
     if (task_.stop_command != nullptr && !is_done_) {
-      start_stopper();
+      start_stop_command();
       task_.stop_command = nullptr;
-      if (stopper_ > 0)
+      if (stop_pid_ > 0)
         return;
-      report_stopper(CLD_EXITED, 126);
+      report_stop_command(CLD_EXITED, 126);
     }
     if (task_.cgroup != nullptr)
       ::rmdir(task_.cgroup);
@@ -390,19 +406,20 @@ private:
     ::_exit(0);
   }
 
-  /// Writing to such a pipe would kill the stop command before it has acted. An
-  /// owner that is dying may not have closed its end yet.
+  /// Whether `fd` is a pipe whose reader may be gone, so that SIGPIPE would
+  /// kill the stop command before it has done its job. A dying owner may not
+  /// have closed its end yet.
   bool may_lack_reader(int fd) const noexcept {
     pollfd stream{fd, 0, 0};
     return ::fcntl(fd, F_GETPIPE_SZ) > 0
            && (!has_owner() || ::poll(&stream, 1, 0) > 0);
   }
 
-  void start_stopper() noexcept {
+  void start_stop_command() noexcept {
     is_killing_ = false;
     stop_by_ = now() + longest_stop;
-    stopper_ = ::_Fork();
-    if (stopper_ != 0)
+    stop_pid_ = ::_Fork();
+    if (stop_pid_ != 0)
       return;
     ::setpgid(0, 0);
     ::prctl(PR_SET_PDEATHSIG, 0);
@@ -425,7 +442,7 @@ private:
     ::_exit(127);
   }
 
-  void report_stopper(int code, int status) const noexcept {
+  void report_stop_command(int code, int status) const noexcept {
     guard_message message;
     message.what = guard_message::stop_failed;
     message.code = code;
@@ -433,16 +450,17 @@ private:
     report(message);
   }
 
-  /// Later it would meet the work of the next holder.
-  std::int64_t end_of_stopper() const noexcept {
+  /// The deadline of the stop command. It must end with the lease at the
+  /// latest, or it could stop the work of the next holder.
+  std::int64_t stop_command_deadline() const noexcept {
     auto end = task_.kill_at + task_.reserve;
     return task_.kill_at != 0 && end < stop_by_ ? end : stop_by_;
   }
 
-  void end_stopper(const siginfo_t& info) noexcept {
-    stopper_ = 0;
-    if (info.si_status != 0 && !is_stopper_late_)
-      report_stopper(info.si_code, info.si_status);
+  void end_stop_command(const siginfo_t& info) noexcept {
+    stop_pid_ = 0;
+    if (info.si_status != 0 && !is_stop_command_late_)
+      report_stop_command(info.si_code, info.si_status);
     // Processes that the stop command has left behind are killed too.
     kill_all();
   }
@@ -457,8 +475,8 @@ private:
       consider(task_.kill_at);
     if (is_killing_)
       consider(next_round_);
-    if (stopper_ != 0 && !is_stopper_late_)
-      consider(end_of_stopper());
+    if (stop_pid_ != 0 && !is_stop_command_late_)
+      consider(stop_command_deadline());
     itimerspec when{};
     when.it_value = {next / 1'000'000'000, next % 1'000'000'000};
     ::timerfd_settime(alarm, TFD_TIMER_ABSTIME, &when, nullptr);
@@ -468,13 +486,15 @@ private:
   }
 
   guard_task task_;
-  /// An owner that is dead or stalled cannot give a reason.
+  /// The value of LEASEHOLD_STOP_REASON. It stays "lost" if the owner is dead
+  /// or stalled, and so gives no reason.
   char reason_[sizeof(guard_message::name)] = "lost";
   bool has_ended_ = false;
   bool is_signalled_ = false;
-  /// It has ended by itself, and so has its work elsewhere.
+  /// The command has ended by itself, and so has any work that it ran
+  /// elsewhere. No stop command is needed then.
   bool is_done_ = false;
-  /// The command has ended by itself and has left something behind.
+  /// The command has ended without being stopped or killed.
   bool has_exited_itself_ = false;
   bool has_children_ = true;
   bool is_stopping_ = false;
@@ -484,10 +504,10 @@ private:
   std::int64_t pause_ = first_pause;
   /// The process last reported as out of reach.
   pid_t unreachable_ = 0;
-  /// The stop command; 0: it does not run.
-  pid_t stopper_ = 0;
+  /// The process of the stop command; 0 if that is not running.
+  pid_t stop_pid_ = 0;
   std::int64_t stop_by_ = 0;
-  bool is_stopper_late_ = false;
+  bool is_stop_command_late_ = false;
 };
 
 } // namespace
@@ -510,7 +530,8 @@ void aim_tripwire(const int (&ends)[2], pid_t group) noexcept {
 }
 
 bool become(const numeric_identity& who) noexcept {
-  // Not by the C library: that would tell threads which the fork has not.
+  // These are raw system calls. The C library's wrappers would signal all
+  // threads of the parent, which do not exist in a fork.
   return ::syscall(SYS_setgroups, who.group_count, who.groups) == 0
          && ::syscall(SYS_setresgid, who.group, who.group, who.group) == 0
          && ::syscall(SYS_setresuid, who.user, who.user, who.user) == 0;

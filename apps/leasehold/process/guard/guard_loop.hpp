@@ -6,37 +6,42 @@
 #include <cstddef>
 #include <cstdint>
 
-/// The guard of a command, and its protocol. Needs no C++ library, so
-/// that its program is small; may run in a fork as well.
+/// A guard is the parent process of a command, and kills the command's
+/// processes if its owner, leasehold, dies or stalls. This file has the guard's
+/// loop and protocol. The code needs no C++ library, so that the guard's
+/// program is small, and it may also run in a fork of leasehold.
 namespace leasehold::process {
 
 /// One message on the control socket between a guard and its owner.
 struct guard_message {
   enum kind : char {
-    // To the guard. `name`: why the command is being stopped, if it is.
-    /// `number`: a signal for the command's process group.
+    // Messages to the guard. In each, `name` says why the command is being
+    // stopped, if it is.
+    /// Send the signal `number` to the command's process group.
     pass_signal = 's',
-    /// `number`: a signal for all descendants of the command, which are
-    /// stopping from then on.
+    /// Send the signal `number` to all descendants of the command. From then
+    /// on, the command counts as stopping.
     ask_all = 'a',
-    /// `time`: kill everything then, on the window clock; 0 = never.
+    /// Kill everything at `time`, on the window clock; 0 means never.
     kill_at = 'e',
     kill_now = 'k',
 
-    // To the owner.
+    // Messages to the owner.
     /// The command has ended: `code` and `number` are si_code and si_status,
-    /// `pid` is a process that it has left behind, or 0; `time` is not 0 if we
-    /// have killed it.
+    /// `pid` is a process that it has left behind, or 0; `time` is not 0 if the
+    /// guard has killed the command.
     ended = 'x',
-    /// `number`: the signal that has stopped it.
+    /// The command was suspended by the signal `number`.
     stopped = 't',
-    /// `pid`, `name`: has to end, as the command has ended by itself.
+    /// The command has ended by itself and has left the process `pid`, `name`
+    /// behind, which has to end too.
     left_over = 'l',
-    /// `pid`, `name`: it has to be killed, and we may not do that; 0 if there
-    /// is no /proc, so that the process is unknown.
+    /// The process `pid`, `name` has to be killed, but the guard lacks the
+    /// permission. `pid` is 0 if the process is unknown because there is no
+    /// /proc.
     out_of_reach = 'o',
-    /// The stop command has failed: `code` and `number` as above, 0 if it has
-    /// taken too long.
+    /// The stop command has failed. `code` and `number` are as in `ended`, or 0
+    /// if it has taken too long.
     stop_failed = 'f',
     /// The final message: no descendant is left.
     all_gone = 'g',
@@ -48,7 +53,7 @@ struct guard_message {
   std::int32_t code = 0;
   kind what = kill_now;
   char name[16] = {};
-  /// `ended`: the guard has got TERM from another process.
+  /// In an `ended` message: another process has sent TERM to the guard.
   bool is_signalled = false;
 };
 
@@ -60,12 +65,13 @@ struct numeric_identity {
   std::size_t group_count = 0;
 };
 
-/// Between fork and exec: async-signal-safe. Fails with errno set; only root
-/// may do it. The parent-death signal has to be set again afterwards.
+/// Switches this process to another user, which only root may do. It is
+/// async-signal-safe, for use between fork and exec, and sets errno on failure.
+/// The parent-death signal has to be set again afterwards.
 bool become(const numeric_identity& who) noexcept;
 
-/// The name of a process that guards spare, with its descendants: a command has
-/// started it to outlive the run.
+/// Guards do not kill a process with this name, nor its descendants: a command
+/// has started it with `leasehold detach`, to outlive the run.
 inline constexpr char detached_name[] = "lease-detached";
 
 bool is_detached(pid_t pid) noexcept;
@@ -84,7 +90,8 @@ inline constexpr int longest_stop_seconds = 30;
 /// the owner of the other.
 inline constexpr int tripwire_ends[] = {3, 4};
 
-/// Makes that signal a SIGKILL for a process group; 0 disarms it.
+/// Makes the tripwire send SIGKILL to a process group when the guard dies; 0
+/// disarms it.
 void aim_tripwire(const int (&ends)[2], pid_t group) noexcept;
 
 struct guard_task {
@@ -93,16 +100,17 @@ struct guard_task {
   /// The command: a child of ours, and leader of a process group.
   pid_t command = 0;
   pid_t owner = 0;
-  /// As `guard_message::kill_at`.
+  /// When to kill everything, on the window clock; 0 means never.
   std::int64_t kill_at = 0;
-  /// How much later the lease is over, in nanoseconds.
+  /// The time from `kill_at` to the end of the lease, in nanoseconds.
   std::int64_t reserve = 0;
   /// A cgroup that the command was started in, and that is removed with it;
   /// null: none.
   const char* cgroup = nullptr;
-  /// Run when all is gone, unless the command has ended by itself; null: none.
+  /// A command to run when all processes are gone, unless the command has ended
+  /// by itself. May be null.
   char* const* stop_command = nullptr;
-  /// For the stop command, which runs where we are.
+  /// The environment of the stop command, which runs in the guard's directory.
   char* const* environment = nullptr;
   /// The user of the stop command; null: our own.
   const numeric_identity* user = nullptr;
@@ -112,10 +120,12 @@ struct guard_task {
 /// process group or session.
 void adopt_orphans() noexcept;
 
-/// Passes signals on to the command, and ends when no descendant is left. Kills
-/// them all when its owner says so or is gone, or when their time is up, which
-/// happens only if the owner could not act, being stopped for instance.
-/// @pre All signals are blocked, and `adopt_orphans` came before the command.
+/// Runs the guard: passes signals on to the command, and exits when no
+/// descendant is left. It kills all descendants when its owner asks for that or
+/// dies, or at `kill_at`. That deadline passes only if the owner could not act,
+/// for example because it was suspended.
+/// @pre All signals are blocked, and `adopt_orphans` was called before the
+/// command was started.
 [[noreturn]] void run_guard(const guard_task& task) noexcept;
 
 } // namespace leasehold::process

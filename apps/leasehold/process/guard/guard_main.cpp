@@ -2,19 +2,20 @@
 //
 // lease-guard
 //
-// Starts the command that its environment orders, and is its parent; see
+// Starts the command that its environment describes, and stays its parent; see
 // start_order.hpp and guard_loop.hpp. It is a separate program because there
-// may be thousands, and it needs far less memory and time than a fork of
-// leasehold.
+// may be thousands of guards, and it needs far less memory and time than a fork
+// of leasehold.
 //
 // lease-guard COMMAND OWNER KILL-AT RESERVE CGROUP USER [STOP-COMMAND...]
 //
-// For an older leasehold that runs on after an upgrade. It has started the
-// command itself, and has put the control socket on descriptor 0.
+// This form serves an older leasehold that is still running after an upgrade.
+// That has started the command itself, and has put the control socket on
+// descriptor 0.
 //
 // lease-guard --end-service
 //
-// See service_end.hpp.
+// This form cleans up after a systemd service; see service_end.hpp.
 #include "leasehold/process/guard/guard_start.hpp"
 #include "leasehold/process/guard/service_end.hpp"
 #include "leasehold/process/guard/start_order.hpp"
@@ -28,14 +29,16 @@ using namespace leasehold::process;
 
 namespace {
 
-/// Linkers put notes at the start of the file, and `strip` leaves them there.
-struct mark_note {
-  Elf32_Nhdr header{sizeof(order_mark), 0, NT_VERSION};
-  order_mark name;
+/// An ELF note with the protocol's signature, by which leasehold recognizes a
+/// compatible guard program. Linkers put notes at the start of the file, and
+/// `strip` leaves them there.
+struct protocol_note {
+  Elf32_Nhdr header{sizeof(protocol_signature), 0, NT_VERSION};
+  protocol_signature name;
 };
 
 [[gnu::used, gnu::section(".note.leasehold"),
-  gnu::aligned(4)]] constexpr mark_note note;
+  gnu::aligned(4)]] constexpr protocol_note note;
 
 /// A search for the command's arguments, as by pkill -f, must not match the
 /// guard.

@@ -26,7 +26,7 @@ namespace {
 
 // -- reading an order ---------------------------------------------------------
 
-/// Reads a number, and moves to the one behind it.
+/// Parses a number in a colon-separated list, and advances `at` to the next.
 template <class Number>
 Number next_in_word(const char*& at) {
   char* end = nullptr;
@@ -55,8 +55,9 @@ const numeric_identity* read_identity(const char* word) {
   return &result;
 }
 
-/// The words by their places; null if the variables are no order. An emulator
-/// may have shuffled them, and added its own.
+/// Returns the words of a start order, indexed by position; null if the
+/// variables are not a start order. An emulator may have reordered the
+/// variables and added its own.
 char** sort_words(char* const* variables) {
   std::size_t count = 0;
   while (variables[count] != nullptr)
@@ -75,8 +76,10 @@ char** sort_words(char* const* variables) {
   for (auto place = 0; place < order_word::lists; ++place)
     if (words[place] == nullptr)
       return nullptr;
-  return std::strcmp(words[order_word::mark], order_mark{}.text) == 0 ? words
-                                                                      : nullptr;
+  return std::strcmp(words[order_word::signature], protocol_signature{}.text)
+             == 0
+           ? words
+           : nullptr;
 }
 
 char* const* list_after(char* const* list) {
@@ -115,8 +118,9 @@ struct start_order {
 }
 
 void reset_signals(const char* ignored) {
-  // A TERM for us that came in between stays pending and ends us when the mask
-  // goes; a SIGPIPE can only be the guard's, and being ignored drops it.
+  // Signals are still blocked here. A pending TERM is meant for the command,
+  // and ends it once they are unblocked. A pending SIGPIPE can only stem from
+  // the guard's code, and ignoring the signal discards it.
   struct sigaction action {};
 
   action.sa_handler = SIG_IGN;
@@ -132,7 +136,8 @@ void reset_signals(const char* ignored) {
 void close_on_exec_above_stdio() {
   if (close_on_exec_from(STDERR_FILENO + 1))
     return;
-  // Without /proc, or without a free descriptor to read it.
+  // The open descriptors cannot be listed, for lack of /proc or of a free
+  // descriptor. So try every possible number.
   rlimit limit{};
   ::getrlimit(RLIMIT_NOFILE, &limit);
   for (auto fd = STDERR_FILENO + 1; static_cast<rlim_t>(fd) < limit.rlim_cur;
@@ -182,7 +187,7 @@ void execute(const start_order& x) {
     else if (errno != ENOENT && errno != ENOTDIR)
       return;
   }
-  // "Not allowed" says more than "not there either".
+  // If any candidate was not executable, report that rather than "not found".
   if (forbidden)
     errno = EACCES;
 }
@@ -197,15 +202,17 @@ void execute(const start_order& x) {
     ::setsid();
   else
     ::setpgid(0, 0);
-  // Before there is anything to kill, and with the rights of the guard.
+  // Arm the tripwire now: before the command can start any process, and while
+  // we still have the guard's privileges.
   aim_tripwire(x.tripwire, born.pid);
-  // All signals are blocked, so the terminal does not stop us for it.
+  // All signals are blocked, so this call from the background does not suspend
+  // us with TTOU.
   if (auto terminal = x.number(order_word::terminal); terminal >= 0)
     ::tcsetpgrp(terminal, born.pid);
   if (x.task.user != nullptr) {
     if (!become(*x.task.user))
       give_up(status, start_step::identity);
-    // A new identity forgets it.
+    // Changing the user clears the parent-death signal, so set it again.
     die_with(parent, status);
   }
   if (!enter_directory(x))
@@ -231,7 +238,8 @@ pid_t fork_into(const char*& path) noexcept {
     how.flags = CLONE_INTO_CGROUP;
     how.exit_signal = SIGCHLD;
     how.cgroup = static_cast<std::uint64_t>(fd);
-    // Moving a process later would cost it some milliseconds.
+    // Create the process inside the cgroup, since moving it there later takes
+    // milliseconds.
     auto pid = fd < 0 ? -1 : ::syscall(SYS_clone3, &how, sizeof(how));
     if (pid >= 0)
       return static_cast<pid_t>(pid);
@@ -245,14 +253,16 @@ void fork_command(start_order& x) {
   if (::pipe(x.tripwire) != 0)
     give_up(x.number(order_word::status), start_step::prepare);
   auto self = ::getpid();
-  // No vfork: the command may hang on its way, and has to be killed in time.
+  // vfork would block the guard. The child may hang before its exec, and the
+  // guard must still kill it in time.
   auto command = fork_into(x.task.cgroup);
   if (command == 0)
     run_child(x, self);
   if (command < 0)
     give_up(x.number(order_word::status), start_step::prepare);
-  // Both sides do it, so that neither depends on the other's pace. Who gets a
-  // session of its own must not lead a group before.
+  // Parent and child both set the process group, so that it exists whichever
+  // runs first. A command of another user calls setsid instead, which fails for
+  // a group leader.
   if (x.task.user == nullptr)
     ::setpgid(command, command);
   x.task.command = command;
@@ -293,14 +303,15 @@ void carry_out_order(char* const* variables) noexcept {
   if (words == nullptr)
     ::_exit(64);
   start_order order{words};
-  // Out of reach of who kills the owner's group, or sends it a key of the
-  // terminal.
+  // Leave the owner's process group, so that neither a kill of that group nor
+  // Ctrl-C reaches the guard.
   ::setpgid(0, 0);
-  // Whoever started us may have left it ignored, and then there are no exit
-  // statuses.
+  // Our parent may have left SIGCHLD ignored, which would discard the exit
+  // statuses of our children.
   std::signal(SIGCHLD, SIG_DFL);
   adopt_orphans();
-  // Others know us by it, even if we are a fork.
+  // Other processes recognize a guard by this name, which a fork of leasehold
+  // does not have yet.
   ::prctl(PR_SET_NAME, guard_name);
   fork_command(order);
   if (order.task.stop_command != nullptr)

@@ -7,11 +7,12 @@
 /// C++ library, so it runs in the small program and in a fork alike.
 namespace leasehold::process {
 
-/// From the words OWNER KILL-AT RESERVE CGROUP USER. Once in a process.
+/// Parses the words OWNER KILL-AT RESERVE CGROUP USER. Call it only once in a
+/// process.
 guard_task read_task(char* const* words) noexcept;
 
-/// Starts the command of an order (see start_order.hpp) and guards it. Exits
-/// with 64 if `variables` are no order.
+/// Starts the command that `variables` describe (see start_order.hpp), and
+/// guards it. Exits with 64 if they are not a valid start order.
 /// @pre All signals are blocked.
 [[noreturn]] void carry_out_order(char* const* variables) noexcept;
 

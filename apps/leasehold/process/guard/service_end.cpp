@@ -28,12 +28,13 @@ constexpr useconds_t round_pause = 50'000;
 using cgroup_text = std::array<char, 16384>;
 
 /// A cgroup, and how its line in /proc/PID/cgroup begins.
-struct cgroup_place {
+struct service_cgroup {
   const char* hierarchy;
   const char* path;
 };
 
-/// Within `text`; empty if it is not known.
+/// Returns the cgroup path of a process, which points into the buffer `text`.
+/// The path is empty if it is not known.
 char* cgroup_of(pid_t pid, const char* hierarchy, cgroup_text& text) {
   text.front() = '\n';
   auto* at = read_proc(pid, "cgroup", text.data() + 1, text.size() - 1)
@@ -44,17 +45,19 @@ char* cgroup_of(pid_t pid, const char* hierarchy, cgroup_text& text) {
   return at;
 }
 
-/// Where `text` goes on with `end` and nothing else; null if it does not.
+/// Returns where the suffix `end` begins in `text`; null if `text` does not end
+/// with it.
 char* find_end(char* text, const char* end) {
   auto* at = std::strrchr(text, *end);
   return at != nullptr && std::strcmp(at, end) == 0 ? at : nullptr;
 }
 
-/// The path is null if this process is in no service.
-cgroup_place find_service(cgroup_text& text) {
+/// Finds the cgroup of the systemd service that contains this process. Its path
+/// is null if there is none.
+service_cgroup find_service(cgroup_text& text) {
   for (const auto* hierarchy : {"\n0::", ":name=systemd:"}) {
     auto* path = cgroup_of(::getpid(), hierarchy, text);
-    // With Delegate=yes.
+    // With Delegate=yes, systemd runs ExecStopPost= in the subgroup ".control".
     if (auto* below = find_end(path, "/.control"))
       *below = '\0';
     if (find_end(path, ".service") != nullptr)
@@ -63,7 +66,7 @@ cgroup_place find_service(cgroup_text& text) {
   return {};
 }
 
-bool is_within(const cgroup_place& service, pid_t pid) {
+bool is_within(const service_cgroup& service, pid_t pid) {
   cgroup_text text;
   auto* path = cgroup_of(pid, service.hierarchy, text);
   auto size = std::strlen(service.path);
@@ -71,8 +74,8 @@ bool is_within(const cgroup_place& service, pid_t pid) {
          && (path[size] == '\0' || path[size] == '/');
 }
 
-/// A guard of the service, or below one.
-bool is_guarded(const cgroup_place& service, pid_t pid) {
+/// Whether the process is a guard of the service, or a descendant of one.
+bool is_guarded(const service_cgroup& service, pid_t pid) {
   for (; is_within(service, pid); pid = read_parent(pid))
     if (is_guard(pid))
       return true;
@@ -86,8 +89,9 @@ bool is_zombie(pid_t pid) {
   return at == nullptr || std::strncmp(at, ") Z", 3) == 0;
 }
 
-/// Returns whether anything was still alive.
-bool kill_rest(const cgroup_place& service, bool spares_guards) {
+/// Kills the other processes of the service. Returns whether any was still
+/// alive.
+bool kill_rest(const service_cgroup& service, bool spares_guards) {
   pid_list all;
   all.add_all();
   auto found = !all.is_complete();
@@ -95,7 +99,8 @@ bool kill_rest(const cgroup_place& service, bool spares_guards) {
     if (pid == ::getpid() || !is_within(service, pid))
       continue;
     found = found || !is_zombie(pid);
-    // Twice, because a parent may end while we follow the chain.
+    // `is_guarded` is asked twice, because a parent may exit while it follows
+    // the chain of ancestors.
     if (!spares_guards
         || (!is_guarded(service, pid) && !is_guarded(service, pid)))
       ::kill(pid, SIGKILL);
@@ -105,7 +110,8 @@ bool kill_rest(const cgroup_place& service, bool spares_guards) {
   return found;
 }
 
-/// ProtectProc= hides processes that forbid core dumps, such as ssh-agent.
+/// Kills the processes that the cgroup lists but /proc does not show.
+/// ProtectProc= hides those that forbid core dumps, such as ssh-agent.
 void kill_hidden(const char* service) {
   for (const auto* root : {"/sys/fs/cgroup", "/sys/fs/cgroup/systemd"}) {
     cgroup_text path;
@@ -141,7 +147,8 @@ int end_service() noexcept {
                   "systemd service; use it only in ExecStopPost=\n",
                   64);
   auto spare_until = uptime_seconds() + guard_timeout_seconds;
-  // Twice, because a process may fork and end while the list is read.
+  // Two rounds in a row must find nothing, because a process may fork and exit
+  // while the list is read.
   for (auto empty_rounds = 0; empty_rounds < 2;) {
     auto now = uptime_seconds();
     if (now > spare_until + kill_timeout_seconds)

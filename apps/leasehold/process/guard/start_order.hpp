@@ -6,30 +6,32 @@
 
 /// How leasehold tells a guard what to start, and learns how that went.
 ///
-/// An order is a row of words. It travels as the guard's environment, where
-/// neither other users nor `pkill -f` see it: word 7 is the variable `7=WORD`.
+/// A start order is a list of strings, called words. It travels as the guard's
+/// environment, where neither other users nor `pkill -f` see it: word 7 is the
+/// variable `7=WORD`.
 namespace leasehold::process {
 
-/// Changes with the form of orders and messages. The guard's program has it
-/// within its first `order_mark_reach` bytes.
-struct order_mark {
+/// Identifies the format of start orders and messages, and must change when
+/// that does. The guard's program contains this text within its first
+/// `protocol_signature_reach` bytes.
+struct protocol_signature {
   char text[20] = "lease-guard order 1";
 };
 
-inline constexpr std::size_t order_mark_reach = 4096;
+inline constexpr std::size_t protocol_signature_reach = 4096;
 
-/// The places of the words; `launch_plan` and `guard_task` say what they mean.
-/// Several numbers in one word are separated by colons.
+/// The position of each word in a start order; `launch_plan` and `guard_task`
+/// say what they mean. Several numbers in one word are separated by colons.
 namespace order_word {
 enum : std::uint8_t {
-  mark,
+  signature,
   // These five are what `read_task` reads.
   owner,
   kill_at,
   reserve,
-  /// "-": none.
+  /// The path of the command's cgroup, or "-" for none.
   cgroup,
-  /// User, group, more groups; "-": none.
+  /// The IDs of the user, the group and further groups, or "-" for no change.
   user,
   status,
   line,
@@ -40,11 +42,11 @@ enum : std::uint8_t {
   terminal,
   passed,
   ignored_signals,
-  /// The command's soft limit; 0: the guard's.
+  /// The command's soft limit on descriptors; 0 keeps that of the guard.
   descriptor_limit,
   directory,
-  /// Programs, arguments, environment and stop command follow. A place that is
-  /// left out ends each.
+  /// Four lists follow: programs, arguments, environment and stop command. An
+  /// unused position ends each list.
   lists,
 };
 } // namespace order_word
@@ -64,7 +66,8 @@ enum class start_step : std::uint8_t {
 };
 
 struct launch_message {
-  /// The child, which exists now; 0: it could not be started, and ends.
+  /// The ID of the new child; 0 if the command could not be started, and the
+  /// child exits.
   std::int32_t pid;
   std::int32_t error;
   start_step step;

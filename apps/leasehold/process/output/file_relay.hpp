@@ -26,14 +26,15 @@ public:
   struct stream {
     /// Empty for a file that is never reopened.
     std::string path;
-    /// Whose permissions the file is opened with; absent: ours.
+    /// The user with whose permissions the file is opened; absent for our own.
     std::optional<identity> user;
     descriptor file;
     descriptor pipe;
     event_loop::watch watch;
     /// Result of the last write, so that a full disk is reported only once.
     int error = 0;
-    /// May be null.
+    /// Keeps the end of the output, for the history of a failed run. May be
+    /// null.
     output_tail_ptr tail;
   };
 

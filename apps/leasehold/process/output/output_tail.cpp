@@ -10,10 +10,11 @@ namespace leasehold::process {
 
 namespace {
 
-// A trace of Java has up to 1,024 frames.
+// This is enough for a Java stack trace, which has up to 1,024 frames.
 constexpr std::size_t watched_error_bytes = std::size_t{128} * 1024;
 constexpr std::size_t kept_error_bytes = 512;
-// A note may have no more room than this.
+// A run's entry in the history may have room for only this much, so stack
+// traces in a longer text are shortened.
 constexpr std::size_t certain_error_bytes = 400;
 constexpr std::size_t longest_trace_message = 200;
 constexpr std::size_t longest_trace_frame = 70;

@@ -8,14 +8,14 @@
 
 namespace leasehold::process {
 
-/// The last bytes of a stream of errors. Thread-safe.
+/// Keeps the last bytes of a command's standard error. Thread-safe.
 class output_tail {
 public:
   void add(std::string_view bytes);
 
-  /// At most 512 bytes, without the line end after them, without NUL, and
-  /// without the rest of a character that was cut. If not all fits, stack
-  /// traces are shortened first, so that the messages above them stay.
+  /// Returns at most the last 512 bytes, without a final newline, NUL bytes or
+  /// a partial UTF-8 character at the start. If the output is longer, stack
+  /// traces are shortened first, so that the messages above them are kept.
   std::string text() const;
 
 private:
@@ -25,7 +25,7 @@ private:
 
 using output_tail_ptr = std::shared_ptr<output_tail>;
 
-/// The last lines of such a text that are no part of a stack trace.
+/// Returns the last `count` lines of `text` that are not part of a stack trace.
 std::string messages_in(std::string_view text, std::size_t count);
 
 } // namespace leasehold::process

@@ -32,8 +32,8 @@ bool is_writable_for_others(const descriptor& folder) {
   return (status_of(folder.get()).st_mode & 022) != 0;
 }
 
-/// Whether only root can replace root's entries in it. In a sticky folder, such
-/// as /tmp, other users can replace only their own.
+/// Whether only root can replace root's entries in `folder`. In a sticky
+/// folder, such as /tmp, other users can replace only their own.
 bool is_protected(const descriptor& folder) {
   return status_of(folder.get()).st_uid == 0
          && (!is_writable_for_others(folder)
@@ -100,7 +100,8 @@ descriptor open_to_append(const std::string& path,
     return result;
   std::error_code ignored;
   result = open_for(*user, std::filesystem::absolute(path, ignored).string());
-  // A shortage is not a matter of rights.
+  // Report any failure as a lack of permission, unless the cause is a full or
+  // read-only disk, or a lack of descriptors.
   if (!result && errno != ENOSPC && errno != EDQUOT && errno != EROFS
       && errno != EMFILE && errno != ENFILE)
     errno = EACCES;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Shares, schedule, failures, semaphore and contact.
+// Checks the options for shares, schedules, failures, semaphores and contacts.
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/config/internal/check.hpp"
 #include "leasehold/identifier.hpp"
@@ -63,7 +63,8 @@ std::optional<duration> interval_of(const schedule_options& x) {
 void check_failures(const scope& options, pool& x) {
   using namespace std::chrono_literals;
   auto& own = options.own.values;
-  // A single duration stays fixed, whatever `defaults` says.
+  // If the pool sets `backoff` to a single duration, it does not inherit
+  // `backoff.max` from `defaults`.
   if (own.contains("backoff.max") || !own.contains("backoff"))
     x.max_backoff = options.get("backoff.max", duration{0});
   if (x.max_backoff > 0s && x.max_backoff < x.backoff && options.has("backoff"))

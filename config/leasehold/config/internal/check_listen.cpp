@@ -40,7 +40,8 @@ std::string plain_address(std::string listen) {
   return listen;
 }
 
-/// Returns whether other machines can reach the address.
+/// Checks and normalizes an address to listen on. Returns whether other
+/// machines can reach it.
 bool check_listen(const scope& root, std::string_view key, std::string& listen,
                   std::string_view usual_port) {
   if (!root.has(key))

@@ -85,7 +85,8 @@ void check_user(const scope& options, const std::string& name) {
                   ": only root may run commands as another user");
 }
 
-/// Every unit of work needs its own file. Stops at the first that has none.
+/// Checks that every unit has an output file of its own, and reports only the
+/// first that does not.
 void check_output_files(const scope& options, const pool& x) {
   auto reject = [&](const auto&... parts) {
     options.error("run.output", "run.output: ", parts...);
@@ -112,7 +113,8 @@ void check_output_files(const scope& options, const pool& x) {
       return reject(printable(path), " is a directory; name a file, such as ",
                     printable(path + "/{work}.log"));
     if (std::error_code ignored; std::filesystem::is_other(path, ignored))
-      continue; // A device or a FIFO may be shared.
+      // Several units may share a device or a FIFO.
+      continue;
     auto [owner, is_new] = options.context.output_owners.emplace(path, id);
     if (!is_new)
       return reject_shared(

@@ -111,7 +111,7 @@ void check_url_and_table(const scope& root, const store_options& store) {
 
 void check_password_file(const scope& root, std::string_view key,
                          const std::string& origin, const std::string& path) {
-  // A pipe can be read only once.
+  // A pipe is not checked, because it can be read only once.
   if (std::error_code ignored; std::filesystem::is_other(path, ignored))
     return;
   try {
@@ -123,7 +123,8 @@ void check_password_file(const scope& root, std::string_view key,
 
 void check_password_command(const scope& root, std::string_view key,
                             std::vector<std::string>& argv) {
-  // Without the arguments, which a message might quote.
+  // Check only the program, since a message might quote a secret in the
+  // arguments.
   std::vector program{argv.empty() ? std::string{} : argv.front()};
   check_command(root, key, program, {});
   if (!argv.empty())

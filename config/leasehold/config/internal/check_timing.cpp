@@ -24,7 +24,7 @@ duration default_margin(duration ttl) {
   return std::min<duration>(std::chrono::milliseconds{500}, ttl / 20);
 }
 
-/// "ttl (30s, default)".
+/// Names a duration for a message, as in "ttl (30s, default)".
 std::string setting(const scope& options, std::string_view key, duration x) {
   return concat(key, " (", format_duration(x),
                 options.has(key) ? ")" : ", default)");
@@ -44,7 +44,7 @@ void check_store_timeout(const scope& options, const pool& x,
   auto where = options.has("ttl")     ? options.where("ttl")
                : options.has("renew") ? options.where("renew")
                                       : root.where(key);
-  // Half of the slack leaves time for a second attempt.
+  // Suggest half of the slack, which leaves time for a second attempt.
   options.context.report.error(
     where, setting(root, key, timeout), " must be shorter than ttl - renew (",
     format_duration(slack), " in ", options.title, ")",
@@ -52,7 +52,8 @@ void check_store_timeout(const scope& options, const pool& x,
                                    : remedy("ttl", x.renew + 2 * timeout));
 }
 
-/// Skips invalid options: their members hold defaults that nobody asked for.
+/// Compares the durations of a pool. It skips invalid options, whose members
+/// hold defaults that the user did not ask for.
 void compare_durations(const scope& options, const pool& x, duration timeout) {
   if (options.is_invalid("ttl"))
     return;

@@ -22,7 +22,7 @@ namespace leasehold::config::internal {
 /// The limit for a configuration file and for `store.url-file`.
 inline constexpr std::size_t max_file_bytes = std::size_t{4} * 1024 * 1024;
 
-/// Both count from 1.
+/// A position in the file. Line and column both count from 1.
 struct position {
   int line = 1;
   int column = 1;

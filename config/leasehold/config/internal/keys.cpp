@@ -70,7 +70,9 @@ std::optional<std::string> proper_group(const std::string& group,
       continue;
     if (!top.empty() && candidate.starts_with(top))
       nearby.push_back(candidate);
-    else if (!contains(candidate, "[]")) // We could not say which pool.
+    // A group inside a pool is not suggested from outside, since we could not
+    // say which pool.
+    else if (!contains(candidate, "[]"))
       elsewhere.push_back(candidate);
   }
   if (auto run = top + ".run"; is_one_of(run, nearby))

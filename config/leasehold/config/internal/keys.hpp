@@ -42,7 +42,7 @@ key_advice advise_on_key(const std::string& group, const std::string& typed);
 
 /// The parts of a file that the caller needs; see `load_part`.
 struct key_filter {
-  /// Empty: everything.
+  /// The paths to load; empty to load everything.
   std::vector<std::string_view> paths;
 
   /// Whether `path` is one of `paths`, is inside one or contains one.

@@ -68,7 +68,7 @@ std::string erased(std::string_view line, std::size_t at) {
   return concat(line.substr(0, at), line.substr(at + 1));
 }
 
-// -name: p
+// Repairs a line such as `-name: p`.
 repairs add_space_after_dash(const std::string& line) {
   auto key = indent_of(line) + 1;
   auto end = line.find_first_not_of(key_characters, key);
@@ -85,7 +85,7 @@ repairs replace_curly_quotes(const std::string& line) {
   return {{result, "quotes must be straight"}};
 }
 
-// 'it's done'
+// Repairs a value such as `'it's done'`.
 repairs double_apostrophes(const std::string& line) {
   constexpr std::string_view delimiters = " [{}],:'";
   auto result = line;
@@ -103,7 +103,7 @@ repairs double_apostrophes(const std::string& line) {
   return {{result, "an apostrophe in single quotes must be doubled"}};
 }
 
-// "\d+"
+// Repairs a value such as `"\d+"`.
 repairs double_backslashes(const std::string& line) {
   auto result = line;
   for (auto begin = result.find('"'); begin != npos;) {
@@ -127,7 +127,7 @@ repairs double_backslashes(const std::string& line) {
   return {{result, "a backslash in double quotes must be doubled"}};
 }
 
-// work: [eu],
+// Repairs a line such as `work: [eu],`.
 repairs remove_terminator(const std::string& line) {
   auto end = balance_of(line).end;
   if (end == 0 || !contains(",;", line[end - 1]))
@@ -136,7 +136,7 @@ repairs remove_terminator(const std::string& line) {
            concat("the line must not end with \"", line[end - 1], '"')}};
 }
 
-// work: [eu] // Europe
+// Repairs a line such as `work: [eu] // Europe`.
 repairs replace_slash_comment(const std::string& line) {
   auto at = line.rfind(" //");
   if (at == npos)
@@ -144,7 +144,7 @@ repairs replace_slash_comment(const std::string& line) {
   return {{std::string{line}.replace(at, 3, " #"), "a comment begins with #"}};
 }
 
-// work: ["eu]
+// Repairs a line such as `work: ["eu]`.
 repairs add_closing_quote(const std::string& line) {
   repairs result;
   if (auto quote = balance_of(line).open_quote; quote != '\0')
@@ -154,7 +154,7 @@ repairs add_closing_quote(const std::string& line) {
   return result;
 }
 
-// work: [eu", "us"]
+// Repairs a line such as `work: [eu", "us"]`.
 repairs add_opening_quote(const std::string& line) {
   for (auto at = line.find('"', 1); at != npos; at = line.find('"', at + 1)) {
     auto begin = line.find_last_of(" [,\"", at - 1) + 1;
@@ -165,7 +165,7 @@ repairs add_opening_quote(const std::string& line) {
   return {};
 }
 
-// "ttl 20s", "ttl:20s", "ttl=20s", or just "store"
+// Repairs lines such as "ttl 20s", "ttl:20s", "ttl=20s", or just "store".
 repairs add_colon(const std::string& line) {
   auto begin = key_start(line);
   auto end = skip(line, key_characters, begin);
@@ -179,7 +179,7 @@ repairs add_colon(const std::string& line) {
      has_colon ? "a space is missing after the colon" : "a colon is missing"}};
 }
 
-// [job, --unit={work}]
+// Repairs a value such as `[job, --unit={work}]`.
 repairs quote_placeholders(const std::string& line) {
   constexpr std::string_view delimiters = " ,[]\"'";
   auto result = line;
@@ -200,7 +200,7 @@ repairs quote_placeholders(const std::string& line) {
   return {{result, "braces need quotes"}};
 }
 
-// [ls, *.txt], [date, %Y]
+// Repairs values such as `[ls, *.txt]` and `[date, %Y]`.
 repairs quote_indicators(const std::string& line) {
   auto result = line;
   for (std::size_t at = 1; at < result.size(); ++at) {
@@ -216,7 +216,7 @@ repairs quote_indicators(const std::string& line) {
   return {{result, "this value needs quotes"}};
 }
 
-// {list: [eu}
+// Repairs a value such as `{list: [eu}`.
 repairs match_brackets(const std::string& line) {
   auto [open_quote, unclosed, unmatched, end] = balance_of(line);
   if (unmatched != npos && unclosed.empty())
@@ -230,7 +230,7 @@ repairs match_brackets(const std::string& line) {
   return {{inserted(line, end, unclosed), "a bracket is missing"}};
 }
 
-// ["echo" "hi"]
+// Repairs a value such as `["echo" "hi"]`.
 repairs add_commas(const std::string& line) {
   auto result = replace_all(line, R"(" ")", R"(", ")");
   return {{replace_all(result, "' '", "', '"), "a comma is missing"}};
@@ -293,7 +293,7 @@ repairs quote_values(const std::string& line) {
   auto key = key_start(line);
   auto colon = line.find(": ", key);
   add(colon == npos ? key : skip(line, " ", colon + 1), balance_of(line).end);
-  // run: {command: ./x {work}}
+  // Also try the values inside braces, as in `run: {command: ./x {work}}`.
   while (colon != npos && (colon = line.find(": ", colon + 1)) != npos) {
     auto begin = skip(line, " ", colon + 1);
     add(begin, end_of_flow_value(line, begin));

@@ -9,7 +9,8 @@ namespace leasehold::config::internal {
 
 namespace {
 
-/// Nothing unless all of `text` is one quoted CSV field.
+/// Returns the content of a quoted CSV field, or nothing unless all of `text`
+/// is one such field.
 std::optional<std::string> unquoted(std::string_view text) {
   if (text.size() < 2 || text.front() != '"' || text.back() != '"')
     return std::nullopt;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Lists of work as editors, spreadsheets and other systems save them.
+// Reads lists of work IDs in the forms in which editors, spreadsheets and other
+// systems save them.
 #pragma once
 
 #include "leasehold/session/text_file.hpp"

@@ -82,7 +82,8 @@ value to_count(const option& decl, std::string_view text) {
     + (parse_decimal(digits) ? "; write " + digits : "")};
 }
 
-/// "0.20" for "20%" and "0,20". Moves the point, as division would round.
+/// Returns "0.20" for "20%" and for "0,20". It moves the decimal point in the
+/// text, because a division would round.
 std::string plain_ratio(std::string text) {
   if (auto comma = text.find(','); comma != npos && !contains(text, '.'))
     text[comma] = '.';

@@ -19,7 +19,8 @@ namespace leasehold::config::internal {
 
 namespace {
 
-/// yaml-cpp parses nested structures recursively.
+/// Nesting is limited, because yaml-cpp parses it recursively and could
+/// overflow the stack.
 constexpr int max_bracket_depth = 100;
 
 /// How much text may be parsed in the search for one repair.
@@ -130,7 +131,8 @@ public:
     for (auto rule : repair_rules)
       for (auto i = end; i-- > 0;)
         try_rule(i, rule);
-    // These apply to almost any line, so try only the last three.
+    // These two repairs apply to almost any line, so try them only on the last
+    // three.
     auto first = after < 3 ? 0 : after - 3;
     for (auto i = end; i-- > first;)
       try_rule(i, quote_values);

@@ -53,7 +53,8 @@ std::string advise_quotes(const YAML::Node& node) {
            redacted(pair.first.Scalar() + ": " + pair.second.Scalar()));
 }
 
-/// Passes the work ID in a variable, or the shell would run it as code.
+/// Suggests a shell command for `line`. The work ID is passed in a variable, or
+/// the shell would run it as code.
 std::string as_shell_command(std::string_view line) {
   auto script = replace_all(line, "\"{work}", "\"$$LEASEHOLD_WORK_ID");
   script = replace_all(script, "{work}", "\"$$LEASEHOLD_WORK_ID\"");
@@ -234,9 +235,11 @@ private:
     }
     for (const auto& item : node) {
       auto& text = item.Scalar();
-      if (auto equals = text.find('='); equals != npos) // Docker Compose
+      // The notation of Docker Compose is NAME=VALUE.
+      if (auto equals = text.find('='); equals != npos)
         add(item, text.substr(0, equals), YAML::Node{text.substr(equals + 1)});
-      else if (item.IsMap() && item["name"] && item["value"]) // Kubernetes
+      // The notation of Kubernetes is a map with `name` and `value`.
+      else if (item.IsMap() && item["name"] && item["value"])
         add(item, item["name"].Scalar(), item["value"]);
       else if (item.IsMap())
         add_map(item);
@@ -278,7 +281,8 @@ private:
     auto separator = reference.find(":-");
     std::string name{reference.substr(0, separator)};
     if (!is_variable_name(name) || contains(reference, "${")) {
-      // Do not quote it: a mistyped default may be a secret.
+      // The message does not quote the reference, because a mistyped default
+      // may be a secret.
       fail(node, "invalid variable reference; write ${NAME} or "
                  "${NAME:-default}, without nesting");
       return std::nullopt;

@@ -8,24 +8,24 @@
 
 namespace leasehold::app {
 
-/// A member without a pool or units, which publishes the problems of a process
-/// while none of its pools is running. Belongs to one thread.
-class stand_in {
+/// An empty, nameless pool that publishes the problems of this process to the
+/// fleet while none of its real pools is running. Belongs to one thread.
+class problem_publisher {
 public:
   /// The process waits for `count` before it ends.
-  stand_in(const pool_context& context, activity& count);
+  problem_publisher(const pool_context& context, activity& count);
 
-  /// Does nothing if it is running.
+  /// Starts the empty pool, unless it is running.
   void start(caf::actor_system& sys, const backend_actor& store,
              duration store_timeout);
 
-  /// Does nothing unless it is running.
+  /// Stops the empty pool, if it is running.
   void stop();
 
 private:
   const pool_context& context_;
   activity& count_;
-  /// How often `count_` has begun for a keeper that is ending.
+  /// How many calls of `count_.begin` belong to keepers that are still ending.
   std::atomic<int> leaving_{0};
   activity keepers_;
   caf::actor keeper_;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/pool/stand_in.hpp"
+#include "leasehold/pool/problem_publisher.hpp"
 
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/pool.hpp"
@@ -8,7 +8,8 @@
 
 namespace leasehold::app {
 
-stand_in::stand_in(const pool_context& context, activity& count)
+problem_publisher::problem_publisher(const pool_context& context,
+                                     activity& count)
   : context_(context), count_(count), keepers_([this] {
       for (auto left = leaving_.exchange(0); left > 0; --left)
         count_.end(true);
@@ -16,8 +17,9 @@ stand_in::stand_in(const pool_context& context, activity& count)
   // nop
 }
 
-void stand_in::start(caf::actor_system& sys, const backend_actor& store,
-                     duration store_timeout) {
+void problem_publisher::start(caf::actor_system& sys,
+                              const backend_actor& store,
+                              duration store_timeout) {
   if (keeper_)
     return;
   lease_options terms;
@@ -41,7 +43,7 @@ void stand_in::start(caf::actor_system& sys, const backend_actor& store,
     = spawn_pool_keeper(sys, *pool, {{}, *lease, &context_.log, &keepers_});
 }
 
-void stand_in::stop() {
+void problem_publisher::stop() {
   if (!keeper_)
     return;
   count_.begin();
