@@ -18,7 +18,8 @@ macro(leasehold_find missing)
   set(_leasehold_path "${CMAKE_MODULE_PATH}")
   list(PREPEND CMAKE_MODULE_PATH "${_leasehold_modules}")
   foreach(_leasehold_wanted ${ARGN})
-    # The target, its library, the oldest version, and what find_package gets.
+    # Each entry gives the target, the library's name, its oldest usable
+    # version, and the arguments for find_package.
     _leasehold_dependency(Boost::unit_test_framework Boost.Test 1.74
       Boost CONFIG COMPONENTS unit_test_framework)
     _leasehold_dependency(CAF::core CAF 0.17.6
@@ -91,8 +92,8 @@ function(leasehold_note_lack target wanted found)
   set_property(GLOBAL PROPERTY leasehold_found_${target} "${found}")
 endfunction()
 
-# Sets `result` to what was found and where, or to nothing if that is usable.
-# A library that does not tell its version gets its chance.
+# Sets `result` to what was found and where, or to nothing if that is usable. A
+# library that does not report its version counts as usable.
 function(_leasehold_unusable result target oldest package)
   if(target STREQUAL "SOCI::sqlite3")
     set(package SQLite3)
@@ -119,7 +120,8 @@ function(_leasehold_unusable result target oldest package)
     endif()
   elseif(target STREQUAL "SOCI::sqlite3" AND SOCI_sqlite3_LIBRARY MATCHES "[.]so$"
          AND EXISTS "${SOCI_sqlite3_LIBRARY}")
-    # The store would hand the connections of one SQLite to another.
+    # Refuse a SOCI backend with a built-in SQLite, since the store would pass
+    # connections from one copy of SQLite to the other.
     set(place "${SOCI_sqlite3_LIBRARY}")
     file(STRINGS "${place}" lines REGEX "SQLite format 3" LIMIT_COUNT 1)
     if(lines)
@@ -138,8 +140,8 @@ function(_leasehold_unusable_caf result version)
     set(${result} "${version}" PARENT_SCOPE)
     return()
   endif()
-  # CAF's development branch has the version of its last release, so it is known
-  # by a call that it has removed.
+  # CAF's development branch reports the version of its last release, so it is
+  # recognized by a function that it has removed.
   get_target_property(folders CAF::core INTERFACE_INCLUDE_DIRECTORIES)
   foreach(folder IN LISTS folders)
     string(REGEX REPLACE "^[$]<BUILD_INTERFACE:|>$" "" folder "${folder}")

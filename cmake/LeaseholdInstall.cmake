@@ -9,7 +9,7 @@ include("${CMAKE_CURRENT_LIST_DIR}/LeaseholdPkgConfig.cmake")
 
 set(package_dir "${CMAKE_INSTALL_LIBDIR}/cmake/leasehold")
 
-# The shared form of a static component, from the same object files.
+# Adds the shared form of a static component, from the same object files.
 function(leasehold_add_shared name)
   set(static leasehold_${name})
   set(target ${static}_shared)
@@ -59,7 +59,8 @@ function(leasehold_install_sql_script)
     string(APPEND text "EXTERN(${symbol}) INPUT(lib${library}.a)\n")
   endforeach()
   string(REPLACE "EXTERN(leasehold_link_stores) " "" text "${text}")
-  # What the stores need beyond the libraries that such makefiles name.
+  # Add the libraries that the Redis and etcd stores need, which such makefiles
+  # do not name.
   if(text MATCHES "_redis|_etcd")
     string(APPEND text
       "INPUT(libleasehold_tls.a libleasehold_stores.a -lssl -lcrypto)\n")
@@ -75,7 +76,8 @@ endfunction()
 function(leasehold_install_component name kind suffix)
   leasehold_libraries_of(libraries ${name} "${suffix}")
   leasehold_install_if_built(${libraries})
-  # A second, shared library gets no .so symlink, so -lNAME links the static one.
+  # If a shared library is built beside the static one, it gets no .so symlink,
+  # so that -lNAME links the static one.
   set(link NAMELINK_COMPONENT development)
   if(suffix)
     set(link NAMELINK_SKIP)

@@ -1,8 +1,8 @@
 # Installs the C interface and the Python package, if the library was built.
 # A part of LeaseholdInstall.cmake.
 
-# In the tarball it shares the program's libraries. An RPATH, unlike a RUNPATH,
-# also holds for what these need in turn.
+# In the tarball, the C library shares the program's bundled libraries. It uses
+# an RPATH because that, unlike a RUNPATH, also applies to their dependencies.
 set_property(TARGET leasehold_c APPEND PROPERTY
   INSTALL_RPATH "$ORIGIN/leasehold" ${CMAKE_INSTALL_RPATH})
 target_link_options(leasehold_c PRIVATE LINKER:--disable-new-dtags)

@@ -1,4 +1,5 @@
-# Lets Ninja run only as many compilers at once as the memory holds.
+# Limits the number of compilers that Ninja runs at once to what fits into
+# memory.
 
 set(LEASEHOLD_BUILD_MEMORY "" CACHE STRING
   "The MiB that the build may use; by default, those of the machine or container")

@@ -93,7 +93,8 @@ function(leasehold_write_pkg_config files name kind)
     endif()
   endif()
   leasehold_split_links(${leasehold_public})
-  # So that `pkg-config --libs` is enough.
+  # A static library lists its private dependencies too, so that `pkg-config
+  # --libs` works without --static.
   if(kind STREQUAL "static")
     list(APPEND requires ${private_requires})
     list(APPEND libs ${private_libs})

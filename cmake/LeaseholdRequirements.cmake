@@ -63,8 +63,8 @@ if(missing)
 endif()
 message(STATUS "leasehold: building on CAF ${CAF_VERSION} and SOCI ${SOCI_VERSION}")
 
-# The others are optional. Imported targets are visible only below the folder
-# that found them, so that has to be this one.
+# The remaining dependencies are optional. They are found here, because
+# imported targets are visible only below the folder that found them.
 set(optional)
 leasehold_find(optional Boost::unit_test_framework Hiredis::hiredis
   nlohmann_json::nlohmann_json OpenSSL::SSL PostgreSQL::PostgreSQL

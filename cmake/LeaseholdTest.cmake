@@ -1,7 +1,7 @@
 add_library(test_main OBJECT "${PROJECT_SOURCE_DIR}/tests/support/main.cpp")
 target_link_libraries(test_main PUBLIC Boost::unit_test_framework leasehold_warnings)
 target_compile_features(test_main PUBLIC cxx_std_20)
-# Tests of volume in real time divide their size by this.
+# Load tests that run in real time divide their size by this factor.
 set(slowdown 1)
 if(LEASEHOLD_SANITIZE)
   set(slowdown 10)
@@ -9,8 +9,9 @@ endif()
 target_compile_definitions(test_main INTERFACE
   LEASEHOLD_TEST_SLOWDOWN=${slowdown})
 
-# Most test programs spend a third of their compile time on these headers. A
-# build without units does without them, so that it shows a missing include.
+# Precompiled headers, on which most test programs would spend a third of their
+# compile time. Only a unity build uses them, so that the other builds reveal a
+# missing include.
 if(LEASEHOLD_UNITY)
   file(CONFIGURE OUTPUT empty.cpp CONTENT "")
   foreach(target test_headers test_headers_with_caf)
@@ -26,7 +27,7 @@ if(LEASEHOLD_UNITY)
   target_precompile_headers(test_headers_with_caf PRIVATE <caf/all.hpp>)
 endif()
 
-# Call it after target_link_libraries.
+# Gives a test the precompiled headers. Call it after target_link_libraries.
 function(leasehold_use_precompiled target)
   get_target_property(libraries ${target} LINK_LIBRARIES)
   set(headers test_headers)
@@ -56,7 +57,8 @@ function(leasehold_test name)
   set(files)
   foreach(target IN LISTS named arg_NEEDS)
     get_target_property(type ${target} TYPE)
-    # Ninja makes the links to a shared library only if it is asked for one.
+    # Ninja creates the symbolic links to a shared library only if one of them
+    # is a target.
     if(type STREQUAL "SHARED_LIBRARY")
       list(APPEND files $<TARGET_LINKER_FILE:${target}>)
     else()

@@ -1,2 +1,2 @@
-# The module that fallback.cmake includes checks the version.
+# Accept any version here. The module that fallback.cmake includes checks it.
 set(PACKAGE_VERSION_COMPATIBLE ON)

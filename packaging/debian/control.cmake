@@ -52,7 +52,7 @@ foreach(file IN LISTS CPACK_LEASEHOLD_ON_DEMAND)
   execute_process(COMMAND dpkg-query --show
     [[--showformat=${Package} (>= ${source:Upstream-Version})]] ${owner}
     OUTPUT_VARIABLE needed COMMAND_ERROR_IS_FATAL ANY)
-  # Any patch level will do.
+  # Drop the patch level from the required version.
   string(REGEX REPLACE "[.][^. ]*[)]$" ")" needed "${needed}")
   string(APPEND CPACK_DEBIAN_PROGRAM_PACKAGE_DEPENDS ", ${needed}")
 endforeach()

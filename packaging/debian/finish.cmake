@@ -69,7 +69,8 @@ if(archives)
   execute_process(COMMAND strip --strip-debug --enable-deterministic-archives
     --remove-section=.comment ${archives} COMMAND_ERROR_IS_FATAL ANY)
 endif()
-# Here the shared libraries are the default: they need no further -dev packages.
+# In this package the shared libraries are the default, since they need no
+# further -dev packages.
 foreach(file IN LISTS shared)
   cmake_path(GET file FILENAME name)
   string(REGEX REPLACE "[.][.0-9]+$" "" link "${name}")
@@ -82,14 +83,15 @@ place_pkg_config("${root}" shared)
 
 set(root "${stage}/c_development")
 place_pkg_config("${root}" c)
-# CMake looks here after the folder of libleasehold-dev.
+# CMake searches this folder after that of libleasehold-dev, so the package
+# for C++ wins if both are installed.
 set(folder "${root}/usr/share/cmake/leasehold")
 configure_file("${CMAKE_CURRENT_LIST_DIR}/c_config.cmake.in"
   "${folder}/leaseholdConfig.cmake" @ONLY)
 file(COPY "${CPACK_LEASEHOLD_BUILD}/leaseholdConfigVersion.cmake"
   DESTINATION "${folder}")
 
-# Tells pip that a requirement of leasehold is met.
+# This metadata tells pip that leasehold is installed.
 string(REGEX MATCH "^[0-9.]+" VERSION "${CPACK_PACKAGE_VERSION}")
 set(folder "${stage}/python/usr/lib/python3/dist-packages")
 configure_file("${CMAKE_CURRENT_LIST_DIR}/../python/METADATA.in"

@@ -26,7 +26,8 @@ metadata:
 spec:
   # Clients get the address of each node, and find one that works themselves.
   clusterIP: None
-  # Or an outage of the store would delete the name, and caches would keep it so.
+  # Otherwise an outage of the store would delete the DNS name, and caches
+  # would remember that.
   publishNotReadyAddresses: true
   selector:
     app.kubernetes.io/name: leasehold-node
@@ -38,12 +39,14 @@ kind: Deployment
 metadata:
   name: leasehold-node
 spec:
-  # At least two: a drain stops a pod before its replacement is ready.
+  # Run at least two pods, because a drain stops one before its replacement is
+  # ready.
   replicas: 2
   # In a rollout, an old pod stops only once a new one is ready to take its clients.
   strategy:
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
-  # Longer than the cluster's DNS caches the old addresses, usually 30 s.
+  # This must be longer than the cluster's DNS caches old addresses, which is
+  # usually 30 s.
   minReadySeconds: 35
   selector:
     matchLabels: &labels
@@ -67,8 +70,8 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector: {matchLabels: *labels}
-          # Or the old pods of a rollout would count, and the new ones could
-          # end up on one machine.
+          # Without this, the old pods of a rollout would count, and the new
+          # ones could end up on one machine.
           matchLabelKeys: [pod-template-hash]
       initContainers:
         # leasehold exits if the store is away at its start, and Kubernetes
@@ -82,13 +85,14 @@ spec:
               trap exit TERM
               while leasehold schema check; [ $? = 69 ]; do sleep 2; done
           env: &env
-            # Also for `kubectl exec POD -- leasehold list`.
+            # The variable also serves `kubectl exec POD -- leasehold list`.
             - {name: LEASEHOLD_CONFIG, value: /etc/leasehold/leasehold.yaml}
             # An emptyDir for /tmp would block `kubectl drain` and the autoscaler.
             - {name: TMPDIR, value: /dev/shm}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-          # No subPath: such files never change.
+          # Do not use subPath, because files that are mounted with it are
+          # never updated.
           volumeMounts: &mounts
             - {name: config, mountPath: /etc/leasehold, readOnly: true}
             - {name: store, mountPath: /run/secrets/store, readOnly: true}

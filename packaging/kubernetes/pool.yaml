@@ -46,7 +46,8 @@ kind: Deployment
 metadata:
   name: leasehold-pool
 spec:
-  # At least two: a drain stops a pod before its replacement is ready.
+  # Run at least two pods, because a drain stops one before its replacement is
+  # ready.
   replicas: 2
   # In a rollout, an old pod stops only once a new one is ready to take its work.
   strategy:
@@ -59,7 +60,7 @@ spec:
     metadata:
       labels: *labels
     spec:
-      # stop.finish + stop.grace + cleanup + 10 s
+      # This is stop.finish + stop.grace + cleanup + 10 s.
       terminationGracePeriodSeconds: 45
       automountServiceAccountToken: false
       # Keeps variables such as LEASEHOLD_NODE_PORT=tcp://... out.
@@ -74,8 +75,8 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector: {matchLabels: *labels}
-          # Or the old pods of a rollout would count, and the new ones could
-          # end up on one machine.
+          # Without this, the old pods of a rollout would count, and the new
+          # ones could end up on one machine.
           matchLabelKeys: [pod-template-hash]
       initContainers:
         # leasehold exits if the store is away at its start, and Kubernetes
@@ -89,13 +90,14 @@ spec:
               trap exit TERM
               while leasehold schema check; [ $? = 69 ]; do sleep 2; done
           env: &env
-            # Also for `kubectl exec POD -- leasehold list`.
+            # The variable also serves `kubectl exec POD -- leasehold list`.
             - {name: LEASEHOLD_CONFIG, value: /etc/leasehold/leasehold.yaml}
             # An emptyDir for /tmp would block `kubectl drain` and the autoscaler.
             - {name: TMPDIR, value: /dev/shm}
             - name: POD_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
-          # No subPath: such files never change.
+          # Do not use subPath, because files that are mounted with it are
+          # never updated.
           volumeMounts: &mounts
             - {name: config, mountPath: /etc/leasehold, readOnly: true}
             - {name: store, mountPath: /run/secrets/store, readOnly: true}
@@ -107,7 +109,8 @@ spec:
           # No limit on CPU: throttling would delay renewals too.
           resources: &resources
             requests: {cpu: 100m, memory: 64Mi}
-            # 64Mi each for max-held commands, the pool and /dev/shm
+            # This allows 64Mi for each of the max-held commands, the pool and
+            # /dev/shm.
             limits: {memory: 512Mi}
       containers:
         - name: leasehold

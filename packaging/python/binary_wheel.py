@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Makes the wheel that has all it needs from the libraries of the tarball."""
+"""Makes the self-contained wheel from the libraries of the tarball."""
 
 import argparse
 import re
@@ -7,13 +7,13 @@ from pathlib import Path
 
 from build_backend import SOURCES, Files, package_paths, read, write_wheel
 
-#: Only the program uses these.
+#: The wheel leaves out the libraries that only the program uses.
 LEFT_OUT = re.compile("microhttpd|prometheus")
 
 
 def libraries(libdir: Path) -> Files:
-    """A wheel has no links, so a library takes the name that it is loaded by.
-    """
+    """Collects the libraries. A wheel cannot contain links, so each file gets
+    the name by which it is loaded."""
     ours = [x for x in libdir.glob("libleasehold_*.so.*") if x.is_symlink()]
     bundled = [x for x in libdir.glob("leasehold/**/*")
                if x.is_file() and not (".so" in x.name
@@ -30,7 +30,7 @@ def main() -> None:
     parser.add_argument("folder", help="where the wheel goes")
     given = parser.parse_args()
     files = read(SOURCES, package_paths()) | libraries(given.libdir)
-    # As pip spells a version.
+    # Normalize the version as pip does.
     version = re.sub(r"\b0+(?=\d)", "", given.version).replace("~", "")
     name = write_wheel(given.folder, files, given.platform, version)
     print(f"The wheel is {given.folder}/{name}")

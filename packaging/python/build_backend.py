@@ -33,7 +33,8 @@ Tag: {tag}
 
 Files = dict[str, bytes]
 
-# pip's import of this file leaves that in the checkout, perhaps owned by root.
+# When pip imports this file, it leaves a __pycache__ in the checkout, which
+# may belong to root.
 shutil.rmtree(HERE / "__pycache__", ignore_errors=True)
 
 

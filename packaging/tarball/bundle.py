@@ -31,7 +31,8 @@ def read_arguments() -> argparse.Namespace:
 
 
 def plugin_folder(mariadb: Path | None) -> str:
-    """Where the client has its ways to log in, such as MySQL's default."""
+    """The folder of the MariaDB client's authentication plugins, such as the
+    one for MySQL's default login."""
     content = mariadb.read_bytes() if mariadb else b""
     found = re.search(rb"\0(/[ -~]{15,}/plugin)\0", content)
     return found[1].decode() if found else ""
@@ -43,7 +44,8 @@ def move_plugin_folder(mariadb: Path, old: str) -> None:
 
 
 def soci_backends(sources: dict[str, Path]) -> list[Path]:
-    """SOCI loads them by name, so no other file lists them."""
+    """Finds SOCI's backends. SOCI loads them by name, so no other file lists
+    them as dependencies."""
     files = [x.with_name(name.replace("core", backend))
              for name, x in sources.items() if name.startswith("libsoci_core")
              for backend in SOCI_BACKENDS]

@@ -13,7 +13,8 @@ def output_of(*command: str | Path) -> str:
 
 
 def is_glibc(name: str) -> bool:
-    """These come with every system, and must match its loader."""
+    """Whether a library is part of glibc. Those come with every system and
+    must match its loader, so they are not bundled."""
     return bool(re.match(r"ld-linux|lib(c|dl|m|pthread|resolv|rt)\.so", name))
 
 
@@ -31,7 +32,8 @@ def loaded_with(file: Path) -> dict[str, Path]:
 
 
 def exported(file: Path) -> set[str]:
-    """Without the absolute symbols, which only name versions."""
+    """The symbols that `file` exports, without the absolute ones, which only
+    name versions."""
     return set(re.findall(r"^\w+ [^A] ([^@\n]+)",
                           output_of("nm", "-D", "--defined-only", file), re.M))
 

@@ -2,8 +2,8 @@
 set(root "${CPACK_TEMPORARY_DIRECTORY}")
 # The systemd units need the program's absolute path, which a tarball lacks.
 file(REMOVE_RECURSE "${root}/lib/systemd")
-# find_package searches beside PATH, where a package for C alone would hide an
-# installed C++ library.
+# Remove the CMake package. find_package searches next to the folders in PATH,
+# where this package for C alone would hide an installed C++ library.
 file(REMOVE_RECURSE "${root}/${CPACK_LEASEHOLD_LIBDIR}/cmake")
 file(COPY "${CPACK_LEASEHOLD_SOURCE}/LICENSE" DESTINATION "${root}")
 execute_process(
@@ -19,10 +19,12 @@ execute_process(
   COMMAND_ERROR_IS_FATAL ANY)
 execute_process(COMMAND chmod -R u+w,go-w,a+rX "${root}"
   COMMAND_ERROR_IS_FATAL ANY)
-# A `cp` into a library would crash the processes that use it.
+# Make the libraries read-only, because overwriting one with `cp` would crash
+# the processes that use it.
 file(GLOB_RECURSE libraries "${root}/*.so" "${root}/*.so.*")
 execute_process(COMMAND chmod a-w ${libraries} COMMAND_ERROR_IS_FATAL ANY)
-# Without patchelf its libraries would disturb other modules, so there is no wheel.
+# No wheel is made without patchelf, since its libraries would then conflict
+# with those of other Python modules.
 if(CPACK_LEASEHOLD_WHEEL)
   execute_process(
     COMMAND python3 -B "${CMAKE_CURRENT_LIST_DIR}/../python/binary_wheel.py"

@@ -11,8 +11,9 @@ import elf
 #: Precedes the names of the bundled libraries, and of their symbols.
 PREFIX = "leasehold_"
 
-#: A process must have only one of each: two SQLites break each other's locks,
-#: and two unwinders cannot cross each other's frames.
+#: A process must have only one copy of each of these libraries: two SQLites
+#: break each other's locks, and two unwinders cannot cross each other's
+#: frames.
 SQLITE, UNWINDER = SHARED = "libsqlite3.so.0", "libgcc_s.so.1"
 
 FILTER = PREFIX + "system.so"
@@ -32,9 +33,9 @@ def write_filter(compiler: str, folder: Path) -> None:
 
 
 def rename_versions(file: Path) -> None:
-    """Tools such as auditwheel and rpm would take the versions of the private
-    libstdc++ for demands on the system. Their hashes stay equal in all files,
-    which is all that the loader asks."""
+    """Renames the symbol versions of the private libstdc++, which tools such
+    as auditwheel and rpm would take for requirements on the system. Their
+    hashes stay equal in all files, which is all that the loader checks."""
     file.write_bytes(file.read_bytes().replace(b"\0GLIBCXX_3.",
                                                b"\0OWN_CXX_3."))
 
@@ -55,9 +56,11 @@ def make_private(patchelf: str, folder: Path, ours: list[Path],
     for file in private:
         patch(file, "--set-soname", file.name)
     for file in ours:
-        # The filter goes first, and the private libraries ask for SHARED next.
+        # The filter library is loaded first, and the private libraries ask for
+        # those of SHARED afterwards.
         patch(file, "--add-needed", FILTER)
-        # A program has no host whose unwinder it could displace.
+        # Only a library must use its host's unwinder. A program has no host,
+        # and keeps that dependency.
         for name in SHARED if ".so" in file.name else [SQLITE]:
             patch(file, "--remove-needed", name)
     with tempfile.NamedTemporaryFile("w") as table:

@@ -56,7 +56,7 @@ def from_debian(folder: Path, package: str) -> str:
 
 
 def from_conda(folder: Path, file: Path) -> str:
-    """The same for a library of GCC in a prefix of conda-forge."""
+    """Like `from_debian`, for a library of GCC in a prefix of conda-forge."""
     prefix = file.parents[1]
     for record in prefix.glob("conda-meta/*.json"):
         about = json.loads(record.read_text())

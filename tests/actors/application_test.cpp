@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a CAF application meets first, tested with the kit that it gets.
+// The features that a CAF application uses first, tested with the public test
+// kit.
 #include "leasehold/lock_actor.hpp"
 #include "leasehold/test_kit.hpp"
 
@@ -15,7 +16,7 @@ using namespace std::chrono_literals;
 
 using adder = typed_actor<caf::result<int>(int)>;
 
-/// Counts the states that live.
+/// Counts how many actor states are alive.
 struct tally {
   static inline const auto all = std::make_shared<int>();
   std::shared_ptr<int> own = all;
@@ -326,7 +327,8 @@ BOOST_AUTO_TEST_CASE(an_entity_that_is_overdue_has_time_for_its_last_state) {
 // contract 392
 BOOST_AUTO_TEST_CASE(nothing_is_kept_for_a_caller_that_has_ended) {
   auto check = [](const char* id, auto receiver, auto request) {
-    // It ends after each number of steps, up to the grant in the store.
+    // The caller ends after 0, 1, 2, ... steps, until the store has granted the
+    // lease by then.
     for (auto steps = 0, is_granted = 0; is_granted == 0; ++steps) {
       test_kit kit;
       auto first = kit.ask<grant>(kit.lease("b"), acquire_request{id}).value();
@@ -376,7 +378,7 @@ BOOST_AUTO_TEST_CASE(a_handover_in_the_kit_takes_the_same_short_time_each_run) {
     fleet::handover_request request{.work_ids = {"w"}};
     BOOST_TEST(!!kit.ask<fleet::handover_report>(control, request));
     BOOST_TEST(kit.record("w")->holder_id == "b");
-    // The kit also ends with a call in progress.
+    // The kit must also shut down while a call is in progress.
     post_anon(control, request);
     kit.run();
     return (kit.elapsed() - 10s) / 1us;

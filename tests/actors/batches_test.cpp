@@ -58,7 +58,8 @@ struct fixture : test::world<caf::id_block::leasehold> {
     }
   }
 
-  /// The batches that begin without a timer, with a letter for each operation.
+  /// Sends operations, and returns the batches that begin without a timer, as
+  /// one letter for each operation.
   std::string after(op_kind kind, int count, const std::string& id = {}) {
     send(kind, count, id);
     run();

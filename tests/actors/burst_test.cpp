@@ -79,7 +79,7 @@ struct fixture : test::lease_world {
 
   const std::string large = std::string(std::size_t{1} << 20, 'x');
 
-  /// Sends all before the LEASE sees the first.
+  /// Sends all requests before the LEASE handles the first.
   template <class Make>
   void send_all(std::size_t count, Make make) {
     for (std::size_t i = 0; i < count; ++i)

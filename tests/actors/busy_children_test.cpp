@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Real threads: children that are at work when their lease moves.
+// Child actors that are busy when their lease moves, tested on real threads.
 #include "leasehold/leasehold.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -23,7 +23,7 @@ struct tally {
   std::atomic<int> ended_late{0};
 };
 
-/// Has a backlog that never runs out, and `depth` levels of children.
+/// An actor with a backlog that never runs out, and `depth` levels of children.
 caf::behavior toil(plain* self, const assignment& job, tally* seen, int depth) {
   for (int i = 0; i < 2 * depth; ++i)
     spawn_worker_child(self, job, toil, job, seen, depth - 1);
@@ -88,7 +88,8 @@ BOOST_AUTO_TEST_SUITE(busy_children_suite)
 
 // contract 390
 BOOST_AUTO_TEST_CASE(no_child_begins_a_handler_beside_its_successor) {
-  // Even units are handed over, and odd ones lapse.
+  // Units with even numbers are handed over, and the leases of the others
+  // lapse.
   std::vector<tally> all(1000 / LEASEHOLD_TEST_SLOWDOWN);
   {
     world own;

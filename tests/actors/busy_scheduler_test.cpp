@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Real threads: what is promised while workers occupy all of the scheduler.
+// The guarantees that hold while workers occupy all scheduler threads, tested
+// on real threads.
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/event_sender.hpp"
 #include "leasehold/leasehold.hpp"
@@ -117,7 +118,7 @@ struct fixture {
   std::vector<caf::actor_addr> to_end;
 };
 
-/// Has only end_with, and a long mailbox.
+/// A worker with a long mailbox, which only end_with protects.
 class closed_worker final : public caf::event_based_actor {
 public:
   closed_worker(caf::actor_config& cfg, const assignment& job,
@@ -206,7 +207,8 @@ BOOST_AUTO_TEST_CASE(a_thousand_backlogs_end_before_their_successors_begin) {
 
 // contract 347
 BOOST_AUTO_TEST_CASE(workers_that_block_for_three_ttls_lose_no_lease) {
-  // All 64 would take a minute and a half.
+  // By default only 8 workers block, because all 64 would take a minute and a
+  // half.
   auto blockers = std::make_shared<std::atomic<int>>(
     std::getenv("LEASEHOLD_TEST_ALL_BLOCK") != nullptr ? 64 : 8);
   auto work = worker_from(
@@ -215,7 +217,7 @@ BOOST_AUTO_TEST_CASE(workers_that_block_for_three_ttls_lose_no_lease) {
         std::this_thread::sleep_for(6s);
       finish(me, job, retired("done"));
     });
-  // Through a ROUTER, whose sessions all have the same data.
+  // The store is reached through a ROUTER, whose sessions share the same data.
   store = spawn_backends(
     sys, [this, keep = store] { return data->share(); }, 2);
   auto options = options_for(numbers(64), work);
@@ -314,7 +316,7 @@ BOOST_AUTO_TEST_CASE(a_final_class_gets_its_down_message_ahead_of_its_mailbox) {
     return worker;
   });
   BOOST_TEST_REQUIRE(eventually([&] { return has_ended->load(); }));
-  // CAF 0.17 looks for urgent messages after every third other one.
+  // CAF 0.17 checks for urgent messages after every third normal one.
   BOOST_TEST(*steps < 13);
 }
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The children of a worker share its fate.
+// The children of a worker end when the worker does, or when its lease is lost.
 #include "leasehold/test_kit.hpp"
 
 #include "support/printing.hpp"
@@ -171,7 +171,7 @@ BOOST_AUTO_TEST_CASE(rows_pass_a_chain_of_children_whoever_has_finished) {
     });
     for (int hop = 0; hop < 5; ++hop)
       next = spawn_worker_child<caf::linked>(self, job, pass_to, next);
-    // This one never runs out of messages.
+    // This child never runs out of messages.
     spawn_worker_child(self, job, [](plain* me) {
       post(me, 0).send(caf::actor{me});
       return caf::behavior{[me](int) { post(me, 0).send(caf::actor{me}); }};
@@ -238,7 +238,7 @@ BOOST_AUTO_TEST_CASE(a_success_fails_if_a_child_does_not_get_to_its_messages) {
 BOOST_AUTO_TEST_CASE(
   children_outlast_the_links_of_a_worker_that_one_has_ended) {
   auto work = worker_from([this](plain* self, const assignment& job) {
-    // It sends the rows of a batch to itself, and stores each.
+    // The child sends the rows of a batch to itself, and stores each.
     auto writer = spawn_worker_child<caf::linked>(
       self, job, [=, this](plain* me) {
         return caf::behavior{
@@ -306,7 +306,8 @@ BOOST_AUTO_TEST_CASE(the_first_result_counts_even_if_the_factory_is_slow) {
       auto worker = spawn_worker<idle>(sys, job);
       auto* self = caf::actor_cast<plain*>(worker);
       auto child = spawn_worker_child<idle>(self, job, job);
-      // As `finish` does, which an actor can only call in its own turn.
+      // Reports a result as `finish` does. `finish` itself can be called only
+      // from the actor's own handler.
       auto report = [&](const caf::actor& by, const char* text) {
         auto result = failed(text);
         if (!job.control->takes_result(by.address(), result))

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The short ways in: open_lease, stop tokens and scoped leases. On real
-// threads; the cases wait for events, never for a time to pass.
+// The convenience functions: open_lease, stop tokens and scoped leases. They
+// are tested on real threads, and the cases wait for events, never for a time
+// to pass.
 #include "leasehold/blocking.hpp"
 #include "leasehold/leasehold.hpp"
 

@@ -22,7 +22,8 @@ BOOST_AUTO_TEST_CASE(an_entity_starts_on_demand_and_ends_when_idle) {
   BOOST_TEST(record("x").exit == exit_mode::finished);
   script->seen.clear();
   BOOST_TEST(call(home, "x", 1).value.value_or(0) == 6);
-  // One is for the page of the roster.
+  // One acquire is for the entity, and one for the record that lists the
+  // shard's active entities.
   BOOST_TEST(script->count(backend::op_kind::acquire) == 2u);
   BOOST_TEST(failed->all.empty());
 }
@@ -368,7 +369,7 @@ BOOST_AUTO_TEST_CASE(no_fault_loses_repeats_or_reorders_an_answered_request) {
                   == numbers.end()));
       handled.insert(numbers.begin(), numbers.end());
     }
-    // Of each entity: its last reply, and what may have been added since.
+    // For each entity: its last reply, and what may have been added since.
     std::map<int, std::pair<int, int>> sums;
     auto replies = 0;
     for (int i = 1; auto& x : w.answers) {

@@ -20,7 +20,8 @@ struct alarm_world : entity_world {
   }
 
   ~alarm_world() override {
-    // No alarm may come while the base lets time pass.
+    // Stop the entities, so that no alarm fires while the base class lets time
+    // pass.
     for (auto& x : regions)
       post_anon(x, stop_entities{stop_mode::now});
     advance(1s);
@@ -106,7 +107,8 @@ struct alarm_world : entity_world {
 
   std::function<caf::result<void>(actor*, const assignment&)> on_alarm
     = [](actor*, const assignment&) { return caf::unit; };
-  /// The time that was set last, and how long after it each alarm came.
+  /// The due time of the alarm that was set last, and how long after it each
+  /// alarm came.
   duration due{0};
   std::vector<duration> delays;
   entity_alarm last;
@@ -256,7 +258,7 @@ BOOST_AUTO_TEST_CASE(a_trigger_has_failing_alarms_tried_now) {
   auto entity = options.type + ':';
   BOOST_TEST(fleet::trigger(data, {entity + "later"}, resting)
                .matches(ec::invalid_argument));
-  // Its entity has gone to sleep the first time, and is active the second.
+  // The entity is inactive in the first round, and active in the second.
   for (int round = 0; round < 2; ++round) {
     auto before = delays.size();
     auto got = fleet::trigger(
@@ -399,7 +401,8 @@ BOOST_AUTO_TEST_CASE(under_one_limit_an_alarm_that_keeps_failing_gets_a_turn) {
   value(home, "bad", 1);
   advance(12s);
   BOOST_TEST(attempts == 4u);
-  // These fill the window for a minute, one after the other.
+  // The alarms of these entities hang, so one after the other they use up
+  // `max_alarms` for a minute.
   for (int i = 0; i < 30; ++i)
     call(home, std::to_string(i), i);
   advance(30s);

@@ -13,8 +13,8 @@ using namespace leasehold;
 using namespace leasehold::internal;
 namespace events = entity_events;
 
-/// What exists around an entity. It goes by the effects alone, and checks that
-/// each of them is possible.
+/// A model of an entity's surroundings. It sees only the effects of the state
+/// machine, and checks that each of them is possible.
 struct surroundings {
   entity_state state;
   bool is_acquiring = false;
@@ -80,7 +80,7 @@ struct surroundings {
     }
   }
 
-  /// Lets something happen that is under way.
+  /// Completes one of the operations that are under way.
   void happen(std::uint64_t choice) {
     if (std::exchange(is_acquiring, false)) {
       has_lease = choice != 0;
@@ -120,7 +120,7 @@ BOOST_AUTO_TEST_CASE(no_walk_of_an_entity_takes_an_impossible_step) {
                           one_in(8), one_in(20), !one_in(10), one_in(2),
                           !one_in(4), !one_in(4), one_in(2)});
     }
-    // From any state, a stop ends it in a few steps.
+    // From any state, a stop must end the entity within a few steps.
     for (int i = 0; i < 5 && x.state.phase != entity_phase::removed; ++i) {
       x.happen(0);
       x.take(
@@ -129,7 +129,7 @@ BOOST_AUTO_TEST_CASE(no_walk_of_an_entity_takes_an_impossible_step) {
     BOOST_TEST_REQUIRE(to_string(x.state.phase) == "removed");
     seen.merge(x.seen);
   }
-  // All effects but `illegal`.
+  // The walks have produced every effect except `illegal`.
   BOOST_TEST(seen.size() == static_cast<std::size_t>(entity_effect::rest));
 }
 

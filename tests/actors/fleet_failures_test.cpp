@@ -119,7 +119,8 @@ BOOST_AUTO_TEST_CASE(a_permanent_failure_costs_one_due_time) {
 BOOST_AUTO_TEST_CASE(crashes_lead_to_a_quarantine_that_outlasts_all_members) {
   next.failures.quarantine_after = 2;
   join("a");
-  // Progress makes up for the first.
+  // The first run stores a checkpoint, so its crash does not count toward the
+  // quarantine.
   post_anon(workers.at("w"), std::string{"line 7"});
   run();
   for (auto wait : {31, 31, 100}) {
@@ -135,7 +136,8 @@ BOOST_AUTO_TEST_CASE(crashes_lead_to_a_quarantine_that_outlasts_all_members) {
   BOOST_TEST(log->given_up.size() == 1u);
   BOOST_TEST(fleet::reset(admin, {"w"}, waiting).value().failures == 2u);
   BOOST_TEST(await_start() <= 2);
-  // The marks in between are nobody's predecessor.
+  // The worker finds the crashed run as its predecessor, and not the entries
+  // that the quarantine and the reset have added to the history.
   BOOST_TEST((jobs.at("w").found == prior{"line 7", exit_mode::expired, "a"}));
 }
 

@@ -57,7 +57,7 @@ BOOST_AUTO_TEST_CASE(a_pool_notes_why_a_run_failed) {
   advance(2s);
   BOOST_TEST(endings() == "running failed");
   BOOST_TEST(condition() == "failing");
-  // Nor does a restart hide it.
+  // A restart does not hide the failure either.
   leave("a");
   join("b");
   BOOST_TEST(endings() == "running stopped failed");
@@ -136,7 +136,7 @@ BOOST_AUTO_TEST_CASE(a_schedule_decides_what_is_late_also_without_members) {
   advance(9min);
   BOOST_TEST(condition() == "idle");
   BOOST_TEST(!unit().record.has_value());
-  // The record of the member does not know yet that the time has come.
+  // The due time has come, but the member's record does not show that yet.
   advance(59500ms);
   BOOST_TEST(condition() == "idle");
   advance(2min);
@@ -166,7 +166,7 @@ BOOST_AUTO_TEST_CASE(
   leave("a");
   advance(11s);
   BOOST_TEST(condition("v") == "uncovered");
-  // Its pool runs again, but no longer has it.
+  // The pool runs again, but without the unit "v".
   next.work_ids = {"w"};
   join("a");
   advance(5s);

@@ -340,7 +340,7 @@ BOOST_AUTO_TEST_CASE(a_single_run_resumes_only_the_state_of_its_time) {
   BOOST_TEST(told[0].ends_with("checkpoint of 1970-01-02T00:00:00Z"));
   start(2);
   BOOST_TEST(starts == 3);
-  // The success of an earlier night leaves the failure of a later one.
+  // A success for an earlier night does not clear the failure of a later one.
   for (auto day : {4, 3, 4}) {
     start(day);
     tell("w", starts == 4 ? failed("no") : succeeded());
@@ -429,7 +429,8 @@ BOOST_AUTO_TEST_CASE(the_command_line_overrides_the_pauses_of_a_timetable) {
     = [] { return fleet::timetable{.rerun = 10h, .backoff = 10h}; };
   next.failures.attempts = 0;
   next.lease = node("unused");
-  // The system that has virtual time takes no command line.
+  // The actor system with virtual time takes no command line, so the options
+  // are parsed separately.
   lease_config<> given;
   BOOST_TEST_REQUIRE(
     !given.apply({"leasehold.rerun=20s", "leasehold.backoff=50s"}));

@@ -61,7 +61,7 @@ BOOST_AUTO_TEST_CASE(the_forms_of_other_schedulers_are_understood) {
 BOOST_AUTO_TEST_CASE(a_schedule_is_read_back_from_its_text) {
   fleet::schedule x{"CRON_TZ=Europe/Berlin  0 2\t* * Mon "};
   BOOST_TEST(x.text() == "0 2 * * Mon Europe/Berlin");
-  // Stores have this number.
+  // This number is kept in stores, so it must never change.
   BOOST_TEST(x.id() == 1840028612745827);
   auto again = fleet::schedule::from_text(x.text());
   BOOST_TEST((again && again->id() == x.id()));

@@ -220,7 +220,8 @@ BOOST_AUTO_TEST_CASE(a_wrong_clock_neither_costs_nor_repeats_a_night) {
              == "1 365 2 4 3 5 365 ");
 }
 
-// Before the first run, nothing tells which of two times is the true one.
+// Before the first run, nothing shows which of two clock readings is the
+// correct one.
 BOOST_AUTO_TEST_CASE(a_clock_that_falls_far_behind_twice_repeats_no_night) {
   BOOST_TEST(days_with_a_run({-365, 1, 2, 3, -362, -361, 3, 4})
              == "1 2 3 -361 4 ");
@@ -292,7 +293,8 @@ BOOST_AUTO_TEST_CASE(a_member_that_tidies_up_does_not_hide_the_history) {
     if (op.kind == backend::op_kind::acquire
         && op.work_id.starts_with(reserved_prefix))
       for (auto& x : data.list({.prefix = op.work_id}).rows) {
-        // Only an earlier version would delete it.
+        // The record does not count as left over, so only an earlier version
+        // would delete it. The code below plays that version.
         BOOST_TEST(fleet::leftovers(data.list(fleet::view_query())).empty());
         if (++probes > 1)
           continue;

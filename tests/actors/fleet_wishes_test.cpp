@@ -14,7 +14,8 @@ using namespace std::chrono_literals;
 using fleet::share_mode;
 
 struct fixture : test::fleet_world {
-  /// The result and the successor of the first unit.
+  /// Hands work over, and returns the result and the successor of the first
+  /// unit.
   std::string hand_over(const fleet::handover_request& request) {
     auto got = fleet::hand_over(admin, request, waiting).value().units.at(0);
     return to_string(got.result) + (got.to.empty() ? "" : " " + got.to);
@@ -282,7 +283,7 @@ BOOST_AUTO_TEST_CASE(a_pause_whose_writer_is_cut_off_outlives_sweeps) {
   script->filter = nullptr;
   advance(1h);
   BOOST_TEST(data.sweep({1s, true}).deleted == 0u);
-  // No store of any version sweeps what is finished.
+  // No version of any store sweeps a finished record.
   join("a");
   advance(3s);
   BOOST_TEST(

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Must terminate although it sends no exit message to its two LEASEs, one of
-// which still holds a lease.
+// This program must terminate although it sends no exit message to its two
+// LEASEs, one of which still holds a lease.
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/backend_actor.hpp"
 #include "leasehold/lease_actor.hpp"

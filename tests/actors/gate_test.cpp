@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Nothing of a worker begins after its window. A suspend closes the window
-// here: no message tells of that until the RENEWAL next looks at the clocks.
+// No handler of a worker begins after its window has closed. These tests close
+// the window by suspending the machine, which no message announces until the
+// RENEWAL next reads the clocks.
 #include "leasehold/runner.hpp"
 #include "leasehold/worker.hpp"
 
@@ -18,7 +19,7 @@ using on_message = std::function<void()>;
 
 using counting_actor = typed_actor<caf::result<std::int32_t>(std::int32_t)>;
 
-/// Does not monitor its HOLD.
+/// A worker that does not monitor its HOLD.
 template <class Base>
 class careless : public Base {
 public:
@@ -36,7 +37,7 @@ protected:
   }
 
 private:
-  // They hide members of CAF's.
+  // These members hide those of CAF's actors, which must not break the gate.
   [[maybe_unused]] int initialize = 0, resume = 0, consume = 0, cleanup = 0,
                        alive = 0;
 
@@ -118,7 +119,7 @@ struct fixture : test::pool_world {
     BOOST_TEST(to_string(code_of(out->failed)) == to_string(why));
   }
 
-  /// Never answers.
+  /// Returns an actor that never answers.
   caf::actor mute() {
     return spawn_fn([](caf::event_based_actor* me) -> caf::behavior {
       auto kept = std::make_shared<std::vector<caf::response_promise>>();

@@ -83,7 +83,8 @@ BOOST_AUTO_TEST_CASE(runners_leaders_and_entities_take_their_timing_from_it) {
   configured app{{"--leasehold.store=memory:", "--leasehold.grace=1ms",
                   "--leasehold.entity-idle=1ms"}};
   auto lease = *open_lease(app.sys);
-  // A worker that is stopped ignores that, and so takes all of its grace.
+  // The worker ignores a request to stop, and so uses up its whole grace
+  // period.
   auto ends_soon = [](auto start, bool is_stopped) {
     auto began = std::make_shared<std::promise<void>>();
     auto ended = std::make_shared<std::promise<void>>();

@@ -21,7 +21,7 @@ lease_options holder_a() {
 }
 
 struct fixture {
-  /// Calls `then`, and runs until it is asked to stop.
+  /// Returns a worker that calls `then`, and runs until it is asked to stop.
   static worker_factory work_after(const std::function<void()>& then) {
     return run_function([then](work_context& job) {
       then();
@@ -110,7 +110,7 @@ BOOST_AUTO_TEST_CASE(a_stop_token_ends_run_to_end) {
   options.work = work_after([&] { stop.request_stop(); });
   BOOST_TEST(run_to_end(sys, options, stop.get_token()).value().retired == 0u);
   check_saved_and_released();
-  // Also if that was before it began.
+  // A stop that was requested before the start works too.
   BOOST_TEST(static_cast<bool>(run_to_end(sys, options, stop.get_token())));
 }
 

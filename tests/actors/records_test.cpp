@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// The kinds of records: their names, their collisions, and their ends.
+// The kinds of records: their names, collisions between these, and when the
+// records are deleted.
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/lock_actor.hpp"
 #include "leasehold/vacuum.hpp"
@@ -31,7 +32,7 @@ struct fixture : test::fleet_world {
         });
   }
 
-  /// Leaves a record, which lapses unless it has an exit.
+  /// Creates a record. Without an exit mode, its lease is left to lapse.
   token put(const std::string& id, exit_mode exit, const char* state = "") {
     auto got = data.execute(std::vector{operation::acquire(id, "x", 5s)});
     auto tok = internal::token_access::make(id, "x", got.front().number, 0);

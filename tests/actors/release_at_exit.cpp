@@ -22,7 +22,7 @@ namespace {
 
 using source = backend::store_source;
 
-// Less than the minute that a wait for a release may take.
+// This is shorter than the minute that a wait for a release may take.
 constexpr unsigned most_seconds = 30;
 
 constexpr int short_outage = 4;
@@ -147,7 +147,8 @@ void with_a_static_lock(const source& real) {
   std::exit(0);
 }
 
-/// Releases need OpenSSL to the last. The URL is only parsed.
+/// Checks that OpenSSL is still usable during the last releases. The URL is
+/// only parsed.
 void with_tls(const source&) {
   (void)source::parse("rediss://127.0.0.1:1");
   if (auto* on_cleanup = dlsym(RTLD_DEFAULT, "OPENSSL_atexit"))
@@ -168,7 +169,7 @@ void in_an_observer(const source& real) {
   pause();
 }
 
-/// Runs `program` in a child, and looks at what it has left in the store.
+/// Runs `program` in a child process, and checks what it has left in the store.
 bool holds(const char* name, void (*program)(const source&), bool is_released) {
   test::temporary_folder folder;
   auto real = std::get<source>(

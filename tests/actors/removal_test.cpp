@@ -28,7 +28,8 @@ struct fixture : test::fleet_world {
         });
   }
 
-  /// With `is_large`, the roster has no room for "zz".
+  /// Returns a list of units. With `is_large`, it is too long for a member to
+  /// publish "zz".
   static names list_of(bool is_large, names more) {
     for (std::uint64_t i = 1; is_large && i < 200; ++i)
       more.push_back(internal::hex_digits(i * 0x9e3779b97f4a7c15) + "-x");

@@ -39,7 +39,7 @@ BOOST_AUTO_TEST_CASE(places_are_leases_and_go_to_waiters_in_order) {
     auto tok = calls[i]->result.value_or(grant{}).tok;
     BOOST_TEST(tok.work_id() == (i % 2 == 0 ? "db#1" : "db#2"));
     ask<confirmation>(a, release_request{tok, exit_mode::finished});
-    // It is free, and promised.
+    // The place is free, but reserved for the next waiter.
     BOOST_TEST(code_of(ask_error<grant>(
                  a, acquire_request{.work_id = "db", .places = 2}))
                == ec::lease_held);

@@ -17,7 +17,7 @@ using namespace std::chrono_literals;
 using plain = caf::event_based_actor;
 using names = std::vector<std::string>;
 
-/// As the store of an older node, or one of a user's own.
+/// Behaves like the store of an older node, or one that a user has written.
 struct older_store : backend::memory_store {
   std::vector<backend::outcome>
   execute(std::span<const backend::operation> ops) override {
@@ -50,7 +50,7 @@ struct fixture {
     return options;
   }
 
-  /// For a runner or a leader.
+  /// Returns the options for a runner or a leader.
   template <class Options>
   Options single(const lease_actor& lease) {
     Options options;
@@ -343,7 +343,7 @@ BOOST_AUTO_TEST_CASE(another_member_takes_over_from_a_worker_that_cannot_end) {
   options.lease = kit.lease("hung", {.ttl = 3s});
   options.progress_within = 5s;
   options.timing.grace = 1s;
-  // No message ends an inbox.
+  // An inbox serves as a stuck worker, because no message ends it.
   caf::strong_actor_ptr stuck;
   options.work = [&](caf::actor_system& sys, const assignment&) {
     stuck = internal::inbox::make(sys, [](auto&&...) {});

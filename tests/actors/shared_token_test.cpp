@@ -78,7 +78,8 @@ BOOST_AUTO_TEST_CASE(a_lease_that_would_be_forgotten_is_ended_and_named) {
   auto terms = std::make_shared<const lease_terms>(default_terms(options));
   auto renewal = spawn<internal::renewal>(store, lease.address(), options);
   auto end = watch(held[0].hold);
-  // Two leases under one name.
+  // Ask the RENEWAL to keep two leases under one HOLD, which breaks an
+  // invariant.
   for (auto& x : {held[0], held[1]})
     post_anon(renewal, keep{x.tok, held[0].hold, x.window, terms});
   run();

@@ -167,7 +167,8 @@ BOOST_AUTO_TEST_CASE(a_failure_in_an_outage_is_counted_but_delays_no_stop) {
 BOOST_AUTO_TEST_CASE(an_outage_does_not_cost_a_due_run_its_backoff) {
   next.fleet.schedule.emplace("* * * * *");
   next.timing.backoff = 30s;
-  advance(10s); // Past the first due time.
+  // This passes the first due time.
+  advance(10s);
   join("b");
   advance(3s);
   script->refuse = ec::unavailable;

@@ -43,7 +43,7 @@ struct fixture : test::fleet_world {
   }
 };
 
-/// Takes a step every 100 ms, whatever it is asked.
+/// A worker that takes a step every 100 ms, and ignores requests to stop.
 caf::behavior never_stop(caf::event_based_actor* self, const assignment&,
                          int* steps) {
   post(self, 0).send(caf::actor{self});

@@ -53,7 +53,8 @@ public:
 
 private:
   static void check(bool is_true, const char* what) {
-    // Boost.Test is slow to count millions of passes.
+    // BOOST_TEST is avoided, because counting millions of passed assertions is
+    // slow.
     if (!is_true)
       BOOST_FAIL(what);
   }
@@ -90,7 +91,8 @@ private:
       can.emplace_back([this] { answer_release(); });
   }
 
-  /// What a POOL or a user may want, by the POOL's outdated state.
+  /// Makes a random request of the POOL or a user, based on the POOL's state,
+  /// which may be out of date.
   void request() {
     auto how = one_of({stop_mode::drain, stop_mode::stop, stop_mode::now});
     if (dice_() % 40 == 0) {
@@ -160,7 +162,8 @@ private:
     check(state.stop <= step.state.stop, "a stop never gets less urgent");
     check(!step.state.yielded || step.state.has_grant(),
           "only a unit with a grant has yielded");
-    // A POOL that follows only repeats the moves of its SLOT.
+    // A `follow` event only repeats a transition of the SLOT, so it is not
+    // recorded.
     if (step.state.phase != state.phase
         && !std::holds_alternative<ev::follow>(event))
       moves_.emplace(state.phase, step.state.phase);
@@ -245,7 +248,7 @@ private:
   bool releasing_ = false;
 };
 
-/// From the first to the third column of the README's table.
+/// Reads the transitions from the first and third column of the README's table.
 std::set<move> documented_moves() {
   auto phases_in = [](const std::string& cell) {
     std::vector<phase> found;
@@ -278,7 +281,7 @@ BOOST_AUTO_TEST_CASE(random_walks_keep_the_invariants_and_match_the_readme) {
     BOOST_TEST_CONTEXT("seed " << seed) {
       walk{seed, moves, effects}.run(200);
     }
-  // All but `illegal`.
+  // The walks have produced every effect except `illegal`.
   BOOST_TEST(effects.size() == static_cast<std::size_t>(effect::announce_dead));
   BOOST_TEST((moves == documented_moves()));
 }

@@ -14,7 +14,8 @@ using namespace leasehold::app;
 using effect = worker_effect;
 using event = worker_event;
 
-/// A worker's surroundings. It knows the effects so far, but not the state.
+/// A model of a worker's surroundings. It knows the effects so far, but not the
+/// state.
 struct model {
   /// The events that can end the current step, apart from interrupts.
   std::vector<event> pending{event::exited, event::cut_off};
@@ -25,7 +26,7 @@ struct model {
   bool is_renewed = false;
   bool is_giving_up = false;
   bool is_finished = false;
-  /// A stop has overtaken a delayed poll, which still comes.
+  /// A stop has overtaken a delayed poll, whose result is still to come.
   bool has_stale_poll = false;
   bool has_delayed_poll = false;
 
@@ -66,7 +67,8 @@ struct model {
   void on_effect(effect x) {
     auto needs_child = x == effect::stop_child || x == effect::kill_child
                        || x == effect::enforce_window;
-    // Above all, the lease is neither given up nor reported on while it lives.
+    // Above all, the lease is neither given up nor reported on while the child
+    // lives.
     BOOST_TEST_REQUIRE((x == effect::none || needs_child == has_child));
     switch (x) {
       case effect::check:

@@ -69,7 +69,8 @@ class Busy(fleets.FleetTest):
                               "-s", url or self.world.url, "--", "true")
 
     def await_outage(self, words, url=None, *options):
-        """On a slow machine a call may time out before it is refused."""
+        """Repeats a call until it fails with `words`. On a slow machine, it
+        may time out before it is refused."""
         said = []
 
         def is_refused():
@@ -100,7 +101,7 @@ class Busy(fleets.FleetTest):
 
 
 class RedisLink:
-    """For commands whose answer is one line."""
+    """A minimal Redis client, for commands whose answer is one line."""
 
     def __init__(self, test):
         with socket.socket(socket.AF_UNIX) as link:
@@ -126,7 +127,7 @@ class RedisLink:
 
 
 class AnyRedis(Busy):
-    """Also for Sentinel and Cluster."""
+    """The cases that apply to a single server, to Sentinel and to Cluster."""
 
     server = "LEASEHOLD_TEST_REDIS"
 
@@ -188,7 +189,8 @@ class Postgres(Busy):
         self.call_during_restart()
 
     def test_a_full_server_that_insists_on_tls_is_unavailable(self):
-        """It has room when libpq comes again without TLS; a mock times it."""
+        """The server has room again just when libpq retries without TLS. A
+        mock server provides that timing."""
         output_of(TESTS / "support/certificates", self.world.folder)
         tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         tls.load_cert_chain(self.world.path("server.pem"),
@@ -300,12 +302,13 @@ class ThroughSoci:
 
 
 class SociPostgres(ThroughSoci, Postgres):
-    #: It names a URL of its own.
+    #: That case is skipped, because it builds its own URL.
     test_a_full_server_that_insists_on_tls_is_unavailable = None
 
 
 class SociMysql(ThroughSoci, Mysql):
-    #: The SOCI store prepares none.
+    #: That case is skipped, because the SOCI store keeps no prepared
+    #: statements.
     test_a_large_checkpoint_outlasts_a_lack_of_prepared_statements = None
 
 

@@ -45,12 +45,13 @@ void check_says(const std::string& text, std::string_view part) {
 }
 
 struct fixture : backend_fixture<subject> {
-  /// By a process that has not seen the lease before, as `lock -n` is.
+  /// Acquires from a process that has not seen the lease before, as `lock -n`
+  /// does.
   ec newcomer_claims(const std::string& work_id) {
     return run(*world.open(), operation::acquire(work_id, "bob", 1h)).code;
   }
 
-  /// As if the writer's clock had been behind by so much.
+  /// Changes a record as if its writer's clock had been `behind` by so much.
   void misdate(const std::string& work_id, duration behind) {
     world.rewrite({work_id},
                   [&](auto& x) { subject::backdate(x.rec, behind); });
@@ -104,7 +105,7 @@ BOOST_AUTO_TEST_CASE(newcomers_take_over_by_the_timer_whatever_the_date) {
   }
 }
 
-// Each election starts all timers anew.
+// Each leader election of etcd restarts all its timers.
 BOOST_AUTO_TEST_CASE(a_waiter_takes_over_although_the_timer_never_ends) {
   take("long", "ann", 1h);
   take("job", "ann", 500ms);
@@ -157,12 +158,13 @@ BOOST_AUTO_TEST_SUITE_END()
 BOOST_FIXTURE_TEST_SUITE(etcd_fault_suite, fixture)
 
 BOOST_AUTO_TEST_CASE(a_host_of_another_cluster_is_named_and_not_used) {
-  // It lives until its output is closed.
+  // The other cluster runs until its output is closed.
   auto line = "'" + db.script + "' run sh -c 'yes ${LEASEHOLD_TEST_ETCD#*@}'";
   const std::shared_ptr<FILE> other{::popen(line.c_str(), "r"), ::pclose};
   std::array<char, 64> address{};
   BOOST_TEST_REQUIRE(std::fscanf(other.get(), "%63s", address.data()) == 1);
-  // etcd does not answer to a token that is younger than its own last write.
+  // Write first, because etcd does not answer a request whose auth token is
+  // newer than its own last write.
   for (int i = 0; i < 20; ++i)
     take("earlier/" + std::to_string(i));
   auto url = db.url_on(proxy.port());
@@ -176,7 +178,8 @@ BOOST_AUTO_TEST_CASE(a_host_of_another_cluster_is_named_and_not_used) {
 BOOST_AUTO_TEST_CASE(a_lost_reply_is_unknown_and_the_repeat_tells_the_truth) {
   for (auto& x : test::write_samples(*st, "job/")) {
     BOOST_TEST_CONTEXT(x.name) {
-      // Cuts later and later: in the read, at the timer, and in the write.
+      // Cut the connection later each time: during the read, at the timer, and
+      // during the write.
       auto got = ec::unavailable;
       for (std::size_t bytes = 1; got == ec::unavailable; bytes += 12) {
         BOOST_TEST_REQUIRE(!x.applied());
@@ -380,7 +383,8 @@ BOOST_AUTO_TEST_CASE(a_cluster_that_is_behind_what_we_have_seen_is_refused) {
   st = make_store(known);
   auto tok = take("job", "ann", 1h);
   known->seen_revision.note(known->seen_revision.get() * 1000);
-  // Like a reply that another session's has overtaken.
+  // The running session goes on, since this looks like a reply that another
+  // session's has overtaken. Only a new session refuses the cluster.
   BOOST_TEST(renew(tok) == ec::none);
   check_says(make_store(known)->list({}).detail, "restored");
 }

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// The fast paths of claims on PostgreSQL, held against the general statement.
+// Compares the fast paths for claims on PostgreSQL with the general statement.
 #include "support/postgres.hpp"
 
 #include <chrono>
@@ -42,7 +42,7 @@ struct claims_fixture {
       BOOST_TEST_REQUIRE(got.ok(), got.detail);
   }
 
-  /// The next claims of `session` try the fast path.
+  /// Makes the next claims of `session` try the fast path.
   void warm_up() {
     for (int i = 0; i < 2; ++i)
       run_once("warm", exit_mode::finished);
@@ -54,7 +54,8 @@ struct claims_fixture {
              + to + "\"}')).* from claims c where work_id = '" + from + "'");
   }
 
-  /// All columns, with the token and the time of the claim as the origin.
+  /// Returns all columns of a record, relative to the token and the time of its
+  /// claim.
   std::string record(const std::string& work_id) {
     return side.run(
       "select (to_jsonb(c) - '{work_id, fencing_token, grant_token, "
@@ -95,8 +96,8 @@ BOOST_FIXTURE_TEST_SUITE(postgres_claims_suite, claims_fixture)
 
 BOOST_AUTO_TEST_CASE(all_paths_write_the_same_record) {
   using enum exit_mode;
-  // As it was released by this version, by those of formats 2 and 1; and
-  // lapsed.
+  // The record as this version releases it, as formats 2 and 1 do, and with a
+  // lapsed lease.
   for (std::string edit :
        {"exit_mode = exit_mode", "run_note_token = 1",
         "exit_token = 1, success_began_at = null, success_ended_at = null",

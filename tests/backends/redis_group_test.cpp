@@ -245,7 +245,7 @@ BOOST_AUTO_TEST_CASE(a_key_of_another_program_is_found) {
   SAYS(st->list({}).detail, stem + "lease:theirs");
 }
 
-// As docs/reference/redis.md has it.
+// The permissions are those that docs/reference/redis.md lists.
 BOOST_AUTO_TEST_CASE(a_user_needs_no_more_than_the_manual_says) {
   auto grant = [](const std::string& rules) {
     for (int n = 0; n < (has_sentinels() ? 3 : 6); ++n)
@@ -389,7 +389,7 @@ BOOST_AUTO_TEST_CASE(tls_verifies_both_sides, *only_if(has_tls)) {
   SAYS(problem(before("&ssl-ca").erase(5, 1)), "write rediss://");
   auto stranger = source(replace_all(url, "/client.", "/other/client."));
   SAYS(stranger.check_schema().detail, "ssl-cert");
-  // Files that are replaced count from the next connection on.
+  // Replaced certificate files take effect with the next connection.
   for (auto* file : {"/client.pem", "/client.key"}) {
     fs::copy_file(folder() + file, other + "/new");
     fs::rename(other + "/new", other + file);
@@ -398,7 +398,7 @@ BOOST_AUTO_TEST_CASE(tls_verifies_both_sides, *only_if(has_tls)) {
 }
 
 BOOST_AUTO_TEST_CASE(a_frozen_primary_is_left_long_before_the_time_limit) {
-  // In a cluster it is also the only host that the URL names.
+  // In a cluster, the primary is also the only host that the URL names.
   st = source(has_sentinels() ? redis_url() : url_of(primary()), 5min).open();
   auto tok = take(*st, "job");
   BOOST_TEST(run(*st, operation::checkpoint(tok, 1h, "half")).ok());
@@ -412,7 +412,8 @@ BOOST_AUTO_TEST_CASE(a_frozen_primary_is_left_long_before_the_time_limit) {
   group("promote");
   BOOST_TEST((caught.wait_for(60s) == std::future_status::ready));
   caught.get();
-  // Silence alone would take 20 s.
+  // The limit of 15 s is below the 20 s after which silence alone would be
+  // noticed.
   eventually([&] { return heard.gaps > 1; }, 15s);
   BOOST_TEST(insist(*st, operation::read(tok)).previous.state.value_or("")
              == "half");
@@ -430,7 +431,8 @@ BOOST_AUTO_TEST_CASE(a_primary_that_is_replaced_while_it_runs_is_left) {
   side_connection side;
   side.run({"SET", stem + "last", ""});
   BOOST_TEST(side.run({"WAIT", "2", "60000"}) == "2");
-  // Sentinels cannot demote it, as if it were cut off from them.
+  // Keep the Sentinels from demoting the old primary, as if it were cut off
+  // from them.
   side.run({"ACL", "SETUSER", "default", "-slaveof", "-replicaof"});
   group("promote");
   int count = 0;

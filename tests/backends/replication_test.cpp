@@ -29,7 +29,8 @@ struct fixture {
     return soci::session{test::parameters_for(server.url, "admin")};
   }
 
-  /// `committed` leaves what an attempt does whose wait was cut off.
+  /// Opens the stores. `committed` does not wait for the replica, and so leaves
+  /// the same records as an attempt whose wait was cut off.
   void open(const std::string& parameters) {
     auto url = is_soci
                  ? server.url_on(server.port()) + ' ' + parameters.substr(1)
@@ -48,7 +49,7 @@ struct fixture {
     return internal::token_access::make(op.work_id, "ann", got.number, 0);
   }
 
-  /// Whether all of them wait for the replica.
+  /// Whether all these operations wait for the replica.
   bool wait(const std::vector<operation>& ops) const {
     auto admin = connect();
     auto log_size = [&] {
@@ -57,7 +58,8 @@ struct fixture {
       admin << "show binary logs", soci::into(name), soci::into(size);
       return size;
     };
-    // Those servers wait for whatever they log.
+    // MariaDB and MySQL wait for whatever they write to the binary log, so its
+    // size shows the wait.
     auto before = is_postgres ? "" : log_size();
     auto answers
       = std::async(std::launch::async, [&] { return confirmed->execute(ops); });

@@ -60,7 +60,7 @@ struct fixture {
     BOOST_TEST_REQUIRE(std::system(line.c_str()) == 0, command);
   }
 
-  /// Knows no earlier token, like a new process.
+  /// Opens a source that knows no earlier token, like a new process.
   static store_source source(const std::string& url) {
     store_options options;
     options.timeout = 60s;
@@ -79,7 +79,7 @@ struct fixture {
     return got;
   }
 
-  /// A lease that has lapsed at once.
+  /// Takes a lease that lapses at once.
   static token take(const std::string& url, const std::string& work_id) {
     auto got = run(url, operation::acquire(work_id, "ann", -1s));
     if (url.ends_with("tokens=clock"))
@@ -109,7 +109,8 @@ BOOST_AUTO_TEST_CASE(no_token_repeats_after_a_whole_backup_is_restored) {
   auto rows = st->list({}).rows;
   BOOST_TEST_REQUIRE(rows.size() == 1u);
   BOOST_TEST(rows[0].number == saved);
-  // There the promise is for backups that are at least a second old.
+  // On PostgreSQL, the guarantee covers only backups that are at least a second
+  // old.
   if (url.starts_with("postgres"))
     std::this_thread::sleep_for(1s);
   BOOST_TEST(source(url).check_schema().detail == "");

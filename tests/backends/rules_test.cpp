@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a store of one's own relies on, beyond the conformance suite.
+// The rules that a user's own store relies on, beyond the conformance suite.
 #include "leasehold/backend/rules.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -14,7 +14,7 @@ using namespace std::string_literals;
 
 namespace {
 
-// The stored form is a promise: never change this.
+// These bytes are a released storage format, so they must never change.
 const std::string& released_bytes() {
   static const auto bytes
     = "LH13:ann1:72:-21:32:902:102:203:a\0:1:11:43:bob1:01:56:host:11:01:41:6"

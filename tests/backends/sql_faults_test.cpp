@@ -28,7 +28,7 @@ outcome acquire(store& st, const std::string& work_id) {
   return ask(st, operation::acquire(work_id, "bob", 1h));
 }
 
-/// Makes a lease that is free again.
+/// Acquires and releases a lease.
 std::int64_t use(store& st, const std::string& work_id) {
   auto tok = take_lease(st, work_id);
   BOOST_TEST_REQUIRE(
@@ -37,7 +37,7 @@ std::int64_t use(store& st, const std::string& work_id) {
 }
 
 struct fixture : test::sql_server {
-  /// As a new process does at its start.
+  /// Checks the schema and opens the store, as a new process does at its start.
   store_ptr start() const {
     auto src = source();
     BOOST_TEST_REQUIRE(src.prepare_schema(schema_policy::check).detail == "");
@@ -69,7 +69,7 @@ BOOST_AUTO_TEST_CASE(a_row_that_stays_locked_harms_no_other) {
     BOOST_TEST(results[1].code == ec::unavailable);
     BOOST_TEST(results[2].code == ec::none, results[2].detail);
   }
-  // Nothing that only reads waits for it.
+  // Operations that only read do not wait for the locked record.
   BOOST_TEST(acquire(*st, "b").code == ec::lease_held);
   auto read = renewals[1];
   read.kind = op_kind::read;
@@ -188,7 +188,7 @@ BOOST_AUTO_TEST_CASE(a_wrong_password_is_no_outage) {
 
 BOOST_AUTO_TEST_SUITE_END()
 
-// These need an administrator of PostgreSQL or MySQL.
+// These cases need an administrator's login to PostgreSQL or MySQL.
 BOOST_FIXTURE_TEST_SUITE(sql_server_suite, fixture)
 
 BOOST_AUTO_TEST_CASE(a_session_that_was_cut_while_idle_heals_unnoticed) {

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Holds the files in backends/sql against the statements that the stores
+// Compares the files in backends/sql with the statements that the stores
 // render. With LEASEHOLD_WRITE_SQL=1 in the environment it writes them instead.
 #include "leasehold/postgres/postgres_statements.hpp"
 #include "leasehold/support/text.hpp"
@@ -52,7 +52,7 @@ std::string for_client(dialect kind, const std::string& call,
   return sql + ";\n";
 }
 
-/// Turns a template into the file for people.
+/// Turns a template into the SQL file that users read.
 class file_writer {
 public:
   file_writer(dialect kind, const std::string& file)

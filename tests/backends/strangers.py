@@ -44,7 +44,7 @@ def get(host, path):
 
 class Strangers(fleets.FleetTest):
     def create_table(self):
-        """These stores have none."""
+        """Redis and etcd have no table to create."""
         os.chdir(self.world.folder)
 
     def serve(self, *words):
@@ -147,7 +147,8 @@ class Etcd(Strangers):
         self.hold()
         self.call("list", code=78)
         server.send_signal(signal.SIGSTOP)
-        time.sleep(4)  # longer than a call waits for a member
+        # This is longer than a call waits for one member of the cluster.
+        time.sleep(4)
         server.send_signal(signal.SIGCONT)
         self.await_checkpoints(3)
 
@@ -168,7 +169,8 @@ class Etcd(Strangers):
                        f"etcd://127.0.0.1:{door.getsockname()[1]}")
             with door.accept()[0] as caller:
                 caller.recv(9999)
-                # Empty settings, and the headers of stream 1.
+                # These HTTP/2 frames are empty settings, and the headers of
+                # stream 1.
                 caller.sendall(bytes.fromhex(
                     "000000040000000000 000005010500000001 0803") + b"502")
                 self.await_text("list", 'HTTP status "502"')

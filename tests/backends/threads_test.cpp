@@ -87,7 +87,8 @@ BOOST_AUTO_TEST_CASE(a_fork_waits_for_the_end_of_no_fork_scopes) {
     no_fork scope;
     is_inside = true;
     is_inside.notify_one();
-    // It sleeps in the fork, or else when it joins this thread.
+    // Wait until the main thread sleeps: in the fork, or else when it joins
+    // this thread.
     while (!is_forking || !is_main_thread_asleep())
       std::this_thread::sleep_for(1ms);
     no_fork nested;
@@ -98,7 +99,8 @@ BOOST_AUTO_TEST_CASE(a_fork_waits_for_the_end_of_no_fork_scopes) {
   auto child = ::fork();
   if (child == 0) {
     no_fork usable;
-    // Not an exit, at which sanitizers would miss the other thread.
+    // The child ends with exec, because at an exit sanitizers would report the
+    // missing thread.
     ::execlp(is_inside ? "false" : "true", "child", nullptr);
     ::_exit(2);
   }

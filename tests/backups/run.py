@@ -51,7 +51,7 @@ class Postgres(Scene):
     has_routines = True
 
     def create(self, admin):
-        """An empty database, and the roles of the guides."""
+        """Creates an empty database, and the roles of the guides."""
         psql(admin, """set client_min_messages = warning;
             drop database if exists leases with (force);
             drop role if exists leasehold, pool;"""
@@ -96,7 +96,8 @@ class Postgres(Scene):
         self.play()
 
     def second_server(self):
-        """Returns its superuser's URL. It ends with its input."""
+        """Starts another server, which ends with its input. Returns the URL of
+        its superuser."""
         process = self.enterContext(subprocess.Popen(
             [setting("POSTGRES_SERVER"), "run", "sh", "-c",
              'echo "$LEASEHOLD_TEST_POSTGRES_ADMIN"; cat'],
@@ -234,7 +235,7 @@ class Redis(Scene):
         self.reader.addresses |= {"db.internal": f"127.0.0.1 -p {url.port}",
                                   "/var/lib/redis": setting("REDIS_FOLDER")}
         self.export(REDISCLI_AUTH=url.password)
-        # Or the backup first waits five seconds for other replicas.
+        # Without this, the backup first waits five seconds for other replicas.
         self.reader.type(f"redis-cli -h 127.0.0.1 -p {url.port} "
                          "config set repl-diskless-sync-delay 0")
         self.use(setting("REDIS"))

@@ -15,16 +15,19 @@ from pathlib import Path
 import worlds
 from readers import Reader, blocks_in, text_of
 
-#: Each has a process of its own, whose holder ID is the same.
+#: Each unit has a process of its own, whose holder ID is the unit's name.
 UNITS = "a", "b"
 ALARM = "leasehold.entity/session#alarm:17"
 
-#: No tool can write this into a pipe that nobody reads.
+#: This state is so large that a backup tool blocks on a pipe that nobody
+#: reads.
 LARGE_STATE = random.Random(1).randbytes(400_000)
-#: More than the definitions that precede the rows in a dump.
+#: This is more than the size of the definitions that precede the rows in a
+#: dump.
 HEAD_BYTES = 32_000
 
-#: Notes its token with each checkpoint that the store has confirmed.
+#: A job that notes its token with each checkpoint that the store has
+#: confirmed.
 COUNT = """n=$(cat "${LEASEHOLD_STATE:-/dev/null}")
 while n=$((n + 1)); echo $n | leasehold checkpoint put; do
   echo "$LEASEHOLD_TOKEN $n" >>"$OUT/$LEASEHOLD_WORK_ID.steps"
@@ -41,7 +44,8 @@ def sections():
 
 
 class Scene(unittest.TestCase):
-    """A subclass has a section, with a block for backup and for restore."""
+    """Each subclass names a section of the guide, with one block for the
+    backup and one for the restore."""
 
     section = ""
     #: The programs that the section needs, and their packages.
@@ -56,7 +60,7 @@ class Scene(unittest.TestCase):
         self.addCleanup(self.reader.shell.stdin.close)
         self.export(LEASEHOLD_TIMEOUT="1m")
         self.fleet = []
-        #: No token so far is higher.
+        #: The highest token seen so far.
         self.highest = 0
 
     def export(self, **variables):
@@ -64,7 +68,7 @@ class Scene(unittest.TestCase):
             self.reader.type(f"export {name}={shlex.quote(str(value))}")
 
     def use(self, owner, worker=None):
-        """The URLs for the operator, and for everything else."""
+        """Sets the store's URL for the operator, and that for the workers."""
         self.export(LEASEHOLD_STORE=owner)
         self.world.url = worker or owner
 
@@ -103,7 +107,7 @@ class Scene(unittest.TestCase):
                         lambda: "\n".join(x.told() for x in self.fleet))
 
     def await_work(self):
-        """Until checkpoints and renewals that have begun after now succeed."""
+        """Waits until new checkpoints and renewals succeed."""
         def counts():
             return ([len(self.steps(x)) for x in UNITS]
                     + [len(x.having("renewed")) for x in self.fleet])
@@ -129,7 +133,7 @@ class Scene(unittest.TestCase):
         self.highest = max(tokens)
 
     def draw_tokens(self):
-        """Neither of them leaves a record."""
+        """Gets new tokens from two commands that leave no record."""
         for words in ("lock", "deploy"), ("run", "deleted"):
             self.expect_new(int(
                 self.call(*words, "--", "printenv", "LEASEHOLD_TOKEN")))
@@ -148,8 +152,8 @@ class Scene(unittest.TestCase):
         self.draw_tokens()
 
     def expect_records(self, least, most):
-        """What `fill` has made, and the fleet's checkpoints in these bounds.
-        Returns the latter."""
+        """Checks the records that `fill` has made, and that the fleet's
+        checkpoints are within these bounds. Returns those checkpoints."""
         found = self.records()
         for work, record in self.kept.items():
             for field in "token", "state":
@@ -159,16 +163,17 @@ class Scene(unittest.TestCase):
         self.call("run", "paused-1", "--", "true", code=80)
         counts = {x: int(base64.b64decode(found[x]["state"])) for x in UNITS}
         for unit, count in counts.items():
-            # The store may have one that the command has not noted.
+            # The store may have one more checkpoint than the command has
+            # noted.
             self.assertIn(count, range(least[unit], most[unit] + 2), unit)
             if found[unit].get("held"):
-                # In the place of waiting for the ttl.
+                # Break the lease instead of waiting for its ttl.
                 self.call("break", unit, "--yes", "--reason", "restored",
                           "--expect-token", str(found[unit]["token"]))
         return counts
 
     def resume(self, least, most):
-        # First, so that nothing else can have advanced the counter.
+        # This comes first, so that nothing else can have advanced the counter.
         self.draw_tokens()
         counts = self.expect_records(least, most)
         self.start_fleet()
@@ -178,15 +183,17 @@ class Scene(unittest.TestCase):
     # -- the guide ------------------------------------------------------------
 
     def back_up(self):
-        """A tool that can write to a pipe is held up amid the rows, as by a
-        large database, until the fleet has shown that it still works."""
+        """Runs the backup. A tool that can write to a pipe is stalled amid the
+        rows, as a large database would stall it, until the fleet has shown
+        that it still works."""
         block, _ = sections()[self.section]
         if not self.stream:
             self.reader.follow(block)
             return
         path = Path(self.world.path(self.stream))
         os.mkfifo(path)
-        # A writer of our own lets the reader open it, and end, in any case.
+        # With a writer of our own, the reader can open the FIFO and reach its
+        # end even if the tool fails.
         writer = os.open(path, os.O_RDWR)
         fcntl.fcntl(writer, fcntl.F_SETPIPE_SZ, HEAD_BYTES)
         with ThreadPoolExecutor() as threads, path.open("rb") as pipe:
@@ -209,7 +216,7 @@ class Scene(unittest.TestCase):
         self.reader.follow(block)
 
     def check_database(self):
-        """For what only one database has."""
+        """A subclass adds the checks that apply only to its database."""
 
     def play(self):
         """Backs up beside the fleet, and restores that backup twice."""

@@ -26,7 +26,8 @@ from pathlib import Path
 POSTGRES = Path(__file__).resolve().parents[1] / "support/postgres_server"
 NAMES = "abc"
 SHARDS = 64
-#: Each is a bridge in the namespace of this script, which has the address 1.
+#: Each network is a bridge in the namespace of this script, whose own address
+#: in it ends in 1.
 NETWORKS = {"store": "192.0.2.", "peers": "198.51.100."}
 
 
@@ -132,7 +133,7 @@ def moves(fleet, how):
         fleet.stop(name)
         fleet.serve(name)
         fleet.await_shares(NAMES)
-    # For an entity, the program names its shard.
+    # `handover` refuses an entity, and names its shard instead.
     hint = subprocess.run([how.leasehold, "handover", "list:17"], text=True,
                           capture_output=True).stderr
     if "list#52" not in hint:
@@ -206,7 +207,8 @@ def faults(fleet, how):
     for kind in kinds * (20 if how.full else 1):
         wait_until("a shard is held", fleet.holders)
         victim = dice.choice(sorted(fleet.holders().values()) or NAMES)
-        # Shorter and longer than the ttl, and than TCP's patience.
+        # The durations are both shorter and longer than the ttl and than TCP's
+        # timeouts.
         strike(fleet, kind, victim,
                dice.choice([0.5, 1, 2.5, 3, 6]) if how.full else 2.5)
         time.sleep(dice.random())

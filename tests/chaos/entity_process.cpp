@@ -38,7 +38,7 @@ caf::behavior lister(caf::event_based_actor* self, const assignment& job) {
             auto reply = apply_request(state, id);
             return store_then(self, job, state, reply);
           },
-          // Other entities of the type only have an alarm, and its time as
+          // Other entities of the type only set an alarm, and store its time as
           // their state.
           [=](std::int32_t delay_ms) {
             *due = set_entity_alarm(job, delay_ms * 1ms);
@@ -81,7 +81,7 @@ public:
     send_call(entity(region_, id), answers_, index);
   }
 
-  /// Keeps its rate, whether or not there are answers.
+  /// Sends at a constant rate, whether or not answers come.
   void send_until(const std::stop_token& stop, std::int64_t rate,
                   std::uint64_t entities) {
     auto dice = seeded_random(1);
@@ -143,7 +143,7 @@ public:
 
 private:
   region_actor region_;
-  /// The timeout, and what a busy machine may add.
+  /// The timeout of a request, plus an allowance for a busy machine.
   duration limit_;
   bool must_succeed_;
   std::mutex mtx_;

@@ -5,9 +5,10 @@
     tests/support/postgres_group run tests/chaos/failover.py [OPTION...]
 
 A holder keeps leases and stores checkpoints, a rival waits for all of them,
-and a few more change hands all the time. Meanwhile the store is hurt and
-mended (see group.py). In the end the holder is frozen, and the rival must get
-each lease with its last checkpoint, but not before the holder's window ends.
+and a few more change hands all the time. Meanwhile the store is damaged and
+repaired (see group.py). In the end the holder is frozen, and the rival must
+get each lease with its last checkpoint, but not before the holder's window
+ends.
 
 The time without service is the longest in which no checkpoint of a kept lease
 was acknowledged, from one fault to the next.
@@ -89,7 +90,7 @@ class Process:
         return sum(x.startswith("kept/") for x in self.held)
 
     def last(self, what: str) -> int:
-        """When that last happened, or 0."""
+        """When the event `what` last happened, or 0."""
         return next((x.at for x in reversed(self.events) if x.what == what), 0)
 
 
@@ -99,7 +100,8 @@ class Scene:
         self.folder = folder
         self.group = Group()
         self.processes: list[Process] = []
-        # The verb, when it began, and when the next one could begin.
+        # For each fault: its verb, when it began, and when the next one could
+        # begin.
         self.faults: list[tuple[str, int, int]] = []
 
     def start(self, name: str, shift: str) -> Process:
@@ -152,7 +154,8 @@ class Scene:
             for verb in itertools.islice(verbs, self.options.count):
                 self.fail_over(verb)
             self.freeze(holder, rival)
-            # Later events of one may be read without those of the other.
+            # Events after this time are incomplete, since one process's may be
+            # read without the other's.
             end = now_us()
             self.wait_until("both went on", lambda: all(
                 x.last("stored") > end for x in self.processes))
@@ -179,7 +182,7 @@ def double_holds(events: list[Event]) -> list[Event]:
 
 
 def lost_checkpoints(events: list[Event]) -> list[Event]:
-    """Those after which somebody found an earlier state."""
+    """The checkpoints after which a later holder found an earlier state."""
     stored: dict[str, list[Event]] = collections.defaultdict(list)
     result = []
     for x in events:

@@ -24,10 +24,11 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// Between two checkpoints of kept units: how exactly an outage is measured.
+/// The time between two checkpoints of kept units, and so the precision with
+/// which an outage is measured.
 constexpr auto pace = 25ms;
 
-/// Before an acquire or a release is tried again.
+/// The pause before an acquire or a release is tried again.
 constexpr auto rest = 200ms;
 
 struct unit {
@@ -52,7 +53,8 @@ void print(window_time at, std::string_view event, const token& tok,
             << tok.number() << ' ' << count << std::endl;
 }
 
-/// What arrives after the end of its window says nothing about the present.
+/// Prints an event only while the window is open, since a later reply may
+/// describe a lease that has moved on.
 void print_if_held(std::string_view event, const grant& got,
                    const prior& found) {
   if (auto at = shared_time(); got.window->held())

@@ -14,6 +14,6 @@ leasehold_add_component(conformance
   BASE "${base}"
   HEADERS ${headers}
   PUBLIC leasehold::backends Boost::unit_test_framework)
-# The suites are fragments.
+# The suites are fragments, which do not compile by themselves.
 set_target_properties(leasehold_conformance PROPERTIES
   VERIFY_INTERFACE_HEADER_SETS OFF)

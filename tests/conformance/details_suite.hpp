@@ -99,7 +99,7 @@ BOOST_AUTO_TEST_CASE(a_refusal_says_when_it_is_due_and_writes_nothing) {
 BOOST_AUTO_TEST_CASE(a_success_far_in_the_future_holds_nothing_back) {
   end_run(acquire_if({}));
   pass(-2h);
-  // Not every subject can move its time back.
+  // Not every store under test can set its clock back.
   if (details_of("job").success_ended_us <= st->list({}).now_us)
     return;
   BOOST_TEST(acquire_if({.since_end = 2h}).code == ec::not_due);
@@ -127,7 +127,7 @@ BOOST_AUTO_TEST_CASE(an_acquire_that_skips_retired_work_changes_nothing) {
     skip.due = rule;
     auto got = run(skip);
 #ifndef LEASEHOLD_BUILT_IN_STORES
-    // A store may ignore the condition.
+    // A user's own store may ignore the condition.
     if (got.ok())
       return;
 #endif

@@ -71,7 +71,7 @@ BOOST_AUTO_TEST_CASE(a_lapsed_run_ends_at_its_expiry) {
   auto lapsed = history_of("job").front();
   BOOST_TEST(std::abs(lapsed.ended_us - lapsed.began_us - 10'000'000) <= 1000);
   BOOST_TEST(lapsed.seen_us == lapsed.began_us);
-  // To break it now changes nothing about that.
+  // Breaking the lease after it has lapsed does not change its history.
   BOOST_TEST(fence(token_of("job", "ann", granted)) == ec::none);
   take("job", "bob");
   BOOST_TEST((history_of("job").back() == lapsed));
@@ -109,7 +109,7 @@ BOOST_AUTO_TEST_CASE(a_note_does_not_change_a_release_or_a_break) {
   auto op = operation::fence(broken, 5s);
   op.note = encode_note({.by = "eve", .reason = "stuck"});
   auto fenced_us = run(op).now_us;
-  // As `break` ends the wait for the holder.
+  // This is how `leasehold break` ends its wait for the holder.
   BOOST_TEST(fence(with_number(broken, row_of("job")->number)) == ec::none);
   BOOST_TEST(annotate(broken, lost) == ec::none);
   BOOST_TEST(endings_of("job") == "broken succeeded");

@@ -10,7 +10,8 @@
 using namespace leasehold;
 using namespace leasehold::conformance;
 
-/// Its dialect adds an offset from a table to the server's clock.
+/// The dialect of this store adds an offset from a table to the server's clock,
+/// so that tests can move time.
 struct soci_subject {
   static constexpr bool exact_time = false;
 
@@ -19,7 +20,7 @@ struct soci_subject {
     shifted.now.insert(shifted.now.find(' '),
                        " (select x from " + clock + ") +");
     shifted.may_be_local = false;
-    // So that records with a history take several rows too.
+    // Small pieces make records with a history take several rows too.
     if (test::soci_test_table::is_file())
       shifted.piece = 400;
     run("create table " + clock + " (x bigint)");

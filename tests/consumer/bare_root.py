@@ -71,7 +71,7 @@ class BareRoot:
 
     @contextlib.contextmanager
     def booted(self):
-        """Without a network."""
+        """Boots the system, without a network."""
         machine = subprocess.Popen(
             [*self.spawn, "--boot", "--private-network", "--console=passive"],
             stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL)

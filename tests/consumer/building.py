@@ -55,7 +55,7 @@ def copy_sources(to):
 
 
 def commit_sources(to):
-    """The same as a repository, with the branch `tested`."""
+    """Copies the sources into a new repository, with the branch `tested`."""
     copy_sources(to)
     for words in ("init -q -b tested", "add .", "commit -q -m all"):
         run("git", "-C", to, "-c", "user.name=test", "-c", "gc.auto=0", "-c",
@@ -77,7 +77,7 @@ QUICKSTART_LINES = lines_of(
 C_EXAMPLE = ROOT / "examples/c"
 C_OUTPUT = (C_EXAMPLE / "expected.txt").read_text()
 
-#: Prints "kept".
+#: A Python script that prints "kept".
 USE_PYTHON = """\
 import leasehold
 with leasehold.open("sqlite:python.db").hold("w") as job:
@@ -105,7 +105,8 @@ class BuildTest(unittest.TestCase):
 
     @classmethod
     def install(cls):
-        # Nothing in it may depend on where it was installed.
+        # The installation is moved, since nothing in it may depend on where it
+        # was installed.
         run("cmake", "--install", BUILD, "--prefix", cls.work / "first")
         (cls.work / "first").rename(cls.prefix)
 

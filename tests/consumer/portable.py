@@ -12,7 +12,7 @@ from building import BUILD, ROOT, BuildTest, run
 SERVERS = ROOT / "build/servers"
 SUPPORT = ROOT / "tests/support"
 
-#: Where each system keeps its authorities.
+#: Where each system keeps its CA certificates.
 AUTHORITIES = {"glibc-2.34": "etc/pki/tls/certs/ca-bundle.crt",
                "bookworm": "etc/ssl/certs/ca-certificates.crt",
                "trixie": "etc/ssl/certs/ca-certificates.crt"}
@@ -38,7 +38,7 @@ def mapped(maps, name):
 
 
 def make_old_root(root):
-    """Has glibc 2.34 and a few tools, but no other library."""
+    """Makes a root with glibc 2.34 and a few tools, but no other library."""
     sysroot, = SERVERS.glob("old-glibc/*/sysroot")
     shutil.copytree(sysroot / "lib64", root / "lib64")
     for name in "bin", "dev", "proc", "tmp":
@@ -74,7 +74,8 @@ class PortableTest(BuildTest):
             run("install", "-D", cls.keys / "ca.pem", root / file)
 
     def run_in(self, system, script, *wrapper):
-        """As an unknown user, in an empty folder and an own network."""
+        """Runs a script as an unknown user, in an empty folder and a private
+        network."""
         enter = """cd "$0" && mount -t proc proc proc && mount -B /dev dev &&
             chroot --userspec=4711:4711 . /bin/sh -c "$1" """
         begin = 'export PATH=/opt/bin:/bin LD_BIND_NOW=1; cd "$(mktemp -d)"\n'

@@ -74,7 +74,7 @@ class Examples(BuildTest):
                 self.assertIn(f"[{name}]",
                               (self.examples / "README.md").read_text())
                 if name in ("accounts", "nodes", "orders"):
-                    # Checks the output of its processes itself.
+                    # demo.py checks the output of its processes itself.
                     run(sys.executable, source / "demo.py", program)
                     continue
                 if name == "counter":
@@ -82,7 +82,8 @@ class Examples(BuildTest):
                     continue
                 expected = (source / "expected.txt").read_text()
                 if name == "quickstart":
-                    # Its units run side by side.
+                    # The units of this example run concurrently, so the order
+                    # of its lines varies.
                     got = run(program, "memory:", "a")
                     self.assertEqual(lines_of(got), lines_of(expected))
                     continue
@@ -101,7 +102,7 @@ class Examples(BuildTest):
         header = source / "file_store.hpp"
         good = header.read_text()
         self.addCleanup(header.write_text, good)
-        # A counter that is not kept.
+        # Plant a bug: the store forgets its counter of fencing tokens.
         header.write_text(good.replace("out << last_number", "out << 0"))
         self.assertIn("failures are detected",
                       attempt(self.build("suite", source, [suite]) / suite)[1])

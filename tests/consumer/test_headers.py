@@ -5,7 +5,8 @@ import re
 
 from building import ROOT, BuildTest, attempt, pkg_config, run
 
-#: Released names that `std` or `caf` have too, and the clear name of each.
+#: Released names that `std` or `caf` have too, each with its unambiguous
+#: alias.
 CLEAR = {
     "leasehold::drop": "drop_lease",
     "leasehold::duration": "lease_duration",
@@ -15,7 +16,8 @@ CLEAR = {
     "leasehold::blocking::result": "call_result<int>",
 }
 
-#: Overloads, private namespaces, and a template parameter.
+#: These shared names cause no conflict: overloads, private namespaces, and a
+#: template parameter.
 HARMLESS = {"from_integer", "from_string", "inspect", "to_string", "detail",
             "internal", "T"}
 
@@ -97,7 +99,8 @@ class Headers(BuildTest):
                      f"-I{header.parents[1]}")
 
     def test_they_cost_little_more_than_what_they_build_on(self):
-        # The compiler's memory tracks compile time, whatever the load is.
+        # The compiler's memory use stands in for compile time, since it does
+        # not depend on the machine's load.
         def cost(header):
             report = self.compile(f"#include <{header}>\n", "g++",
                                   "-fsyntax-only", "-ftime-report")

@@ -146,7 +146,8 @@ class Sources(Linking):
         folder = self.build("part", ROOT, ["-n"], CMAKE_BUILD_TYPE="None",
                             LEASEHOLD_WITH_REDIS=False,
                             CMAKE_INSTALL_RPATH="/opt/theirs")
-        # The program gets it. At the static guard, the install would fail.
+        # The program gets the RPATH. The guard is linked statically, and
+        # setting one there would fail the install.
         script = (folder / "packaging/cmake_install.cmake").read_text()
         self.assertIn("/leasehold:/opt/theirs",
                       (folder / "build.ninja").read_text())

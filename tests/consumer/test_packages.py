@@ -77,7 +77,8 @@ class Packages(BuildTest):
         site = root.path / "usr/lib/python3/dist-packages"
         with root.restored():
             self.follow_the_readme_in_python()
-            # The script has not imported all of them.
+            # The package must have compiled all modules, since the script has
+            # imported only some.
             self.assertEqual(len(list(site.glob("leasehold/**/*.pyc"))),
                              len(list(site.glob("leasehold/**/*.py"))))
             self.assertEqual(root.run(
@@ -103,7 +104,8 @@ class Packages(BuildTest):
                       "dpkg --purge leasehold && rmdir /var/lib/leasehold")
 
     def earlier_package(self):
-        """The same with a lower version, and perhaps an earlier program."""
+        """Repackages the program with a lower version number, and perhaps with
+        an earlier binary."""
         files = self.work / "earlier"
         run("dpkg-deb", "-R", *self.packages.glob("leasehold_*.deb"), files)
         run("sed", "-i", "s/^Version: .*/&~earlier/", files / "DEBIAN/control")
@@ -155,7 +157,8 @@ class Packages(BuildTest):
             "! -path '/etc/leasehold*'"), "")
 
     def rotate(self, password, write):
-        """Returns the URL. `write` is a command that reads it."""
+        """Changes the store's password, and returns the new URL. `write` is a
+        command that reads the URL."""
         url = f"redis://pool:{password}@127.0.0.1"
         self.root.run(f"""set -e; umask 077; cd /etc/credstore
             redis-cli -e acl setuser pool reset on '>{password}' '~*' '&*' \\

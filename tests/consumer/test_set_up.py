@@ -18,7 +18,8 @@ class SetUp(BuildTest):
         (self.bin / name).chmod(0o755)
 
     def provide_apt(self, lacking="nothing"):
-        """Returns the file in which it lists what it has installed."""
+        """Provides a fake apt. Returns the file in which that lists what it
+        has installed."""
         self.provide("id", "echo 0")
         self.provide("apt-cache", r"shift 2; printf 'Package: %s\n' $* | "
                      f"grep -v {lacking}")

@@ -20,7 +20,8 @@ round_trip() {
 }
 """
 
-#: Loads leasehold first and for all to see, as a program that links it does.
+#: Loads leasehold first and with global symbols, as a program that links it
+#: does.
 AS_LINKED = """\
 import ctypes, os, sys
 ctypes.CDLL(sys.argv[1], os.RTLD_GLOBAL)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What CMake makes of other versions of the libraries, played by stand-ins."""
+"""How CMake treats other versions of the libraries, which stubs imitate."""
 
 import os
 import re

@@ -19,7 +19,7 @@ for url in sys.argv[1:]:
             print(job.state)
 """
 
-#: Python's own TLS, after that of the wheel.
+#: Uses Python's own TLS after the wheel has used its own.
 TLS = """\
 import os, socket, ssl
 context = ssl.create_default_context(cafile=os.environ["PGSSLROOTCERT"])

@@ -16,7 +16,8 @@ from containers import Container
 
 SUBNET = "192.0.2"
 GATEWAY = f"{SUBNET}.1"
-# What Services with these names would add, were the links turned on.
+# The variables that Kubernetes would add for Services with these names, if
+# service links were enabled.
 SERVICE_LINKS = [f"--env={name}_{rest}"
                  for name in ("LEASEHOLD", "LEASEHOLD_NODE", "LEASEHOLD_STORE")
                  for rest in (f"PORT=tcp://{GATEWAY}:1", "SERVICE_PORT=1",
@@ -58,7 +59,8 @@ def project(folder, files, mode):
 
 
 class Pod:
-    """Begins with its init container. No container is ever restarted."""
+    """A pod, which starts with its init container. No container is ever
+    restarted."""
 
     def __init__(self, cluster, deployment):
         number = next(numbers)
@@ -167,7 +169,7 @@ class Cluster(contextlib.ExitStack):
         """Returns its exit code."""
         self.pods.remove(pod)
         code = pod.container.stop(pod.spec["terminationGracePeriodSeconds"])
-        # Its address falls silent, and does not refuse connections.
+        # The pod's address stops answering, instead of refusing connections.
         run("ip", "-n", pod.name, "address", "flush", "eth0")
         return code
 

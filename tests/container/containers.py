@@ -25,7 +25,7 @@ class Container:
         return run("podman", "logs", self.id)
 
     def exit_code(self):
-        """None while it runs."""
+        """The exit code; None while the container runs."""
         running, code = run("podman", "inspect", self.id, "-f",
                             "{{.State.Running}} {{.State.ExitCode}}").split()
         return None if running == "true" else int(code)

@@ -59,7 +59,7 @@ def follow_guide():
         Path(name).write_text("unread")
     for block in re.findall(r"```sh\n(kubectl.*?)```", GUIDE, re.S):
         run("sh", "-ec", block)
-    # A controller would make it.
+    # In a real cluster, a controller would create this account.
     run(KUBECTL, "create", "serviceaccount", "default")
 
 
@@ -69,7 +69,8 @@ def check(path):
 
 
 def pod_of(name):
-    """Pod Security refuses only pods, not the Deployments that make them."""
+    """Returns the pod of a manifest. Pod Security checks only pods, not the
+    Deployments that make them."""
     spec = manifest(name)["Deployment"]["spec"]["template"]["spec"]
     return {"apiVersion": "v1", "kind": "Pod", "metadata": {"name": name},
             "spec": spec}

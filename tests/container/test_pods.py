@@ -51,7 +51,8 @@ def steps(pods):
 
 
 def await_work(pods):
-    """Until shares are even, and each unit has stored a new checkpoint."""
+    """Waits until the shares are even, and each unit has stored a new
+    checkpoint."""
     first = pods[0]
     even = sorted([x.name for x in pods] * (len(UNITS) // len(pods)))
     first.until(lambda: sorted(x for x, _ in held(first).values()) == even,
@@ -75,7 +76,7 @@ class Pods(unittest.TestCase):
         sql(f"alter user lease password '{password}'")
 
     def set_certificates(self):
-        """From a new authority."""
+        """Issues all certificates from a new CA."""
         folder = self.cluster.folder / "certificates"
         run(ROOT / "tests/support/certificates", folder, "DNS:leasehold-node")
         for user, name in ("node", "server"), ("pool", "client"):

@@ -55,7 +55,7 @@ struct changes_fixture {
     return tok;
   }
 
-  /// `url` leads through `line`.
+  /// `url` must reach the store through the proxy `line`.
   void check_costs(const std::string& url, const test::tcp_proxy& line) const {
     auto reader = source(url).open();
     auto cost = [&] {
@@ -70,7 +70,8 @@ struct changes_fixture {
     for (int i = 0; i < 50; ++i)
       write(pause_of("a/" + std::to_string(i)));
     auto tok = write(pause_of("a/"));
-    // Records that are younger are sent again.
+    // Let the records age, because very recent ones are sent again with each
+    // list.
     std::this_thread::sleep_for(300ms);
     BOOST_TEST(cost() > 50 * state_size);
     BOOST_TEST(cost() < state_size);

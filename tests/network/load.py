@@ -26,7 +26,8 @@ class Lane:
         with contextlib.suppress(OSError):
             while data := source.recv(min(65536, int(self.rate / 100))):
                 with self.lock:
-                    # A sleep that lasts too long costs no bandwidth.
+                    # A sleep that lasts too long must not reduce the
+                    # bandwidth.
                     self.free_at = end = len(data) / self.rate + max(
                         self.free_at, time.monotonic() - 0.005)
                 time.sleep(max(0, end - time.monotonic()))
@@ -42,7 +43,7 @@ class Link:
     def __init__(self, url, rate):
         address = re.search(r"127\.0\.0\.1:(\d+)", url)
         self.port = int(address[1])
-        #: New connections then lead nowhere.
+        #: While this is set, new connections are not forwarded.
         self.is_shut = False
         self.up, self.down = Lane(rate), Lane(rate)
         self.sockets = [socket.create_server(("127.0.0.1", 0))]
@@ -71,7 +72,7 @@ class Link:
 
 
 def processor_seconds(pid):
-    # What clock_getcpuclockid gives on Linux.
+    # This is the clock ID that clock_getcpuclockid returns on Linux.
     return time.clock_gettime(~pid << 3 | 2)
 
 

@@ -75,7 +75,7 @@ struct process {
     return result;
   }
 
-  /// Why no connection to `to` comes about; empty if one does.
+  /// Connects to `to`. The result is the error, or empty on success.
   std::future<std::string> connect(const std::string& to) const {
     auto done = std::make_shared<std::promise<std::string>>();
     network->connect(to, [done](const caf::expected<caf::actor>& got) {
@@ -137,7 +137,7 @@ BOOST_AUTO_TEST_CASE(messages_and_handles_cross_with_and_without_tls) {
     BOOST_TEST((client.ask<std::string>("x", large).value() == large));
     post_anon(entity(client.counters, "x"), caf::actor{client.self});
     client.self->receive([](int n) { BOOST_TEST(n == 42); });
-    // A grant cannot be written.
+    // A grant cannot be serialized.
     BOOST_TEST(code_of(client.ask<int>("x", grant{}).error())
                == ec::not_delivered);
     BOOST_TEST(code_of(client.ask<int>("x", true).error())
@@ -196,7 +196,8 @@ BOOST_AUTO_TEST_CASE(a_peer_may_return_before_its_old_connection_is_cleared) {
   BOOST_TEST(client.ask<int>("x", 1).value() == 1);
   {
     const blockade busy{server.sys};
-    // Its first message waits for the scheduler, and all cleaning up behind it.
+    // The guest's first message waits for the blocked scheduler, and so delays
+    // the cleanup of closed connections.
     const process guest{*this, "guest", {}};
     BOOST_TEST(guest.connect(server.contact).get() == "");
     auto before = server.proxy->accepted();
@@ -262,7 +263,7 @@ BOOST_AUTO_TEST_CASE(three_hundred_peers_leave_and_cut_no_newcomer_off,
   }
 }
 
-// These need tests/support/private_network.
+// These cases need tests/support/private_network.
 
 BOOST_FIXTURE_TEST_CASE(a_silent_address_of_a_contact_is_left_for_the_next,
                         surroundings, *label("names") * disabled()) {

@@ -167,7 +167,7 @@ struct filter_fixture {
     return result;
   }
 
-  /// Does what a pool does to become a member.
+  /// Writes the records with which a pool becomes a member.
   ec join(backend::store& on, fleet::member x,
           const std::vector<std::string_view>& roster = {}) {
     auto id = "leasehold:member/" + std::to_string(++members);
@@ -183,7 +183,8 @@ struct filter_fixture {
                              operation::release(tok, exit_mode::finished)});
   }
 
-  /// With whom the pool of `holder` shares, if it uses `on`.
+  /// The members with which the pool of `holder` shares work, as seen through
+  /// the store `on`.
   static std::string peers(backend::store& on, const std::string& holder) {
     auto all = fleet::to_view_by_group(on.list(fleet::view_query())).members;
     auto self = std::ranges::find(all, holder, &fleet::member::holder_id);
@@ -217,7 +218,8 @@ BOOST_AUTO_TEST_CASE(a_plain_caf_program_can_use_the_published_actor) {
   post(self, watch_freed{caf::actor_cast<freed_sink>(caf::actor{self})})
     .send(*store);
   self->receive([](const freed& x) { BOOST_TEST(x.work_ids.empty()); });
-  // A point on the sender's clock, long past on ours, is no deadline.
+  // The deadline is a time on the sender's clock. It is long past on ours, and
+  // must be ignored.
   auto release = operation::release(take("job", "ann"), exit_mode::finished);
   post(self, store_request{{release}, 1})
     .request(*store, 60s)
@@ -426,7 +428,7 @@ BOOST_AUTO_TEST_CASE(a_group_sees_only_its_own_work_and_members) {
   BOOST_TEST(names(*store, {"b/", "a/1", ""}) == "a/1 ");
   BOOST_TEST(names(*store, {"", "leasehold:member/0", ""}) == "");
   BOOST_TEST(names(*store, {"", "", "leasehold:member/1"}) == "z/1 z/2 ");
-  // This prefix is also one of the fleet's records.
+  // The prefix "l" also matches the fleet's own records.
   take("lz", "ann");
   auto odd = serve({.rights = {"", {"l"}}});
   BOOST_TEST(names(*open(odd->address()), {"", "", "", 1}) == "lz ");
@@ -455,7 +457,7 @@ BOOST_AUTO_TEST_CASE(a_group_joins_no_pool_of_another_whatever_it_claims) {
     BOOST_TEST(peers(*store, "a-1" + pool) == "a-2" + pool + " ");
     BOOST_TEST(peers(root, "b-1" + pool) == "b-2" + pool + " ");
     BOOST_TEST(peers(*other_store, "b-2" + pool) == "b-1" + pool + " ");
-    // People see the name that the pool has.
+    // Operators see the pool under its own name.
     BOOST_TEST(fleet::read_view(root).value().members.back().pool == pool);
   }
 }

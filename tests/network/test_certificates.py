@@ -37,10 +37,12 @@ class Life(NodeTest):
         self.set_day(0)
 
     def issue(self, name: str, first: int, last: int, by: str = "ca") -> None:
-        """Valid between two days, counted from now. Keeps its key."""
+        """Issues a certificate that is valid from day `first` to day `last`,
+        counted from now. An existing key is kept."""
         key = (["-key"] if self.world.read(name + ".key")
                else ["-newkey", "ed25519", "-nodes", "-keyout"])
-        # The program faketime fails on what a killed process has left behind.
+        # The library is preloaded directly, because the program faketime fails
+        # on what a killed process has left behind.
         self.world.write(name + ".pem", subprocess.run(
             ["env", "LD_PRELOAD=" + FAKETIME[0], f"FAKETIME={first:+}d",
              "openssl", "req", "-x509",
@@ -59,7 +61,7 @@ class Life(NodeTest):
         self.world.write("clock", f"{day:+}d\n")
 
     def serve(self, path: str) -> Any:
-        """With the clock of `set_day`."""
+        """Starts a node whose clock `set_day` controls."""
         return self.world.pool(
             path, prefix=AS_NODE, args=["--http", "0"], env={
                 "LD_PRELOAD": FAKETIME[0], "FAKETIME_NO_CACHE": "1",

@@ -61,7 +61,7 @@ class LoadTest(NodeTest):
 
 
 class NarrowLink(LoadTest):
-    """The bytes take longer than the ttl, and many timeouts."""
+    """Sending all states takes longer than the ttl, and than many timeouts."""
 
     units, size, rate, slack = 40, MIB // 4, 1e6, 4
     timing = {"ttl": "8s", "renew": "2s", "timeout": "2s"}
@@ -143,7 +143,8 @@ class Queued(LoadTest):
             peer.sendall(b'{"ok":true,"window_left_seconds":9}\n')
 
     def test_a_state_waits_to_be_read_while_its_lease_lasts(self):
-        """The test is a runner that has no memory for it for over 30 s."""
+        """The test plays a runner that lacks the memory to read the state for
+        over 30 s."""
         path = self.world.path("socket")
         with socket.create_server(path, family=socket.AF_UNIX) as runner, \
                 open(self.world.write("state", "x" * MIB)) as state:
@@ -160,7 +161,8 @@ class Queued(LoadTest):
 
 class Balanced(LoadTest):
     def balancer(self, nodes):
-        """The configuration is the reference's."""
+        """Starts a load balancer with the configuration from
+        docs/reference/nodes.md."""
         page = (ROOT / "docs/reference/nodes.md").read_text(encoding="utf-8")
         text = re.search(r"```text\n(defaults[^`]*)```", page)[1]
         listener = socket.create_server(("127.0.0.1", 0))
@@ -297,7 +299,8 @@ class Starved(LoadTest):
 
     # contract 426
     def test_a_stall_costs_no_lease(self):
-        # Over the first renewal that is due, which is the worst moment.
+        # The stall covers the first renewal that is due, which is the worst
+        # moment.
         time.sleep(self.ttl * 3 / 8)
         self.quota.stall(self.ttl / 4)
         time.sleep(self.ttl)
@@ -317,7 +320,8 @@ class Starved(LoadTest):
                     context.wrap_socket(plain, server_hostname="node-a"):
                 served.append(1)
 
-        # Half of its time is spare, and a handshake takes a millisecond.
+        # The node has half of its processor time to spare, and a handshake
+        # takes a millisecond.
         rate = 10 * self.share / 2 / 0.001
         end = worlds.now() + self.ttl * 3 / 2
         while worlds.now() < end:

@@ -20,7 +20,8 @@ def add_host(line: str) -> None:
 
 
 def addresses_of_pair(port: int) -> list[str]:
-    """In the order in which a client finds them."""
+    """The addresses of the host "pair", in the order in which a client finds
+    them."""
     return [f"{x[4][0]}:{port}"
             for x in socket.getaddrinfo("pair", port, type=socket.SOCK_STREAM)]
 

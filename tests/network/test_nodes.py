@@ -47,7 +47,8 @@ class NodeTest(worlds.ProgramTest):
         return node
 
     def certificates(self, directory="."):
-        """Made by the commands in the guide. Returns a client's parameters."""
+        """Makes certificates with the commands in the guide. Returns a
+        client's URL parameters."""
         path = Path(self.world.folder, directory)
         path.mkdir(exist_ok=True)
         guide = (ROOT / "docs/guides/nodes.md").read_text(encoding="utf-8")
@@ -206,7 +207,8 @@ class Strangers(NodeTest):
             return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) / 1024
 
         before, dice = peak_mib(), random.Random(1)
-        # The last two announce 4 GiB to CAF, and a long greeting to TLS.
+        # The last two announce a message of 4 GiB to CAF, and a long greeting
+        # to TLS.
         noises = (b"", b"", b"x", b"\1\0\0\0\xff\xff\xff\xff" + bytes(24),
                   b"\x16\3\1\x3f\0\1\1\xff\xff")
         with contextlib.ExitStack() as stack:
@@ -293,7 +295,8 @@ class Outages(NodeTest):
                             "link set cable up", "link set lo up"):
                 subprocess.run(["ip", "-n", name, *command.split()],
                                check=True)
-        # They booted three days apart.
+        # The monotonic clocks differ as if the hosts had booted three days
+        # apart.
         return [["ip", "netns", "exec", name, "unshare", "--time",
                  f"--monotonic={offset}", f"--boottime={offset}"]
                 for name, offset in zip(names, (3 * 86400, 0))]

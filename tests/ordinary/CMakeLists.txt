@@ -27,5 +27,6 @@ foreach(group sentinel mariadb-group)
   add_ordinary_test(${group} --store ${group} ${some_ways})
   set_tests_properties(ordinary.${group} PROPERTIES TIMEOUT 600)
 endforeach()
-# Alone: a server that is starved as all holders return makes the outage longer.
+# These tests run alone, because a server that lacks processor time when all
+# holders reconnect makes the outage longer.
 set_tests_properties(ordinary.postgres ordinary.load.long PROPERTIES RUN_SERIAL ON)

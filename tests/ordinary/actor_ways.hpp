@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The ways of CAF programs. They stop as the guide says: an exit message to
-// what they have spawned, a wait for its end, and an exit message to the LEASE.
+// The ways in which CAF programs hold a lease. They stop as the guide says: an
+// exit message to what they have spawned, a wait for its end, and an exit
+// message to the LEASE.
 #pragma once
 
 #include "leasehold/leasehold.hpp"
@@ -58,7 +59,7 @@ struct host {
       } -> wait_for(actor);
   }
 
-  /// Makes one request of `actor`, and ends that at TERM.
+  /// Sends one request to `actor`, and stops the work at TERM.
   template <class Reply, class Handle, class Request>
   void call(const orders& todo, const std::string& unit, const Handle& actor,
             Request request) {
@@ -98,7 +99,8 @@ inline work_result as_function(work_context& job) {
     });
 }
 
-/// As the guide's worker, it has no handler for a checkpoint that fails.
+/// Like the guide's worker, this one has no handler for a checkpoint that
+/// fails.
 inline caf::behavior as_actor(caf::event_based_actor* self,
                               const assignment& job) {
   auto work = std::make_shared<script>(unit_of(job.tok), job.found);
@@ -119,7 +121,8 @@ inline caf::behavior as_actor(caf::event_based_actor* self,
     });
 }
 
-/// Keeps the units of the moment `waiting` from their holders.
+/// Holds the units that test the moment `waiting`, so that their holders have
+/// to wait.
 inline work_result as_rival(work_context& job) {
   await_gate(unit_of(job.token()), "waiting", job.stop_token());
   return used_as_lock(succeeded(), job.found().exit);
@@ -183,8 +186,9 @@ inline void leaders(const orders& todo, const worker_factory& work) {
 /// No event lasts this long, so each request has time left.
 inline constexpr auto request_timeout = 2min;
 
-/// The script in four requests: two steps, the end of the worker with its last
-/// state, and a question to its successor. Each reply is the size of the state.
+/// Returns a worker that plays the script in four requests: two steps, the end
+/// of the worker with its last state, and a question to its successor. Each
+/// reply is the size of the state.
 inline worker_factory server(const orders& todo, const std::string& unit) {
   return worker_from<caf::detached>(
     [unit, stop = todo.stop](caf::event_based_actor* self,

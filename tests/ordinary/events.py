@@ -29,24 +29,26 @@ def nothing(scene):
 
 
 def outage(scene):
-    # A command asks for its lease by being started.
+    # A command asks for its lease as soon as it starts, so those for the
+    # moment `start` are started later.
     later = [x for x in scene.cells
              if x.way.is_command and x.moment == "start"]
     scene.set_up(later)
     with store_away(scene):
         scene.open_gates("ask", "start", "checkpoint", "end")
         scene.start_holder("a", later)
-    # As a service manager would, for those that have given up.
+    # Restart the commands that have given up, as a service manager would.
     scene.await_ready()
     scene.start_holder("b", [x.cells[0] for x in scene.started
                              if x.cells[0] in later and x.popen.poll()])
-    # A server that returns is busy with all who connect. The cells that only
-    # have to last through the outage go on after that.
+    # A restarted server is busy with all the clients that connect. The cells
+    # that only have to last through the outage continue after that.
     scene.await_gates([x for x in scene.cells if x.moment == "checkpoint"])
 
 
 def await_stop(scene, holder):
-    """A holder whose processes have exited has left nothing behind."""
+    """Waits for a holder's processes to exit, and checks that they have
+    released all leases."""
     scene.await_exit(holder)
     held = {x["work_id"] for x in scene.records() if x["holder_id"] == holder}
     scene.remarks += [(x, f"{holder} has exited without a release")
@@ -71,7 +73,8 @@ def handover(scene):
         worlds.PROGRAM, "handover", *(x.lease for x in scene.cells)])
     # An entity or a singleton first answers its request, which is at a gate.
     scene.await_gates([x for x in scene.cells if not x.way.serves], "b")
-    # A singleton that ended before it heard of the wish could stay with "a".
+    # A singleton that ended before it heard of the handover could stay with
+    # "a".
     singletons = {x.unit for x in scene.cells
                   if x.way.name == "singleton" and x.moment != "waiting"}
     await_none(lambda: singletons - {x.unit for x in scene.journal()
@@ -84,8 +87,9 @@ def handover(scene):
                                  if x["holder_id"] == "b"}, "b serves")
     code = command.wait(3 * TTL)
     said = scene.read("the.handover.log").decode()
-    # A lock leaves no trace, so the command can miss a successor that is done
-    # between two of its looks. The judge still requires its steps.
+    # A lock leaves no trace, so `handover` can miss a successor that is done
+    # between two of its polls. The judge still requires that successor's
+    # steps.
     problems = [x for x in said.splitlines() if x.startswith('leasehold: "')]
     assert code == 0 or (code == 1 and problems and all(
         '"program-lock.' in x and "no other holder took over" in x

@@ -2,7 +2,7 @@
 //
 // Holds units in one way, until TERM: ordinary_holder WAY UNIT...
 #include "ordinary/actor_ways.hpp"
-#include "ordinary/bars.hpp"
+#include "ordinary/targets.hpp"
 #include "ordinary/thread_ways.hpp"
 
 #include <csignal>
@@ -32,7 +32,7 @@ void hold(const std::string& way, const orders& todo) {
     {"blocking-pool", blocking_pool},
     {"blocking-lease", blocking_lease},
     {"c", c_jobs},
-    // These are no rows of the table.
+    // These helpers are not rows of the table.
     {"rival", [](auto& x) { runners(x, run_function(as_rival)); }},
     {"caller", callers},
     {"counters", counters},

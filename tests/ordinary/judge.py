@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What became of each cell, and how that differs from the run without the
-event."""
+"""Finds out what happened in each cell of the table, and how that differs from
+the run without the event."""
 
 import collections
 import contextlib
@@ -12,20 +12,22 @@ from table import limits_of
 #: How a call or a command says that it was stopped or handed over.
 ASKED_FOR = {"cancelled", "handover", "81", "143", "-15"}
 
-#: How it reports an outage.
+#: How a call or a command reports an outage.
 OUTAGE = {"unavailable", "unknown_outcome", "deadline_exceeded", "69"}
 
-#: Besides all errors. Other warnings say that the store is away, as it is.
+#: The warnings that count as alerts, as all errors do. Other warnings only say
+#: that the store is down, which is true.
 ALERTS = {"lost", "release_failed", "takeover"}
 
 GOOD_ENDINGS = {"succeeded", "stopped", "handed_over"}
 
 ENTITIES = "leasehold.entity/"
 
-#: A page of a roster is no work, and nobody waits for it.
+#: The records that list active entities are not work, and nobody waits for
+#: them.
 ROSTER = "#active/"
 
-#: What the run without an event is held to.
+#: The outcome that the run without an event must have.
 FLAWLESS = {"confirmed steps": ["1", "2"], "finished runs": 1,
             "runs after the success": 0, "failed calls": [], "alerts": [],
             "bad endings": [], "failures counted": 0, "lapses": 0,
@@ -50,7 +52,7 @@ def alerts_in(lines):
 
 
 class Outcomes:
-    """Of a scene whose processes have ended."""
+    """The outcomes of a scene whose processes have ended."""
 
     def __init__(self, scene):
         self.scene = scene
@@ -58,7 +60,7 @@ class Outcomes:
         self.records = by_unit(scene.records() + scene.records(ENTITIES))
         self.runs = by_unit(scene.history()
                             + scene.history("--prefix", ENTITIES))
-        #: The cells that have met one of their limits.
+        #: The cells in which a call has reported an outage that LIMITS allows.
         self.limited = set()
 
     def noted(self, cell, *whats):
@@ -88,7 +90,8 @@ class Outcomes:
         return {
             "confirmed steps": [x[0] for x in self.noted(cell, "step")],
             "finished runs": len(self.noted(cell, "done")),
-            # In the other ways, a successor is a call for one more run.
+            # This applies only to pools. In the other ways, starting a
+            # successor asks for one more run.
             "runs after the success":
                 len(self.noted(cell, "needless")) if cell.way.is_pool else 0,
             "failed calls": sorted(set(self.failed_calls(cell))),
@@ -102,7 +105,7 @@ class Outcomes:
             "unreleased": [x["work_id"] for x in records
                            if x["state"] != "free"],
             "remarks": [text for x, text in self.scene.remarks if x == cell],
-            # The state of a shard is its load.
+            # The shard's record is left out, because its state is its load.
             "last state": sum(x["state_bytes"] or 0 for x in records
                               if not x["work_id"].endswith("#0")),
             "success recorded": not cell.way.is_lock and any(
@@ -110,7 +113,7 @@ class Outcomes:
         }
 
     def story(self, cell):
-        """For whoever has to find out why a cell does not hold."""
+        """Describes what happened in a cell, for debugging a failure."""
         notes = [" ".join([x.holder, x.what, *x.words[:2]])
                  for x in self.journal if x.unit == cell.unit]
         return [", ".join(notes[:30])] + [

@@ -14,7 +14,8 @@ threading.Thread(target=LOOP.run_forever, daemon=True).start()
 
 
 class Link:
-    """What all relays share: so many bytes a second, or no limit."""
+    """The bandwidth that all relays share: so many bytes a second, or no
+    limit."""
 
     rate = None
     free_at = 0
@@ -23,7 +24,7 @@ class Link:
         now = LOOP.time()
         if not self.rate and self.free_at + 0.1 < now:
             return action()
-        # Each at a time of its own, which keeps their order.
+        # Each action gets a distinct time, which keeps them in order.
         self.free_at = (max(self.free_at, now) + 1e-6
                         + size / (self.rate or 1e9))
         return LOOP.call_at(self.free_at, action)
@@ -33,7 +34,8 @@ LINK = Link()
 
 
 class End(asyncio.Protocol):
-    """Passes on what `admit` agrees to, and else ends the connection."""
+    """One end of a connection. Forwards the data that `admit` accepts, and
+    otherwise closes the connection."""
 
     def __init__(self, admit, other=None):
         self.admit = admit
@@ -80,7 +82,8 @@ class ClientEnd(End):
 
 
 class Relay:
-    """Shows each request to `look`. Loses answers while `dropping` is set."""
+    """Calls `look` with each request. Drops answers while `dropping` is
+    set."""
 
     def __init__(self, url, look, dropping):
         address = re.search(r"(127\.0\.0\.1):(\d+)", url)

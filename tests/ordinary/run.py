@@ -37,8 +37,8 @@ def parse_arguments():
 
 
 def can_happen(event, store):
-    """A file neither restarts nor has connections, and only a group
-    switches."""
+    """Whether an event is possible on a store. SQLite neither restarts nor has
+    connections, and only a replicated store can switch its primary."""
     if store in stage.GROUPS or event.outage == "store_switched":
         return store in stage.GROUPS and event.outage == "store_switched"
     return store != "sqlite" or not (

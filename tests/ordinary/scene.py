@@ -14,7 +14,8 @@ from table import MOMENTS
 
 Process = collections.namedtuple("Process", "holder name cells popen")
 
-#: So many processes start together. A crowd would be an outage itself.
+#: So many processes start together. More would overload the machine, and cause
+#: an outage themselves.
 AT_ONCE = 3
 
 #: The seconds after an event in which all work must be over. A lease that was
@@ -23,14 +24,16 @@ SETTLING = TTL * 2 // 3
 
 
 def heeds_term(process):
-    """Whether it has come so far that TERM does not just kill it."""
+    """Whether the process has set up its handling of TERM, so that the signal
+    does not just kill it."""
     status = Path(f"/proc/{process.popen.pid}/status").read_text()
     return any(int(mask, 16) >> signal.SIGTERM - 1 & 1
                for mask in re.findall(r"Sig(?:Blk|Cgt):\s*(\w+)", status))
 
 
 def mentions(request, text):
-    """MySQL gets its values in hexadecimal."""
+    """Whether a request contains `text`, also in the hexadecimal form that
+    MySQL gets."""
     return text.encode() in request or text.encode().hex().encode() in request
 
 
@@ -49,7 +52,8 @@ class Scene(Stage):
         self.asked = {}
         #: (cell, text) for what is wrong while the event is played.
         self.remarks = []
-        #: A shell waits for these locks, because its polls would be costly.
+        #: A shell waits at a gate by taking one of these locks, because
+        #: polling would be costly.
         self.closed = {x: open(self.path(f"closed.{x}"), "w") for x in MOMENTS}
         for file in self.closed.values():
             fcntl.flock(file, fcntl.LOCK_EX)
@@ -150,7 +154,8 @@ class Scene(Stage):
                     or self.account)
 
     def url_for(self, holder, cells):
-        """That of a relay only where one is needed."""
+        """Returns the store's URL, or that of a relay if these cells need
+        one."""
         if (holder == "a" and self.has_relays
                 and any(x.moment == "waiting" for x in cells)):
             return self.relayed_url(self.note_request)
@@ -172,15 +177,17 @@ class Scene(Stage):
         return [x for x in self.cells if x.moment == "waiting"]
 
     def is_waiting(self, cell):
-        """A holder that polls has seen the rival. Nothing shows the polls of a
-        holder without a relay, so there only time can tell."""
+        """Whether the holder is waiting for the rival's lease, which its
+        repeated polls show. Without a relay the polls cannot be seen, so a
+        fixed time is assumed."""
         if not self.has_relays:
             return worlds.now() > self.began + 5
         first, last = self.asked.get(cell, (0, 0))
         return last - first > 0.9
 
     def await_gates(self, cells, *holders):
-        """Until each is done, or at its gate with one of these holders."""
+        """Waits until each cell is done, or is at its gate with one of these
+        holders."""
         def missing():
             there = {x.unit for x in self.journal() if x.what == "done"
                      or x.what == "at" and x.holder in holders}

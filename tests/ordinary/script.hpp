@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The work of a cell, whichever way holds it. holder.py and work.sh have the
+// The work of a cell, for every way of holding it. holder.py and work.sh do the
 // same in their languages.
 #pragma once
 
@@ -17,7 +17,8 @@ using namespace std::chrono_literals;
 
 inline constexpr auto look_interval = 100ms;
 
-/// Work that waits at a gate is not slow to stop, however busy the machine is.
+/// The grace is long, so that work at a gate is never killed for stopping
+/// slowly on a busy machine.
 inline constexpr auto long_grace = 1min;
 
 inline std::string holder_name() {
@@ -55,7 +56,8 @@ inline void await_gate(const std::string& unit, const std::string& gate,
     std::this_thread::sleep_for(look_interval);
 }
 
-/// Comes just before the request for the lease.
+/// Call it just before the request for the lease. A unit for the moment `start`
+/// waits here for the event.
 inline void await_turn(const std::string& unit) {
   if (unit.ends_with(".start"))
     await_gate(unit, "ask");
@@ -103,7 +105,8 @@ public:
       note_failure(unit_, "checkpoint", code, detail);
   }
 
-  /// Plays all of it on this thread. `store` returns a blocking::failure.
+  /// Plays the whole script on this thread. `store` returns a
+  /// blocking::failure.
   template <class MustStop, class Store>
   const work_result& play(MustStop must_stop, Store store) {
     for (auto x = next(must_stop()); x != action::end; x = next(must_stop())) {

@@ -38,7 +38,8 @@ Note = collections.namedtuple("Note", "holder unit what words")
 
 
 def use(build, store):
-    """Starts this script anew under a server of its own, if it needs one."""
+    """Selects the build and the store. If the store needs a server, runs this
+    script again under that server's wrapper."""
     worlds.PROGRAM = str(build / "apps/leasehold")
     worlds.STORE, line = GROUPS.get(
         store, (store.replace("mariadb", "mysql"), f"{store}_server run"))
@@ -55,7 +56,8 @@ def use(build, store):
             "LEASEHOLD_TEST_POSTGRES_LOGIN": "trust",
             "LEASEHOLD_TEST_MYSQL_OPTIONS": "--max-connections=600"})
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
-    # The relays need a share of the machine as the holders have it.
+    # The relays run in this process. A session of its own gives it the same
+    # share of a busy machine as each holder has.
     if not os.isatty(0) and os.getpgrp() != os.getpid():
         os.setsid()
 
@@ -90,9 +92,10 @@ class Stage(worlds.World):
         if self.is_group:
             url = os.environ["LEASEHOLD_TEST_GROUP"]
             self.url = f"{url}{'&' if '?' in url else '?'}table={self.table}"
-        #: If there is one, holders read its URL from a file.
+        #: A database account. If there is one, holders read its URL from a
+        #: file.
         self.account = None
-        #: Of the store, or of its node.
+        #: The URL of the store, or of the node in front of it.
         self.holders_url = self.url
         self.ask("schema", "apply")
 
@@ -118,8 +121,9 @@ class Stage(worlds.World):
                         "json").json()["runs"]
 
     def start(self, holder, name, argv, url=None):
-        """Its output goes to the file HOLDER.NAME.log. As a service, it has a
-        session of its own, and so its own share of a busy machine."""
+        """Starts a process, whose output goes to the file HOLDER.NAME.log.
+        Like a service, it has a session of its own, and so its own share of a
+        busy machine."""
         environment = self.environment({
             "HOLDER": holder, "LEASEHOLD_STORE": url or self.url,
             "LEASEHOLD_LOG_FORMAT": "json",
@@ -200,8 +204,8 @@ class Stage(worlds.World):
 
     @contextlib.contextmanager
     def connections_dropped(self):
-        """Each ends in place of its next answer, so a request takes effect
-        without its sender's knowledge."""
+        """Closes each connection instead of passing on its next answer, so
+        that a request takes effect without its sender's knowledge."""
         self.dropping.set()
         yield
         self.dropping.clear()
@@ -215,7 +219,8 @@ class Stage(worlds.World):
 
     @contextlib.contextmanager
     def node_filled(self):
-        """It comes back with room for a fraction of the connections."""
+        """Restarts the node with room for only a fraction of the
+        connections."""
         with self.node_stopped(**{"max-connections": 8}):
             pass
         yield

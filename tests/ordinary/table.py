@@ -13,16 +13,17 @@ class Way:
     process: str = "c++"
     #: The work ID that a holder waits for.
     lease: str = "{}"
-    #: It decides itself when a unit runs, so no run may follow the success.
+    #: This way decides itself when a unit runs, so no run may follow the
+    #: success.
     is_pool: bool = False
-    #: It answers the requests of another process, and keeps its lease.
+    #: This way answers the requests of another process, and keeps its lease.
     serves: bool = False
     is_lock: bool = False
     obeys_handovers: bool = True
 
     @property
     def shares_scheduler(self):
-        """It runs in an actor system of the application."""
+        """Whether this way runs in an actor system of the application."""
         return self.process == "c++" and not self.name.startswith(
             ("blocking", "named-lock", "c"))
 
@@ -58,7 +59,7 @@ WAYS = (
 @dataclass(frozen=True)
 class Event:
     name: str
-    #: The function of events.py that plays it.
+    #: The function of events.py that plays the event.
     play: str
     #: The method of a Stage that takes the store away.
     outage: str = ""
@@ -147,7 +148,7 @@ LIMITS = (
 def limits_of(event, cell):
     if not event.outage:
         return []
-    # A stop ends the work, wherever that is.
+    # A stop ends the work, at whichever moment it comes.
     moments = {"end" if event.moves_work else cell.moment}
     # Work goes on over a narrow link, and may reach its end there.
     if event.name == "narrow-link":

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The ways of programs without actors: the blocking client, locks, and C.
+// The ways in which programs without actors hold a lease: the blocking client,
+// locks, and C.
 #pragma once
 
 #include "leasehold/lock.hpp"
@@ -79,7 +80,8 @@ inline void blocking_lease(const orders& todo) {
   });
 }
 
-/// A lock has no state, so it protects a file with one.
+/// A lock has no checkpoint, so the state is kept in a file that the lock
+/// protects.
 inline void play_locked(const orders& todo, const named_lock& mutex) {
   auto path = path_of("state." + mutex.name());
   prior found;

@@ -30,7 +30,8 @@ leave_if_stopped() {
   fi
 }
 
-# A lock has no state, so it protects a file with one.
+# A lock has no checkpoint, so the state is kept in a file that the lock
+# protects.
 if [ "${unit%.*}" = program-lock ]; then
   state=$(cat "$file" 2>/dev/null)
   store() { printf %s "$state" >"$file"; }

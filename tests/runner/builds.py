@@ -23,7 +23,7 @@ class Test(NamedTuple):
     name: str
     labels: set
     files: set
-    #: CTest's fixtures.
+    #: The CTest fixtures that the test sets up, and those that it needs.
     provides: set
     requires: set
 
@@ -75,7 +75,8 @@ class Build:
             call("packaging/build", self.folder, *targets)
 
     def run(self, tests, at_once):
-        """A second try comes last, and has no other test beside it."""
+        """Runs the tests. Those that get a second try run last, one at a
+        time."""
         verdicts = self.try_once([x.name for x in tests], at_once, "log")
         again = [name for name, x in verdicts.items() if x == AGAIN]
         self.totals.tried_twice += [self.prefix + x for x in again]

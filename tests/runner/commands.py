@@ -22,7 +22,8 @@ def say(text):
 
 
 def is_background():
-    """The commands of other threads get only the time that tests leave."""
+    """Whether this is a background thread, whose commands get only the
+    processor time that tests leave."""
     return threading.current_thread() is not threading.main_thread()
 
 

@@ -14,7 +14,7 @@ from builds import Build
 from commands import CORES, ROOT, Failure, call, install, say
 from verdict import FAILED, PASSED, SKIPPED, Totals
 
-#: Tests in real time mostly wait.
+#: Several tests that need real time can run at once, because they mostly wait.
 REALTIME_AT_ONCE = 4
 
 BEGAN = time.monotonic()
@@ -31,7 +31,8 @@ def refuse(text):
 
 
 def attempt(step, *arguments):
-    """A step that fails counts as a failed test, and the run goes on."""
+    """Runs a step. If it fails, that counts as a failed test, and the run goes
+    on."""
     try:
         return step(*arguments)
     except Failure as why:
@@ -89,7 +90,8 @@ def run_overlapped(build, tests, stages=()):
 
 
 def if_time_allows(name, stage):
-    """Each of these stages adds up to an eighth to the time."""
+    """Skips a stage if it might exceed the time limit. Each stage adds up to
+    an eighth to the time so far."""
     def limited():
         if limit and (time.monotonic() - BEGAN) * 9 / 8 > limit * 60:
             return totals.leave_out(f"{name} (no time within {limit} min)")
@@ -106,7 +108,8 @@ def sanitize_stage(*arguments):
 
 
 def threads_stage(*arguments):
-    # What CAF's library itself copies and frees is ordered by its own atomics.
+    # CAF's library is not instrumented, so the sanitizer cannot see the
+    # atomics that order its copies and frees.
     os.environ["TSAN_OPTIONS"] = ("ignore_noninstrumented_modules=1 "
                                   + os.environ.get("TSAN_OPTIONS", ""))
     build = Build("build/thread", totals, arguments, "thread:")
@@ -161,7 +164,8 @@ def all_mode():
         fetch_servers("all")
         note("Building the program")
         program.result()
-    # CMake looks for some of the tools that have just been installed.
+    # Configure again, because CMake looks for some of the tools that have just
+    # been installed.
     build = release()
     left_out = suites.choose(suites.LONG, build)
     run_overlapped(build, [x for x in build.tests() if x not in left_out],
@@ -233,7 +237,7 @@ def caf_mode(prefix, *arguments):
     (ROOT / "build/other-caf/CMakeCache.txt").unlink(missing_ok=True)
     build = Build("build/other-caf", totals, arguments).configure(
         "release", f"-DCMAKE_PREFIX_PATH={prefix}", "-DLEASEHOLD_WERROR=OFF")
-    # The programs that tests build and install have to find it too.
+    # The programs that tests build and install have to find this CAF too.
     os.environ.update(CMAKE_PREFIX_PATH=prefix, LD_LIBRARY_PATH=":".join(
         filter(None, [f"{prefix}/lib", os.environ.get("LD_LIBRARY_PATH")])))
     run_overlapped(build, [
@@ -251,9 +255,11 @@ def main(mode="", *arguments):
         totals.is_strict = True
         os.environ["LEASEHOLD_WERROR"] = "ON"
         return main(*arguments)
-    # A finding that waits in a buffer would be lost at a timeout.
+    # A test's report of a failure would be lost at a timeout if it were still
+    # in a buffer.
     os.environ["PYTHONUNBUFFERED"] = "1"
-    # After these, leave_nothing ends what was started.
+    # These signals may end the runner at once, since leave_nothing then ends
+    # what it has started.
     for number in signal.SIGINT, signal.SIGPIPE:
         signal.signal(number, signal.SIG_DFL)
     attempt(MODES[mode.lstrip("-")], *arguments)

@@ -8,7 +8,8 @@ import re
 
 from commands import Failure
 
-#: Without a mode. They may need only the packages of "build" and "main".
+#: The tests that tests/run runs by default. They may need only the packages of
+#: "build" and "main".
 MAIN = (
     r"(backends|actors|config)\.\w+",
     r"conformance(_postgres|_mysql|_redis|_etcd|_soci)?\.\w+_suite",
@@ -16,7 +17,8 @@ MAIN = (
     r"simulation\.short",
 )
 
-#: Each repeats a test of --all, with another version, client or seed.
+#: The tests of --long. Each repeats a test of --all, with another version,
+#: client or seed.
 LONG = (
     r"(outage|order|sql_mysql|busy)\..*mysql84",
     r"(restore|replication|fleet_changes|transactions|python)\.(.*\.)?mysql",
@@ -31,7 +33,7 @@ THREADS = (r"(actors_threads|monitor|network|process)\..*_suite",
 
 SMOKE = (r"program\.main", r"program\.sqlite")
 
-#: They may need what tests/support/fetch_servers brings.
+#: These tests may need what tests/support/fetch_servers downloads.
 FETCHED = (r".*(mysql|postgres18|valkey|sqlite334).*",)
 FETCHED_FOR_PACKAGES = (r"consumer\.tarball", r"container\.api_server")
 
@@ -54,7 +56,7 @@ def with_fixtures(chosen, tests):
 
 
 def sections_for(test):
-    """Its sections of packaging/debian-packages.txt."""
+    """The sections of packaging/debian-packages.txt that a test needs."""
     if test.labels & {"unit", "simulation", "fuzz"}:
         return {"build"}
     if is_in(MAIN, test):

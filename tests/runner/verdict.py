@@ -8,7 +8,8 @@ PASSED, FAILED, SKIPPED, AGAIN = "passed", "failed", "skipped", "again"
 #: The wrappers in tests/support say this instead of running their command.
 NO_SERVER = re.compile(r"^The test's server did not start\.$", re.M)
 
-#: It fails a test that passed too, since it may come from a child process.
+#: Such output fails even a test that has passed, since it may come from a
+#: child process.
 CRASH = re.compile("|".join([
     r"(ERROR|WARNING|SUMMARY): \w+Sanitizer|:\d+: runtime error: ",
     r"Segmentation fault|Bus error|core dumped",
@@ -68,14 +69,15 @@ class Totals:
         self.verdicts[name] = verdict
 
     def leave_out(self, name):
-        """Counts as skipped, also in a strict run."""
+        """Counts a test as skipped, even in a strict run."""
         self.verdicts[name] = SKIPPED
 
     def names(self, verdict):
         return [name for name, x in self.verdicts.items() if x == verdict]
 
     def reasons(self):
-        """For those who see only the end of a long run."""
+        """Repeats why each test failed, for readers who see only the end of a
+        long run."""
         return [f"{name}: {line}" for name in self.names(FAILED)
                 for line in self.excerpts.get(name, ())]
 

@@ -107,11 +107,13 @@ private:
   static constexpr int events = 4;
   static constexpr duration rerun = 20s;
 
-  /// `rerun`, the least lateness, and the ttl of a grant whose work never ran.
+  /// How long a unit may go without a run before `check` must notice: `rerun`,
+  /// plus the least lateness, plus the ttl of a grant whose work never ran.
   static constexpr ticks allowance = 36 * second;
 
   struct machine {
-    /// What a process starts with, and what the present one is to have.
+    /// The list that a new process would start with, and the list that the
+    /// running one should have.
     list file;
     list running;
     bool is_gone = false;
@@ -138,7 +140,7 @@ private:
     return what;
   }
 
-  /// Some look like the records of leasehold.
+  /// Returns a new work ID. Some resemble the names of leasehold's own records.
   std::string new_name() {
     auto number = std::to_string(++last_name_ + 2);
     switch (is_large_ ? 0 : luck_.below(5)) {
@@ -190,17 +192,19 @@ private:
       case 6:
         return lose_machine(place);
       default:
-        // Only rosters show that two processes have one unit in two pools.
+        // Only the members' published lists of units reveal that two pools have
+        // the same unit, and large lists are not published.
         if (!is_large_ && machines_.back().file.size() == 1)
           machines_.back().file = machines_.back().running
             = {"own", machines_.at(place).file.front()};
     }
   }
 
-  /// Returns the machines whose files have changed.
+  /// Edits a machine's list of units. Returns the machines whose files have
+  /// changed.
   std::vector<std::size_t> edit(std::size_t place) {
     auto fresh = machines_.at(place).file;
-    // The first may be the one that the other pool has.
+    // The first unit is never removed, because the other pool may have it too.
     fresh.erase(fresh.begin() + luck_.between(1, std::ssize(fresh) - 1));
     if (fresh.size() < 2 || luck_.chance(0.5))
       fresh.push_back(new_name());
@@ -240,7 +244,7 @@ private:
       world_->begin({fault_kind::crash, 0, night, place});
     else
       world_->restart(place, night);
-    // The others have its units.
+    // The other members have this machine's units too.
     if (shares_list_)
       machines_.at(place).file.clear();
   }
@@ -307,7 +311,8 @@ private:
       }
   }
 
-  /// Its grant is on its way to the worker.
+  /// Whether the unit was just granted, so that its worker may not have started
+  /// yet.
   static bool is_starting(const fleet::overview& all, const std::string& id) {
     auto x = std::ranges::find(all.units, id, &fleet::unit_report::work_id);
     return x != all.units.end() && x->record
@@ -323,7 +328,8 @@ private:
   }
 
   /// While one of two pools is away, nothing shows that it has the unit too.
-  /// When they part, the unit is due `rerun` after the other's last run.
+  /// When they stop sharing it, the unit is due `rerun` after the other's last
+  /// run.
   bool is_shared_in_silence(const std::string& id, ticks now) {
     auto p = ran_at_.find({"p", id});
     auto q = ran_at_.find({"q", id});
@@ -340,7 +346,7 @@ private:
   dice luck_;
   fleet::share_mode share_ = static_cast<fleet::share_mode>(luck_.below(2));
   bool shares_list_ = luck_.chance(0.5);
-  /// Its lists are too long for a roster.
+  /// Whether the lists of units are too long for members to publish.
   bool is_large_ = luck_.chance(0.4);
   bool has_semaphore_ = luck_.chance(0.3);
   bool has_complained_ = false;

@@ -26,7 +26,7 @@ std::string span_text(ticks x) {
   return approximate(duration{x / microsecond});
 }
 
-/// The processes of one place.
+/// The program that each process on one machine runs.
 class day_program : public node_program {
 public:
   day_program(std::size_t place, std::vector<logbook>& books,
@@ -72,7 +72,8 @@ private:
   std::shared_ptr<simulated_peers> peers_;
 };
 
-/// Sets the stage, and is the operator's session.
+/// Sets up and plays the day. It also serves as the operator's session with the
+/// store.
 class ordinary_day : private backend::store {
 public:
   ordinary_day(run_options how, const day_plan& what) : what_(what) {
@@ -195,7 +196,7 @@ private:
     if (got.previous.exit == exit_mode::expired)
       stage_->complain("ttl", op.work_id,
                        op.holder_id + " got it after it had lapsed");
-    // Only now is it known that this attempt was the start.
+    // Only the grant shows that this attempt was the moment `start`.
     auto place = static_cast<std::size_t>(op.holder_id.front() - 'a');
     auto& now = books_.front().moments[place];
     if (now == moment::work)

@@ -24,7 +24,7 @@ struct day_plan {
 struct day_call {
   ticks at = 0;
   std::size_t place = 0;
-  /// Of the first way.
+  /// The moment that the first way was in.
   moment when = moment::waiting;
   /// "renew pool", for example.
   std::string what;
@@ -32,7 +32,7 @@ struct day_call {
 
 struct day_report {
   run_report run;
-  /// Only for a day without events.
+  /// This is filled only for a day without events.
   std::vector<day_call> calls;
 
   struct timing {
@@ -44,7 +44,7 @@ struct day_report {
   std::vector<timing> timings;
 };
 
-/// Whether the store is away while this lasts.
+/// Whether the store is unreachable during this fault.
 bool hits_store(const fault& x);
 
 /// Two days with the same seed and ways are equal up to the first event.

@@ -12,7 +12,8 @@ struct day_limit {
   std::string_view rule;
   /// The ways that may break it, each followed by a space; empty = all.
   std::string_view ways;
-  /// It applies only if a stop or a handover falls into an outage.
+  /// Whether the limit applies only if a stop or a handover falls into an
+  /// outage.
   bool needs_overlap;
   std::string_view reason;
 };

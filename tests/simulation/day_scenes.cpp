@@ -19,15 +19,15 @@ constexpr ticks longest_outage = day_ttl / 3;
 constexpr std::array moment_names{"waiting", "start", "work", "checkpoint",
                                   "end"};
 
-/// A column of the table. Its times count from the moment that it falls on, and
-/// its processes from the one that is at that moment.
+/// A column of the table. Its times are relative to the moment at which it
+/// strikes, and its processes are numbered from the one that is at that moment.
 struct ordinary_event {
   std::string name;
   std::vector<fault> parts;
 };
 
 std::vector<ordinary_event> outages_of(ticks length) {
-  // Long enough for the calls that are on their way.
+  // This is long enough for the calls in flight to arrive.
   constexpr auto flight = 4 * millisecond;
   auto suffix = "-" + std::to_string(length / second) + "s";
   return {
@@ -69,7 +69,8 @@ void add_event(day_plan& to, const ordinary_event& what, ticks at,
   }
 }
 
-/// When a call has left its process, and has not yet reached the store.
+/// A time at which the call has left its process, but has not yet reached the
+/// store.
 ticks in_flight(const day_call& x) {
   return x.at + 50 * microsecond;
 }
@@ -186,8 +187,8 @@ private:
   std::map<const day_limit*, int> excused_;
 };
 
-/// Outages, with time to recover between them. Independently of these, stops of
-/// one process at a time, and handovers.
+/// Draws random outages, with time to recover between them. Independently of
+/// these, it draws handovers, and stops of one process at a time.
 void draw_events(day_plan& what, dice& luck, const day_report& quiet) {
   constexpr auto evening = 45 * second;
   auto calls = distinct_calls(quiet);

@@ -56,7 +56,7 @@ public:
       pass(until_morning(day));
       check_causes();
     }
-    // One quiet night settles what is still owed.
+    // One night without faults lets all outstanding runs complete.
     trouble_ = 0;
     go_to_night(first + nights);
     pass(4min);
@@ -95,11 +95,11 @@ private:
   using key = std::pair<std::string, std::int64_t>;
 
   struct failures {
-    /// Their tokens.
+    /// The tokens of the failed runs.
     std::set<std::int64_t> runs{};
-    /// By the store's clock.
+    /// When the next attempt is due, by the store's clock.
     std::int64_t retry_us = 0;
-    /// Those since the last checkpoint.
+    /// The number of failures since the last checkpoint.
     std::size_t in_a_row = 0;
     /// How many steps that checkpoint has.
     int stored = 0;
@@ -194,8 +194,9 @@ private:
     pass(time);
     step_clock(-error);
     pass(20s);
-    // A lease of the wrong time outlasts its holder. `check` then finds its
-    // unit late, and names this remedy.
+    // A lease that was granted under the wrong clock outlasts its holder.
+    // `check` then finds its unit late, and suggests the remedy that is applied
+    // here.
     auto got = outside().list_now(fleet::overview_query());
     for (auto& x : fleet::to_overview(got, fleet::to_view(got)).units)
       if (x.record
@@ -209,7 +210,7 @@ private:
 
   void operate() {
     auto id = wanted_.work_ids.at(luck_.below(2));
-    // It would rather act while something goes wrong.
+    // The operator prefers a moment at which the unit is failing or triggered.
     for (auto tries = luck_.between(0, 40); tries > 0; --tries)
       if (auto x = past_of(id).standing; x.attempts == 0 && !x.is_triggered)
         pass(500ms);
@@ -249,7 +250,7 @@ private:
     std::ignore
       = fleet::correct_checkpoint(command, {id, before.number, state});
     auto after = past_of(id);
-    // Unless a member has come in between.
+    // The checks below apply only if no member has acquired the unit meanwhile.
     if (auto now = record_of(id); internal::operator_in(now.holder_id)
                                   && now.previous_holder_id == before.holder_id
                                   && past.last && after.last
@@ -268,7 +269,8 @@ private:
   void make_up(mortal_command& command, const std::string& id) {
     auto due_us = wanted_.fleet.schedule->latest(
       outside().store_time() - luck_.between(0, 3) * day_us);
-    // A history knows only the last successes.
+    // Skip a night whose success the history has forgotten, since it keeps only
+    // the last few.
     if (done_.contains({id, due_us})
         && !fleet::success_for(record_of(id), due_us, outside().store_time()))
       return;
@@ -302,7 +304,8 @@ private:
     outside().begin(
       {by > 0s ? fault_kind::clock_forward : fault_kind::clock_back, 0,
        std::abs(by.count()) * microsecond});
-    // The count is that of the latest due time, which may be another by now.
+    // The failure count belongs to the latest due time, which may have changed
+    // with the clock.
     failed_.clear();
   }
 
@@ -328,7 +331,7 @@ private:
 
     auto fate
       = at.luck.chance(trouble_) ? at.luck.below(3) : std::uint64_t{succeeds};
-    // Its fate may strike before each step, and after the last.
+    // The failure may come before any step, or after the last.
     auto last = fate == succeeds
                   ? steps
                   : static_cast<int>(at.luck.between(done, steps));
@@ -379,8 +382,8 @@ private:
                        + record_of(due.first).history.value_or(""));
   }
 
-  /// A trigger brings new attempts, and each run ends the states of other
-  /// times.
+  /// Checks that this due time may run now. A trigger allows new attempts, and
+  /// each run ends the checkpoints of other due times.
   void check_turn(const key& due, std::int64_t number, bool is_triggered) {
     if (is_triggered)
       cancelled_.erase(due);
@@ -414,7 +417,8 @@ private:
       complain_of("backoff", due, "began inside its backoff");
   }
 
-  /// Returns how many steps are done. A state is that and its due time.
+  /// Checks a state, which is the number of steps done followed by their due
+  /// time. Returns that number.
   int check_state(const key& due, const std::optional<std::string>& state) {
     auto done = state ? state->front() - '0' : 0;
     if (state && state->substr(1) != rfc3339(due.second))
@@ -424,7 +428,8 @@ private:
     return done;
   }
 
-  /// A night may be given up neither for a loss nor for one member's failures.
+  /// Checks that no night was given up because of a lost lease, or of failures
+  /// on a single member.
   void check_causes() {
     auto got = outside().list_now(fleet::overview_query());
     auto most = wanted_.failures.attempts;
@@ -437,7 +442,8 @@ private:
           || x.runs.back().note.due_us == 0)
         continue;
       std::multiset<std::string> holders;
-      // Older failures are those of a round under a wrong clock.
+      // Only the newest failures count, since older ones belong to attempts
+      // under a wrong clock.
       for (auto& run : x.runs)
         if (holders.size() < most
             && (is_failure(run.ending) || is_failure(run.note.ending))
@@ -522,17 +528,20 @@ private:
   const run_options& how_;
   dice luck_;
   pool_options wanted_;
-  /// How probably a run goes wrong.
+  /// The probability that a run goes wrong.
   double trouble_ = 0.4;
-  /// A report on a night that is yet to come excuses nothing.
+  /// The real day, whatever the store's clock says. A report about a later
+  /// night does not excuse a missing run.
   std::int64_t true_day_ = 0;
   std::map<std::int64_t, key> due_of_;
   std::map<key, failures> failed_;
   std::set<key> done_;
   std::set<key> cancelled_;
-  /// The units that were triggered tonight, and whether with leave to discard.
+  /// The units that were triggered tonight, and whether the trigger may discard
+  /// a checkpoint.
   std::map<std::string, bool> triggered_;
-  /// The units whose last run was for a named time, and so no attempt.
+  /// The units whose last run was triggered for a given due time, and so did
+  /// not count as an attempt.
   std::set<std::string> after_named_run_;
   /// The tokens that have cleared a state.
   std::set<std::int64_t> clearers_;
@@ -543,7 +552,8 @@ private:
   std::string broken_;
   /// The holder of the next run is cut off or crashes, at any of its steps.
   bool cuts_next_run_ = false;
-  /// Nothing tonight excuses a broken member that uses up all attempts.
+  /// Whether tonight has had no fault that would allow a broken member to use
+  /// up all attempts.
   bool is_quiet_ = true;
   /// The days with a success or a last attempt, and those that a history
   /// reports as skipped or moved.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Requests whose answers go into an entity_history. CAF's own `request` would
-// hide a second answer.
+// Sends requests and records their answers in an entity_history. CAF's own
+// `request` would hide a second answer.
 #pragma once
 
 #include "leasehold/caf_extensions/inbox.hpp"

@@ -51,7 +51,8 @@ private:
       if (x.code == ec::not_delivered)
         complain("not-delivered", id, "was " + verb + ", but " + x.detail);
       auto& last = latest[{x.by, x.entity}];
-      // A request in doubt may still arrive, after its sender has gone on.
+      // A request with an unknown outcome may still arrive after its sender has
+      // sent later ones.
       if (id < last && x.code != ec::unknown_outcome)
         complain("order", id, "was " + verb + " after " + std::to_string(last));
       last = std::max(last, id);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whether entities have kept their promises. The state of each entity under
-// test is the list of the requests that it has applied, and its reply is the
-// length of that list.
+// Checks the guarantees of entities. The state of each entity under test is the
+// list of the requests that it has applied, and its reply is the length of that
+// list.
 #pragma once
 
 #include "simulation/checker.hpp"
@@ -16,13 +16,14 @@
 namespace leasehold::proof {
 
 struct entity_call {
-  /// The process; after a restart it is another one.
+  /// The sending process. After a restart it counts as another one.
   std::string by;
   std::string entity;
   instant sent = 0;
-  /// When it must have its answer; `never` if its sender died before.
+  /// When the request must have its answer; `never` if its sender died before
+  /// that.
   instant due = never;
-  /// Whether nothing has happened that may fail it.
+  /// True if no fault has happened that may fail the request.
   bool must_succeed = false;
 
   int answers = 0;
@@ -50,10 +51,12 @@ struct entity_history {
   /// The requests that entities began, in that order. May be left empty.
   std::vector<std::int64_t> delivered;
 
-  /// The time for which a request has set the alarm; 0 if it has cancelled it.
+  /// For each request, the time for which it has set the alarm; 0 if it has
+  /// cancelled the alarm.
   std::map<std::int64_t, std::int64_t> alarm_times;
   std::vector<alarm_call> alarms;
-  /// Each alarm before this time of the store must have come in the end.
+  /// Each alarm that is due before this time of the store must have fired by
+  /// the end.
   std::int64_t alarms_until_us = 0;
 
   /// The last request in a state that has set or cancelled the alarm, or -1.
@@ -62,14 +65,14 @@ struct entity_history {
   /// Whether the alarm of that request has been handled at or after its time.
   bool has_alarm_come(std::int64_t set_by) const;
 
-  /// By entity, what the store has in the end.
+  /// The final state of each entity in the store.
   std::map<std::string, std::string> states;
 };
 
 /// Adds a request to a state, and returns the reply.
 std::int64_t apply_request(std::string& state, std::int64_t request);
 
-/// recordings.md lists the rules.
+/// Returns the rules that the history breaks. recordings.md lists them.
 std::vector<violation> check(const entity_history& what);
 
 } // namespace leasehold::proof

@@ -25,7 +25,8 @@ struct entity_play {
   entity_options options{.type = "n"};
   std::uint64_t entities = 1;
   bool has_singleton = false;
-  /// Until then things go wrong, and from then on each request must succeed.
+  /// Faults happen until `trouble_until`, and from `healed_at` on each request
+  /// must succeed.
   ticks trouble_until = 0;
   ticks healed_at = 0;
   ticks last_call_at = 0;
@@ -70,7 +71,7 @@ private:
         && at_.luck.chance(0.5))
       change_alarm(id);
     if (at_.outside.now() < play_.trouble_until && at_.luck.chance(0.01)) {
-      // It fails, or else it hangs.
+      // The entity fails, or else it hangs.
       if (at_.luck.chance(0.8))
         quit(fail(ec::work_failed));
       return caf::delegated<std::int64_t>{};
@@ -176,7 +177,7 @@ private:
     auto is_single = play_.has_singleton && target_ == 0;
     auto id = std::to_string(target_);
     for (auto n = at_.luck.between(1, 2); n > 0; --n) {
-      // Its clock may be slow by a hundredth.
+      // The deadline allows for a sender's clock that is slow by one percent.
       play_.story.calls.push_back(
         {outside.name_of(at_.me),
          is_single ? singleton_name : fleet::entity_work_id("n", id),
@@ -260,7 +261,7 @@ void plan_trouble(plan& what, entity_play& play) {
   play.trouble_until = 60 * second;
   play.options.timeout = std::chrono::seconds{luck.chance(0.5) ? 3 : 10};
   what.add_faults(luck, play.trouble_until, 3);
-  // These delete states by design.
+  // Leave out the faults that delete states by design.
   std::erase_if(what.faults, [&](const fault& x) {
     return x.kind == fault_kind::forget
            || (x.kind == fault_kind::sweep && play.has_singleton);
@@ -274,7 +275,8 @@ void plan_trouble(plan& what, entity_play& play) {
     if (luck.chance(0.5))
       what.faults.push_back(x);
   }
-  // A late acquire, the lapse of its lease, and an entity that hangs.
+  // The recovery allows for a late acquire, the lapse of its lease, and an
+  // entity that hangs.
   play.healed_at = play.trouble_until + 3 * ttl + 12 * second;
   for (auto& x : what.faults)
     if (x.kind == fault_kind::clock_back)
@@ -282,7 +284,8 @@ void plan_trouble(plan& what, entity_play& play) {
   play.healed_at += play.clock_back_us * microsecond;
 }
 
-/// A sender that is dead or stands still cannot take its answer.
+/// Removes the deadline from requests whose sender was dead or paused, and so
+/// could not take the answer.
 void excuse_senders(entity_history& calls, const history& story) {
   for (const auto& x : story.marks) {
     if (x.kind != mark_kind::gone && x.kind != mark_kind::resumed)
@@ -325,7 +328,7 @@ run_report simulate_entities(run_options how) {
   else
     plan_trouble(what, play);
   play.last_call_at = std::max(play.healed_at, 55 * second) + 5 * second;
-  // The stage stops all a minute before the end.
+  // The stage stops all processes a minute before the end.
   how.length = play.last_call_at + 71 * second;
 
   auto world = std::make_unique<stage>(how, std::move(what));

@@ -16,7 +16,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// Sets the stage, and is the operator's session.
+/// Sets up and plays a scene. It also serves as the operator's session with the
+/// store.
 class fleet_scene : private backend::store {
 public:
   explicit fleet_scene(const run_options& how)
@@ -51,7 +52,8 @@ public:
 private:
   // -- scenes -----------------------------------------------------------------
 
-  /// Endless work. One member begins with other units, or as an older version.
+  /// A scene with endless work. One member begins with other units, or as an
+  /// older version.
   void shares() {
     cast(luck_.between(3, 5), luck_.between(4, 24));
     for (auto& x : plan_.nodes)
@@ -78,7 +80,7 @@ private:
     expect_covered();
   }
 
-  /// Short runs, each minute or with a pause between them.
+  /// A scene with short runs, each minute or with a pause between them.
   void times() {
     constexpr duration minute = 1min;
     constexpr duration rerun = 4s;
@@ -105,7 +107,8 @@ private:
     std::map<std::string, std::int64_t> due_us;
     std::set<std::pair<std::string, std::int64_t>> done;
     for (auto& [number, x] : book_.runs) {
-      // A pool decides under the lease, and may return it unused.
+      // A pool decides whether a unit is due while it holds the lease, and may
+      // release it without a run.
       expect(x.began == 0 || x.granted_us >= due_us[x.work], "once", x.work,
              "ran before it was due");
       if (x.succeeded_us == 0)
@@ -205,7 +208,8 @@ private:
         = std::count_if(std::prev(book_.runs.end(), fresh), book_.runs.end(),
                         [](auto& x) { return x.second.succeeded_us != 0; });
       expect(successes <= 1, "once", "nightly", "succeeded twice in a night");
-      // Otherwise each machine has crashed, or its own run has failed.
+      // A night without a success is allowed only if each machine has crashed,
+      // or its own run has failed.
       expect(book_.busy_crons == 0
                && (successes > 0 || book_.content_crons[i] == 0),
              "due", "nightly", "a cron left the job undone");
@@ -251,10 +255,12 @@ private:
         };
   }
 
-  /// Opens the stage, and returns when its faults must have been overcome.
+  /// Starts the scene with random faults, and returns when the fleet must have
+  /// recovered from them.
   void endure(ticks until) {
     plan_.add_faults(luck_, until, 2);
-    // A record that is deleted takes its last success with it.
+    // Leave out the faults that delete a record, since its last success would
+    // be lost with it.
     if (book_.run_time > 0s)
       std::erase_if(plan_.faults, [](auto& x) {
         return x.kind == fault_kind::forget || x.kind == fault_kind::sweep;
@@ -266,7 +272,8 @@ private:
         until += x.lasts;
     open();
     stage_->run_until(until);
-    // A request arrives late, its grant lapses, and nobody has room for it.
+    // Allow for the worst case: a request arrives late, its grant lapses, and
+    // no member has room for the unit.
     pass(3 * plan_.ttl + 25s);
   }
 
@@ -307,7 +314,7 @@ private:
                        text + " at " + approximate(duration{outside().at()}));
   }
 
-  /// Who works on what.
+  /// The current holder of each unit that is being worked on.
   std::map<std::string, std::string> holders() const {
     std::map<std::string, std::string> result;
     for (auto& [number, x] : book_.runs)
@@ -316,7 +323,8 @@ private:
     return result;
   }
 
-  /// Allows for a move that is under way.
+  /// Checks that every unit has a holder, allowing for a move that is under
+  /// way.
   void expect_covered() {
     auto running = holders();
     if (running.size() < units_.size() + running.count("other") && pass(3s))

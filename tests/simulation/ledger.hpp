@@ -16,7 +16,7 @@ struct ledger {
   struct run {
     std::string work;
     std::string holder;
-    /// 0 and `never` until they happen.
+    /// When the run began and ended; 0 and `never` until then.
     ticks began = 0;
     ticks ended = never;
     /// The work reached its end.
@@ -30,10 +30,11 @@ struct ledger {
   duration run_time{0};
   double failure_rate = 0;
 
-  /// By fencing token.
+  /// All runs, by fencing token.
   std::map<std::int64_t, run> runs;
 
-  /// By night: crons that ended with 0, and those that have not ended.
+  /// For each night, the number of cron jobs that ended with 0; and the number
+  /// of those that are still running.
   std::map<std::int64_t, int> content_crons;
   int busy_crons = 0;
 };

@@ -17,7 +17,8 @@ void add_load_faults(plan& what, fault_kind kind, ticks longest, ticks until) {
     fault x{kind, what.luck.between(2 * second, until)};
     x.lasts = std::min(what.luck.between(millisecond, longest), until - x.at);
     x.who = what.luck.below(what.nodes.size());
-    // A replica is never behind another failover.
+    // Faults of one kind never overlap, so that no replica lags across another
+    // failover.
     auto overlaps = [&](const fault& y) {
       return y.kind == kind && y.at <= x.at + x.lasts && x.at <= y.at + y.lasts;
     };

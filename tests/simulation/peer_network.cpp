@@ -18,7 +18,7 @@ public:
     // nop
   }
 
-  /// Lets the other end send to `whom`, and monitor it.
+  /// Lets the other end send to `whom`, and monitor that actor.
   caf::actor_id offer(const caf::strong_actor_ptr& whom) {
     auto id = whom->id();
     if (offered_.emplace(id, whom).second)
@@ -41,7 +41,7 @@ public:
     return known;
   }
 
-  /// What is on its way to the other end may still arrive.
+  /// Closes this end. Packets in flight to the other end may still arrive.
   void close() {
     if (!std::exchange(is_open, false))
       return;
@@ -110,7 +110,7 @@ private:
   dice luck_;
   std::map<caf::actor_id, caf::strong_actor_ptr> offered_;
   std::map<caf::actor_id, caf::strong_actor_ptr> proxies_;
-  /// Each with the time of its arrival.
+  /// The packets in flight, each with the time of its arrival.
   std::deque<std::pair<ticks, packet>> queue_;
 };
 

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// In the place of CAF's middleman and TCP between simulated processes.
+// Replaces CAF's middleman and TCP between simulated processes.
 #pragma once
 
 #include "leasehold/peers.hpp"
@@ -19,7 +19,8 @@ namespace leasehold::proof {
 /// which its two ends learn at different times.
 class simulated_peers : public peers {
 public:
-  /// The processes that live, by contact. A restarted one has the same.
+  /// The living processes, by contact address. A restarted process has the same
+  /// address.
   using address_book = std::map<std::string, simulated_peers*>;
 
   simulated_peers(caf::actor_system& sys, environment& outside,
@@ -29,7 +30,7 @@ public:
 
   void connect(const std::string& contact, on_connect then) override;
 
-  /// The process is dead: lets go of all its actors.
+  /// Call it when the process has died. It releases all its actors.
   void leave();
 
 private:

@@ -48,7 +48,7 @@ public:
         world.outside().after(x.lasts, [&world, x] { world.outside().end(x); });
     }
     world.run_until(80 * second);
-    // Enough for two rounds.
+    // The next 45 s are enough for each contender to be served twice.
     served_.clear();
     world.run_until(125 * second);
     std::map<std::size_t, std::size_t> turns;
@@ -118,7 +118,7 @@ private:
     return {[self, job](int) { finish(self, job, succeeded()); }};
   }
 
-  /// Of the workers that live.
+  /// The windows of the workers that are alive.
   std::set<lease_window_ptr> windows_;
   std::ptrdiff_t most_ = 0;
   std::vector<std::size_t> served_;

@@ -135,7 +135,7 @@ private:
       retired_.insert(op.work_id);
   }
 
-  /// The last row reaches the ledger through a child.
+  /// The worker writes its last row to the ledger through a child actor.
   caf::behavior work(caf::event_based_actor* self, site& at,
                      const assignment& job) {
     at.own(self->address());
@@ -152,7 +152,7 @@ private:
     };
     next(std::stoi(job.found.state.value_or("0")) + 1);
     auto on_exit = [self, job, &at](caf::exit_msg&) {
-      // Neither of these says that the work is complete.
+      // Neither way of ending reports that the work is complete.
       if (at.luck.chance(0.5))
         self->quit();
       else
@@ -170,7 +170,7 @@ private:
         return finish(self, job, failed("bad luck"));
       if (!is_calm() && at.luck.chance(0.02))
         return post_anon(job.lease, stop_request{job.tok});
-      // Otherwise it hangs.
+      // In the remaining cases the worker hangs.
       if (is_calm() || at.luck.chance(0.97))
         checkpoint(self, job, std::to_string(step))
           .then([next, step](confirmation) { next(step + 1); });

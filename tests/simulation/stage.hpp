@@ -15,27 +15,28 @@
 
 namespace leasehold::proof {
 
-/// What a seed decides before anything happens.
+/// The setup and the faults of a run, which its seed decides in advance.
 struct plan {
   plan() = default;
 
   explicit plan(std::uint64_t seed, ticks length);
 
-  /// Up to `most` of each kind, all over by `until`.
+  /// Adds up to `most` faults of each kind, which are all over by `until`.
   void add_faults(dice& all, ticks until, int most);
 
   duration ttl{0};
   bool tells_releases = false;
   /// Whether a process that starts again has the same name.
   bool same_names = false;
-  /// How probably the same process, or the oldest message, comes next.
+  /// The probabilities that the scheduler picks the same process again, and
+  /// that it picks the oldest message.
   double in_bursts = 0;
   double in_order = 0;
   /// Whether the store is a weak_store.
   bool has_weak_store = false;
   std::vector<node_plan> nodes;
   std::vector<fault> faults;
-  /// For the scheduler and the network.
+  /// The source of randomness for the scheduler and the network.
   dice luck{0};
 };
 
@@ -69,7 +70,7 @@ public:
 
   void run() {
     at(length_ * 4 / 5, [this] { want(); });
-    // Enough for what is still on its way.
+    // The last minute is enough for the calls that are still in flight.
     at(length_ - 60 * second, [this] { stop_all(); });
     run_until(length_ + 60 * second);
   }
@@ -116,7 +117,8 @@ public:
     stop(i);
   }
 
-  /// A fault of the network or the store lasts until `environment::end`.
+  /// Starts a fault. One of the network or the store lasts until
+  /// `environment::end`.
   void begin(const fault& x) {
     if (x.kind < fault_kind::pause || x.kind == fault_kind::split) {
       outside_.begin(x);
@@ -179,8 +181,8 @@ public:
     result.steps = steps_;
     result.faults = plan_.faults;
     result.story = std::move(outside_.story());
-    // Whoever found a lease held by another one tells nothing new, and the
-    // records of the fleet guard no work.
+    // Drop the calls that the checker does not need: refused acquires, and
+    // those on the fleet's own records, which guard no work.
     std::erase_if(result.story.calls, [](auto& x) {
       return x.code == ec::lease_held || x.code == ec::not_due
              || x.work.starts_with(reserved_prefix);
@@ -198,7 +200,7 @@ private:
     /// How often a process was started here.
     int lives = 0;
     bool stopping = false;
-    /// To be started again when it has ended.
+    /// Whether to start the process again when it has ended.
     bool again = false;
     ticks pause = 0;
     std::size_t who = 0;
@@ -266,7 +268,8 @@ private:
     }
   }
 
-  /// Returns whether that gave somebody something to do.
+  /// Handles the processes that have ended. Returns whether that has given any
+  /// process something to do.
   bool look_for_ended() {
     auto result = false;
     for (std::size_t i = 0; i < places_.size(); ++i) {
@@ -285,7 +288,7 @@ private:
     return result;
   }
 
-  /// Somebody who can do something, or nobody.
+  /// Picks a process that has something to do; null if there is none.
   node* next() {
     if (++same_time_ > 1'000'000) {
       if (outside_.problems.empty())
@@ -314,7 +317,8 @@ private:
     });
   }
 
-  /// Nothing is broken any more: all that is free and wanted must be taken.
+  /// Call it when all faults are over. Every unit that is free and wanted must
+  /// then be acquired in time.
   void want() {
     std::int64_t back = 0;
     for (auto& x : plan_.faults)
@@ -330,8 +334,8 @@ private:
     }
     for (auto& x : plan_.nodes)
       pause = std::max({pause, x.idle, x.rerun, x.backoff});
-    // What nobody knows of lapses; then there are a poll, and two calls that
-    // may have been on their way.
+    // The limit allows for a lease that nobody knows of to lapse, then for a
+    // poll, and for two calls that may have been in flight.
     auto limit = back
                  + (2 * plan_.ttl.count() + pause.count() * 2) * microsecond
                  + 15 * second;

@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// One way in one process.
+/// The state of one way in one process.
 struct desk {
   household& home;
   logbook& book;
@@ -48,7 +48,7 @@ using desk_ptr = std::shared_ptr<desk>;
 
 // -- work ---------------------------------------------------------------------
 
-/// Its state is the number of steps that are done.
+/// A worker whose state is the number of steps that are done.
 class counting_worker : public caf::event_based_actor {
 public:
   counting_worker(caf::actor_config& cfg, assignment job, desk_ptr at)
@@ -225,7 +225,7 @@ protected:
     post(this, 1).delay(pause).send(caf::actor{this});
   }
 
-  /// A request that a stop waits for.
+  /// Sends a request whose answer a stop waits for.
   template <class Answer, class Request>
   void ask(Request what, std::function<void(const caf::error&)> then) {
     ++awaited_;
@@ -238,7 +238,7 @@ protected:
       .then([answered](const Answer&) { answered({}); }, answered);
   }
 
-  /// Complains of any error that its own stop does not explain.
+  /// Reports any error that this actor's own stop does not explain.
   void expect_success(const caf::error& why) {
     auto code = code_of(why);
     if (!why || (is_stopping_ && (code == ec::cancelled || code == ec::closed)))
@@ -291,7 +291,7 @@ protected:
   void on_exit() override {
     set_busy(false);
     --desk_->home.at.users;
-    // Only a process that has failed to stop still has one.
+    // Only a process that has failed to stop still has a holder.
     if (holder_)
       caf::anon_send_exit(std::exchange(holder_, nullptr),
                           caf::exit_reason::kill);
@@ -317,7 +317,8 @@ protected:
 
 private:
   watches watches_;
-  /// Waiting for a down message does not keep an actor alive.
+  /// A reference to this actor, since waiting for a down message does not keep
+  /// it alive.
   caf::actor keep_alive_;
   bool is_busy_ = false;
 };
@@ -510,7 +511,7 @@ public:
   using way_user::way_user;
 
 protected:
-  /// No ordinary event uses this up, and a wait for a ttl does.
+  /// No ordinary event takes this long, but a wait for a lease to lapse does.
   static constexpr duration timeout = 25s;
 
   void on_exit() override {

@@ -10,7 +10,7 @@
 
 namespace leasehold::proof {
 
-/// Where a process is with its lease.
+/// How far a process has come with its lease.
 enum class moment : std::uint8_t { waiting, start, work, checkpoint, end };
 
 struct way;
@@ -18,7 +18,7 @@ struct way;
 /// What the processes have done in one way on one day.
 struct logbook {
   const way* how = nullptr;
-  /// By place.
+  /// The moment that the process on each machine is in.
   std::map<std::size_t, moment> moments{};
   /// The last step that was confirmed, or handed in as a last state.
   std::int64_t safe_step = 0;
@@ -30,7 +30,7 @@ struct logbook {
   ticks slowest_answer = 0;
 };
 
-/// What the users in one process share. Outlives them.
+/// What the users of leases in one process share. It outlives them.
 struct household {
   site& at;
   std::size_t place = 0;
@@ -45,7 +45,7 @@ enum class way_kind : std::uint8_t {
   once,
   /// Each process gets the lease, even if nothing is left to do.
   in_turn,
-  /// It answers requests, and keeps its lease when all is done.
+  /// The holder answers requests, and keeps its lease when all is done.
   server,
 };
 
@@ -53,12 +53,13 @@ struct way {
   /// Also the name of its unit, election, lock, semaphore or type of entities.
   std::string_view name;
   way_kind kind;
-  /// Spawns its user, which ends after the message "stop".
+  /// Spawns the actor that uses this way. It ends after the message "stop".
   caf::actor (*spawn)(caf::actor_system&, household&, logbook&,
                       const lease_actor&);
   /// What an operator names in a handover.
   std::string unit;
-  /// A stranger holds these at first, and soon releases the first of them.
+  /// Another holder has these leases at first, and soon releases the first of
+  /// them.
   std::vector<std::string> occupied;
 };
 
@@ -68,8 +69,8 @@ std::span<const way> all_ways();
 /// 20 s into the day.
 inline constexpr ticks clock_lead = 40 * second;
 
-/// Whether a record guards no work: that of a member, a wish, a waiter or a
-/// roster.
+/// Whether a record guards no work: that of a member, an operator's request, a
+/// waiter or a list of active entities.
 bool is_bookkeeping(std::string_view work_id);
 
 /// The leases of a way that are held now.

@@ -14,7 +14,7 @@ namespace leasehold::proof {
 
 /// A store that promises as little as the docs allow. Tokens grow only within a
 /// unit, as on PostgreSQL after a restore, so units share them. A failover
-/// takes back confirmed writes, as on Redis, but no token.
+/// loses confirmed writes, as on Redis, but never repeats a token.
 class weak_store : public backend::store {
 public:
   using records = std::map<std::string, backend::record>;
@@ -54,12 +54,14 @@ public:
     return result;
   }
 
-  /// What a replica has that gets nothing more.
+  /// Returns a copy of the records, as a replica that falls behind now would
+  /// have them.
   records copy() const {
     return rows_;
   }
 
-  /// Returns the units that it may have changed.
+  /// Fails over to a replica's records. Returns the units that this may have
+  /// changed.
   std::set<std::string> go_back_to(records replica) {
     std::set<std::string> changed;
     for (auto& [work, number] : last_numbers_) {

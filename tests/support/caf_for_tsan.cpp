@@ -8,7 +8,8 @@
 #include <dlfcn.h>
 #include <sanitizer/tsan_interface.h>
 
-// All of them take pointers and numbers only, and at most four.
+// All wrapped functions take at most four arguments, which are pointers or
+// numbers.
 #define LEASEHOLD_WRAP(name, symbol, before, after)                            \
   void* name(void* self, void* a, void* b, void* c) __asm__(symbol);           \
   void* name(void* self, void* a, void* b, void* c) {                          \
@@ -23,7 +24,7 @@
 
 namespace {
 
-// Each returns whether CAF's function is to be called.
+// Each hook below returns whether CAF's function is to be called.
 
 bool nothing(void*) {
   return true;
@@ -39,7 +40,8 @@ bool observe(void* x) {
   return true;
 }
 
-/// Stands for all mailboxes, for the messages that an ending actor drops.
+/// One address that stands for all mailboxes. It orders the messages that an
+/// ending actor drops.
 char any_mailbox;
 
 bool publish_mail(void* x) {
@@ -55,7 +57,7 @@ bool observe_receiver(void* visitor) {
     static_cast<caf::blocking_actor::mailbox_visitor*>(visitor)->self);
 }
 
-/// Gives up a reference here, unless it is the last.
+/// Drops a reference, unless it is the last one. Returns whether it is.
 bool is_last(std::atomic<std::size_t>& count) {
   auto seen = count.load();
   while (seen > 1)

@@ -46,7 +46,8 @@ struct entity_world : test::fleet_world {
     end_all();
   }
 
-  /// Adds numbers and stores the sum. Strings are orders to misbehave.
+  /// An entity that adds numbers and stores the sum. Strings are orders to
+  /// misbehave.
   caf::behavior counter(caf::event_based_actor* me, const assignment& job) {
     ++starts;
     auto sum = std::make_shared<int>(std::stoi(job.found.state.value_or("0")));
@@ -102,7 +103,7 @@ struct entity_world : test::fleet_world {
     return regions.back();
   }
 
-  /// Does not wait for the answer.
+  /// Sends a request without waiting for the answer.
   template <class T>
   const response& call(const caf::actor& whom, T what) {
     auto& x = answers.emplace_back();
@@ -157,7 +158,7 @@ struct entity_world : test::fleet_world {
     return data.list({.prefix = "leasehold.entity/n" + rest}).rows.size();
   }
 
-  /// Ends a server without a word to the store.
+  /// Ends a server without letting it reach the store, as a crash does.
   void kill(const std::string& holder) {
     refuse(ec::unavailable, ec::none,
            [holder](auto& op) { return op.holder_id == holder; });

@@ -26,12 +26,13 @@ public:
     // nop
   }
 
-  /// Each source knows as little of the others as another process would.
+  /// Returns a new source, which shares as little with the others as another
+  /// process would.
   backend::store_source source(const std::string& url = etcd_url()) const {
     return source_of(url, options);
   }
 
-  /// Changes the keys `lease` of these work IDs.
+  /// Applies `change` to the etcd key `lease` of each of these work IDs.
   template <class Change>
   void rewrite(const std::vector<std::string>& work_ids, Change change) {
     std::vector<std::string> keys;
@@ -60,7 +61,8 @@ public:
       *time -= *time != 0 ? x.count() : 0;
   }
 
-  /// Also ends the timers that would have ended in that time.
+  /// Makes these records older by `x`, and ends the timers that would have
+  /// expired in that time.
   void pass(const std::vector<std::string>& work_ids, duration x) {
     rewrite(work_ids, [&](etcd::entry& stored) {
       backdate(stored.rec, x);

@@ -22,7 +22,8 @@ struct failure_world : fleet_world {
     advance(3s);
   }
 
-  /// Returns how long that took, in whole seconds; 100 if it does not come.
+  /// Waits for the next run, and returns the whole seconds that this took; 100
+  /// if no run starts.
   int await_start() {
     int waited = 0;
     for (auto before = starts; starts == before && waited < 100; ++waited)

@@ -41,7 +41,7 @@ struct fleet_world : pool_world {
   std::shared_ptr<recording_fleet_observer> heard
     = std::make_shared<recording_fleet_observer>();
 
-  /// What the next pool is made from.
+  /// The options for the next pool.
   pool_options next = options_for_pool({"w"});
 
   std::map<std::string, pool_actor> pools;
@@ -107,7 +107,7 @@ struct fleet_world : pool_world {
     };
   }
 
-  /// As the status page would show it.
+  /// Returns a unit as the status page would show it.
   fleet::unit_report report_of(const std::string& work_id) {
     auto got = data.list(fleet::overview_query());
     for (auto& x : fleet::to_overview(got, fleet::to_view(got)).units)
@@ -116,7 +116,7 @@ struct fleet_world : pool_world {
     return {};
   }
 
-  /// Ends a process without a word to the store.
+  /// Ends a process without letting it reach the store.
   void crash(const std::string& holder) {
     refuse(ec::unavailable, ec::none, [](auto&) { return true; });
     caf::anon_send_exit(leases.extract(holder).mapped(),

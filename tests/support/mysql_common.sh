@@ -1,9 +1,10 @@
 # shellcheck shell=bash disable=SC2154
 # SPDX-License-Identifier: Apache-2.0
 #
-# What mariadb_server and mysql_server share, which read this. They set `server`,
-# the program, and `kind`, options that only their kind of server has, and their
-# function make_data fills the data folder. With NAME for either of them,
+# The code that mariadb_server and mysql_server share. Before they source this
+# file, they set `server` to the program and `kind` to the options of their
+# kind of server, and define make_data, which fills the data folder. With NAME
+# for either of them,
 #
 #   NAME run COMMAND [ARGUMENT...]
 #
@@ -43,15 +44,17 @@ find_owner() {
 
 as_owner() {
   if [[ -n $owner ]]; then
-    # In place, unlike runuser: a wrapper would be stopped with the server.
+    # setpriv replaces itself with the server. runuser would stay as a parent,
+    # and be suspended with it.
     setpriv --reuid="$owner" --regid="$(id -g "$owner")" --clear-groups -- "$@"
   else
     "$@"
   fi
 }
 
-# No configuration of the machine counts. A server that starts deletes temporary
-# tables that it finds, also those of others: each has a folder of its own.
+# The machine's configuration is ignored. Each server has its own temporary
+# folder, because at its start it deletes all temporary tables that it finds
+# there.
 run_server() {
   local sync=(--innodb-flush-method=nosync)
   if [[ ${LEASEHOLD_TEST_MYSQL_OPTIONS:-} == *flush-log-at-trx-commit* ]]; then
@@ -68,7 +71,7 @@ server_pid() {
 }
 
 start() {
-  # It may only be slow.
+  # Do not start a second server if the first is only slow.
   if [[ -f $folder/pid ]] && is_running "$(server_pid)"; then
     return
   fi
@@ -91,7 +94,7 @@ start() {
   return 1
 }
 
-# Neither gone nor waiting for somebody to collect its status.
+# Whether the process exists and is not a zombie.
 is_running() {
   local stat
   stat=$(cat "/proc/$1/stat" 2>/dev/null) && [[ $stat != *") Z "* ]]
@@ -134,7 +137,7 @@ run() {
     echo "The test's server did not start." >&2
     exit 1
   fi
-  # Runs at each start.
+  # The server runs these statements at each start.
   printf '%s\n' \
     "create database if not exists lease;" \
     "create user if not exists lease@'%' identified by 'lease';" \
@@ -145,7 +148,7 @@ run() {
     "grant all on *.* to admin@'%' with grant option;" >"$folder/init.sql"
   local attempt
   for attempt in 1 2 3 4 5; do
-    # If somebody has it, the server says so and the next one is tried.
+    # If the port is taken, the server fails and another one is tried.
     echo $((20000 + RANDOM % 12000)) >"$folder/port"
     if start; then
       break
@@ -172,7 +175,8 @@ find_owner
 if ! as_owner test -x "$server"; then
   exec "$(dirname "$(realpath "$0")")/missing_server" mysqld "" "$server"
 fi
-# Other threads keep serving until one of them has received the signal.
+# Wait until all threads are suspended, since the others keep serving until one
+# has received the signal.
 freeze() {
   local pid
   pid=$(server_pid)

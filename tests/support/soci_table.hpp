@@ -12,7 +12,7 @@
 
 namespace leasehold::test {
 
-/// The least that a user can write.
+/// Registers the smallest dialect that a user can write.
 inline void add_odbc_dialect() {
   backend::add_soci_dialect({.backend = "odbc",
                              .now = "select cast(extract(epoch from "

@@ -21,7 +21,7 @@ public:
     BOOST_TEST_REQUIRE(source().apply_schema().detail == "");
   }
 
-  /// Knows no earlier token, like a new process.
+  /// Opens a source that knows no earlier token, like a new process.
   backend::store_source source(duration timeout = std::chrono::seconds{60},
                                const std::string& user = "lease",
                                const std::string& password = "lease") const {
@@ -32,7 +32,7 @@ public:
        }}};
   }
 
-  /// The administrator's session.
+  /// Opens the administrator's session.
   void connect() {
     side = std::make_unique<soci::session>();
     if (is_firebird)
@@ -41,7 +41,7 @@ public:
       side->open(parameters_for(admin_url(), "admin"));
   }
 
-  /// `TABLE` stands for the name of the table.
+  /// Runs a statement, in which `TABLE` stands for the name of the table.
   void run(const std::string& text) const {
     *side << internal::replace_all(text, "TABLE", quoted_table());
     if (is_firebird && !is_locking_)
@@ -62,7 +62,8 @@ public:
                    : "work_id = '" + work_id + "'";
   }
 
-  /// As a transaction does that somebody has forgotten in a terminal.
+  /// Locks records, as a transaction does that somebody has left open in a
+  /// terminal.
   void lock_records(const std::vector<std::string>& work_ids) {
     is_locking_ = true;
     side->begin();
@@ -72,7 +73,7 @@ public:
           + " where " + is_record(id));
   }
 
-  /// As a dump does that keeps writers out.
+  /// Locks the table against writers, as some dumps do.
   void lock_table(const std::string& only_record) {
     if (is_firebird)
       return lock_records({only_record});
@@ -97,7 +98,7 @@ public:
                       : "update " + table + "_seq set last_number = " + text);
   }
 
-  /// Those of the store, by the server's count.
+  /// The number of the store's connections, as the server counts them.
   long long connections() const {
     soci::session watch;
     if (is_firebird)
@@ -109,7 +110,8 @@ public:
     return result - (is_firebird ? 2 : 0);
   }
 
-  /// Returns false if that does not come true.
+  /// Waits until there are at most `most` connections. Returns false after a
+  /// timeout.
   bool await_connections(long long most) const {
     auto end = std::chrono::steady_clock::now() + std::chrono::seconds{30};
     while (connections() > most) {
@@ -130,7 +132,7 @@ public:
       try {
         run("kill " + std::to_string(id));
       } catch (const soci::soci_error&) {
-        // It has gone by itself.
+        // The connection has already ended by itself.
       }
     BOOST_TEST_REQUIRE(await_connections(0));
   }
@@ -158,7 +160,7 @@ public:
   std::unique_ptr<soci::session> side;
 
 private:
-  /// Past a pooler.
+  /// The administrator's URL, which bypasses any connection pooler.
   std::string admin_url() const {
     return is_postgres ? environment("LEASEHOLD_TEST_POSTGRES_ADMIN")
                        : server.url;

@@ -14,12 +14,12 @@ endif()
 set(run "${CMAKE_CURRENT_SOURCE_DIR}/run.py" "${PROJECT_BINARY_DIR}"
   NEEDS import_worker leasehold leasehold_c)
 leasehold_test(transactions.sqlite COMMAND ${run})
-# That SQLite cannot drop the columns to make an old table.
+# That old SQLite cannot drop columns, which the cases for an old table need.
 leasehold_test(transactions.sqlite334
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/old_sqlite"
           $<TARGET_FILE:transaction_test> --run_test=!*/an_old_table_*)
 foreach(server postgres mariadb mysql)
-  # One server for both.
+  # Both tests share one server.
   leasehold_test(transactions.${server}
     COMMAND "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run
             sh -c [["$0" && "$@"]] $<TARGET_FILE:transaction_test> ${run})

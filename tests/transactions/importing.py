@@ -30,7 +30,8 @@ def in_background(function, *arguments):
 
 
 class Network:
-    """While it is down nothing passes, not even a close. All arrives later."""
+    """A proxy. While it is down nothing passes, not even a close, and
+    everything is delivered afterwards."""
 
     def __init__(self, url):
         self.url = url
@@ -70,7 +71,8 @@ class Node:
         self.process = None
 
     def is_done(self):
-        """Starts it again unless it runs or has succeeded."""
+        """Whether the process has succeeded. Starts it again if it has
+        failed."""
         if self.process is None or self.process.poll():
             with open("import.log", "a") as log:
                 self.process = subprocess.Popen(

@@ -89,7 +89,8 @@ class Transactions(unittest.TestCase):
                               capture_output=True).stderr
 
     def hold(self, work="job", ttl="60s", *options):
-        """A process that holds a lease until its input ends, and its token."""
+        """Starts a process that holds a lease until its input ends. Returns it
+        and its token."""
         process = self.enterContext(subprocess.Popen(
             [PROGRAM, "run", "-q", work, "--ttl", ttl, "--wait=1m", *options,
              "--", "sh", "-c", "echo $LEASEHOLD_TOKEN; cat"],
@@ -210,7 +211,7 @@ class Transactions(unittest.TestCase):
             self.assertEqual(self.state(), state, script)
 
     def test_the_runner_puts_no_file_over_a_late_commit(self):
-        # The second lasts longer than the runner waits for the store.
+        # The second delay is longer than the runner waits for the store.
         for seconds in 0.5, 6:
             process, token = self.hold("job", "60s", "--state-out=out")
             Path("out").write_text("older")
@@ -298,7 +299,8 @@ class Transactions(unittest.TestCase):
         token = self.hold()[1]
         worker = self.connect(url_of("pool"))
         worker.call("checkpoint", "job", token, "1")
-        # Whoever could apply the schema of version 1 still can.
+        # A user who could apply the schema of version 1 can still apply the
+        # current one.
         self.sql("alter table leasehold_leases drop column exit_reason")
         got = subprocess.run([PROGRAM, "schema", "apply", "-s",
                               url_of("pool")],
@@ -345,7 +347,7 @@ class Transactions(unittest.TestCase):
             self.assertRaisesRegex(self.sql.Error, FENCED, self.sql, *late)
         self.assertRaisesRegex(self.sql.Error, UNSET, self.sql,
                                write, "a", None)
-        # The store is made anew.
+        # Each round uses a new store, as after the loss of the old one.
         for name in "first", "second":
             self.sql(write, "a", leasehold(
                 "run", "a", "-s", f"sqlite:{name}.db?tokens=clock", "--",

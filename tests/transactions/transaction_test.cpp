@@ -154,7 +154,8 @@ BOOST_AUTO_TEST_CASE(a_stale_token_undoes_the_transaction) {
     world.sql << "insert into imported values (1)";
     BOOST_CHECK_EXCEPTION(checkpoint_in(world.sql, tok, "x"), transaction_error,
                           is_fenced);
-    // Even for a caller who ignores the error.
+    // The rows are rolled back even for a caller who ignores the error and
+    // commits.
     if (world.kind != internal::dialect::sqlite)
       world.sql.commit();
     BOOST_TEST(world.rows() == 0);
@@ -267,7 +268,7 @@ BOOST_AUTO_TEST_CASE(the_grant_of_an_old_program_inherits_no_details) {
   end_run(granted, exit_mode::finished, release_reason::handover);
   world.sql << "update leasehold_leases set exit_mode = null, fencing_token = "
                "fencing_token + 1";
-  // That makes it held again.
+  // The update imitates an old program's acquire, so the lease is held again.
   checkpoint(with_number(token_of("job", "ann", granted), granted.number + 1),
              "x");
   BOOST_TEST((details_of("job") == backend::row_details{}));

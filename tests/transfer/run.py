@@ -127,7 +127,8 @@ class AnyStore:
         call(self.url, "export", "--move", code=65, says="check the URL")
 
     def begin_import(self):
-        """Returns it, half done, and the rest of its input."""
+        """Starts an import and feeds it half of an export. Returns the process
+        and the rest of its input."""
         export = export_of([record(f"u{x:02}", b"x" * 50000)
                             for x in range(20)])
         process = self.start("import")
@@ -188,7 +189,7 @@ class AnyStore:
                                "--by", str(10**12)))
         self.assertEqual(said["jumped_by"], 10**12)
         self.assertGreater(token_of(self.url), last + 10**12)
-        # Now they are ahead of the clock.
+        # The tokens are now ahead of the clock.
         call(self.url, "after-restore", says="tokens jump by")
         self.assertGreater(token_of(self.url), last + 2 * 10**12)
         call(self.url, "export", "--move")
@@ -258,7 +259,8 @@ class Files(unittest.TestCase):
 
 
 class Counters(unittest.TestCase):
-    """sql_faults_test.cpp has the SQL servers."""
+    """Token counters on Redis and etcd. sql_faults_test.cpp covers the SQL
+    servers."""
 
     def check(self, kind, set_back):  # contract 447
         url = new_url(kind)

@@ -46,13 +46,14 @@ def call(url, *words, program=PROGRAM, **how):
 
 
 def records_in(export):
-    """Without the expiry of lapsed leases, which depends on clocks."""
+    """The records of an export, without the expiry of lapsed leases, which
+    depends on clocks."""
     return [dict(json.loads(x), check=0, expires_us=0)
             for x in export.splitlines()[1:-1]]
 
 
 def move(url, kind):
-    """Returns the new URL."""
+    """Moves a store into a new one of this kind, and returns the new URL."""
     target = new_url(kind)
     export = call(url, "export", "--move", "--wait", "1m")
     call(target, "import", given=export)

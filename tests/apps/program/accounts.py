@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A user of one's own on the server that the tests run on."""
+"""Creates database users on the server that the tests run on."""
 
 import os
 import subprocess
@@ -19,7 +19,7 @@ class Account:
     connections, and `revoke` its rights while they stay open. Passwords have
     no single quote and no backslash."""
 
-    #: Names the URL of a superuser.
+    #: The environment variable that has the URL of a superuser.
     variable = ""
     space = " "
     padding = "x" * 150
@@ -79,7 +79,8 @@ class Mysql(Account):
                     raise
 
     def limit_to(self, table):
-        """An open session would keep its rights to a whole database."""
+        """Limits the user to one table. With rights to the whole database,
+        an open session would keep them after `revoke`."""
         self.ask(f"revoke all on lease.* from {self.name};"
                  f"grant all on lease.{table} to {self.name};"
                  f"grant all on lease.{table}_seq to {self.name}")
@@ -108,7 +109,8 @@ class Redis(Account):
 
 
 class Etcd(Account):
-    space = ""  # etcdctl ends a password there.
+    # etcdctl ends a password at a space.
+    space = ""
     padding = "x" * 30  # etcd 3.5 refuses a password of over 72 bytes.
     variable = "LEASEHOLD_TEST_ETCD"
 
@@ -116,7 +118,7 @@ class Etcd(Account):
         call(os.environ[self.variable + "_SERVER"], "ctl", *words, **how)
 
     def create(self):
-        # etcd has no command that closes connections.
+        # etcd has no command that closes connections, so a proxy does that.
         self.proxy = Proxy(self.admin.geturl())
         self.admin = urlsplit(self.proxy.url)
         self.ask("user", "add", self.name + ":none")

@@ -68,7 +68,8 @@ class FleetTest(worlds.ProgramTest):
         return self.world.pool(self.config(command, **more), holder=holder)
 
     def start(self, holder, *args, program=None):
-        """In the background; its messages go to a file named `holder`."""
+        """Starts the program in the background. Its messages go to a file
+        named `holder`."""
         env = self.world.environment({"LEASEHOLD_STORE": self.world.url,
                                       "LEASEHOLD_HOLDER": holder})
         with open(self.world.path(holder), "w") as log:
@@ -86,7 +87,7 @@ class FleetTest(worlds.ProgramTest):
                  lambda: f"{text!r} in {self.world.read(name)}\n{self.told()}")
 
     def await_running(self, **wanted):
-        """Until each holder runs the relay so many times."""
+        """Waits until each holder runs RELAY the wanted number of times."""
         def running():
             starts, stops = (
                 collections.Counter(x.split()[1] for x in self.world.lines(f))

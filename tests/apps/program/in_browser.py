@@ -57,7 +57,8 @@ for (let node; node = walker.nextNode();) {
 return problems;
 """
 
-#: Of the elements that a selector finds: text, lower edge, width and colour.
+#: Returns the text, lower edge, width and colour of the elements that a
+#: selector finds.
 LOOK = """
 return [...document.querySelectorAll(arguments[0])].map(x => ({
   text: (x.innerText ?? x.textContent).replace(/\\s+/g, ' ').trim(),
@@ -110,7 +111,8 @@ class Page(troubles.TroubledFleet):
         return height
 
     def save_readme_picture(self, address):
-        """The page, down to the eighth unit of the timeline."""
+        """Saves a picture of the page, down to the eighth unit of the
+        timeline."""
         self.visit(address + "/?span=1m", "minute")
         height = math.ceil(self.look(".unit:not(.head)")[7]["bottom"])
         picture = self.browser.execute_cdp_cmd("Page.captureScreenshot", {
@@ -122,7 +124,7 @@ class Page(troubles.TroubledFleet):
     def open(self, url):
         def is_shown():
             self.browser.get(url)
-            # Or it would load again while it is being looked at.
+            # Keep the page from reloading while the test examines it.
             self.browser.execute_script("window.stop()")
             return "Waiting for the store" not in self.browser.page_source
         worlds.wait_for(is_shown, 10, url)
@@ -157,7 +159,8 @@ class Page(troubles.TroubledFleet):
                 self.find(".item", self.uncovered + " · nobody works on it"))
             if size == DESKTOP:
                 answers += (self.find(".unit:not(.head)", "."),)
-            # Without scrolling; on a phone, with one swipe.
+            # Each answer is visible without scrolling, or after one swipe on a
+            # phone.
             for answer in answers:
                 self.assertLess(answer["bottom"],
                                 size[1] * (2 if size == PHONE else 1))

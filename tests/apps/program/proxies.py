@@ -10,7 +10,8 @@ from worlds import now
 
 
 class Proxy:
-    """Notes when requests pass, and shows each to `look` before it does."""
+    """Notes when requests pass, and calls `look` with each before forwarding
+    it."""
 
     def __init__(self, url, look=lambda request: None):
         host, port = re.search(r"([\w.]+):(\d+)(?=[/?]|$)", url).groups()

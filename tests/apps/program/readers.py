@@ -27,7 +27,7 @@ def text_of(path):
 
 
 def blocks_in(text):
-    """Indented blocks have no language."""
+    """Returns the code blocks of a page. Indented blocks have no language."""
     return [Block(language, textwrap.dedent(fenced or indented))
             for language, fenced, indented in FENCED_OR_INDENTED.findall(text)]
 
@@ -38,7 +38,8 @@ def can_follow(block):
 
 
 class Reader:
-    """`addresses` maps those in the guides to those of the test."""
+    """Follows guides. `addresses` maps the addresses in the guides to those of
+    the test."""
 
     def __init__(self, world, addresses):
         self.world = world
@@ -50,7 +51,8 @@ class Reader:
                 ["bash", "-o", "pipefail"], cwd=world.folder, bufsize=0,
                 env=world.environment({}), stdin=subprocess.PIPE,
                 stdout=terminal, stderr=terminal)
-        # With -e, a failure would orphan the shell's background jobs.
+        # A trap is used instead of -e, with which a failure would orphan the
+        # shell's background jobs.
         self.shell.stdin.write(b"""set -E
             trap 'echo "exit code $? of $BASH_COMMAND" >>errors' ERR\n""")
 
@@ -62,7 +64,8 @@ class Reader:
         self.blocks = [x for x in blocks if can_follow(x)]
 
     def through(self, words):
-        """Goes on to the block with these words, and returns its output."""
+        """Runs all blocks up to the one with these words, and returns its
+        output."""
         assert any(words in x.text for x in self.blocks), f"no {words!r}"
         while True:
             block = self.blocks.pop(0)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Nobody is overlooked, however many there are, and whoever is killed."""
+"""No process of a command escapes, however many there are and whichever is
+killed."""
 
 import contextlib
 import os
@@ -34,7 +35,8 @@ def tell(name, *numbers):
     os.rename(name + ".new", name)
 """
 
-# The last one is no service, and hides behind those that are.
+# Starts many detached services, and then one ordinary process that must be
+# found among them.
 SERVICES = PRELUDE + """
 def detach():
     with open("/proc/self/comm", "w") as f:
@@ -46,7 +48,8 @@ tell("step", os.getppid(), *fork(1, lambda: os.closerange(0, 3)))
 time.sleep(float(sys.argv[1]))
 """
 
-# Nobody passes the signal on, and the run ends only when all have had it.
+# No process passes the signal on, and the run ends only when all have received
+# it.
 WIDE_AND_DEEP = PRELUDE + """
 def descend(depth):
     if depth > 0:
@@ -93,7 +96,8 @@ class Crowds(RunTest):
         run = self.start("w", "--", "sh", "-c",
                          'sleep 999 & echo $PPID $! >"$OUT/step"; wait')
         guard, step = map(int, self.await_file("step").split())
-        # Stopped first, so that neither can act on the death of the other.
+        # Both are suspended first, so that neither can react to the death of
+        # the other.
         for number in signal.SIGSTOP, signal.SIGKILL:
             os.kill(run.pid, number)
             os.kill(guard, number)

@@ -8,7 +8,7 @@ import urllib.request
 
 from test_run import RunTest
 
-# The first run goes quietly, as if it had finished.
+# On TERM, the first run exits with 0, as if it had finished.
 WORK = """cd "$OUT"
 [ ! -e asked ] || exec sleep 999
 trap 'printf last >out; echo >asked; exit 0' TERM
@@ -19,7 +19,7 @@ sleep 999 & wait
 
 class CutOff(RunTest):
     """With a stop command there are 3s between the signal and the end of the
-    window. If a busy machine needs longer, it is a loss all the same."""
+    window. If a busy machine needs longer, the lease counts as lost anyway."""
 
     stores = ("sqlite",)
 

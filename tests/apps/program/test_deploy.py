@@ -4,7 +4,7 @@
 from test_readme import samples
 from test_run import RunTest
 
-# It is still at work when the stop comes.
+# A step that is still running when the stop comes.
 STEP = """echo >"began-$1"
 until leasehold checkpoint stop-reason; do sleep 0.05; done
 echo "$1" >>done

@@ -19,8 +19,8 @@ from test_run import RunTest
 LOSSES = int(os.environ.get("LEASEHOLD_TEST_LOSSES", "12"))
 AT_ONCE = 12
 
-# Each step sleeps under the name of its run, ignores polite signals, and is
-# somewhere else than the others.
+# Each step sleeps under the name of its run, ignores TERM, INT and HUP, and
+# has another place in the process tree than the others.
 JOB = r"""trap '' TERM INT HUP
 step='exec -a "$0" sleep 1000'
 timeout 1000 bash -c "$step" "$1" &
@@ -56,7 +56,7 @@ class Descendants(RunTest):
         self.job = self.world.write("job", "#!/bin/bash\n" + JOB, 0o755)
 
     def begin(self, work, ttl="3s", *options):
-        """A run with all its steps at work."""
+        """Starts a run, and waits until all its steps are running."""
         name = f"old-{os.path.basename(self.world.folder)}-{work}"
         run = self.start("--ttl", ttl, *options, "--grace", "200ms", work,
                          "--", self.job, name, str(steps()))
@@ -67,25 +67,27 @@ class Descendants(RunTest):
         return run, name
 
     def lose(self, i):
-        """What is wrong with the change from one holder to the next."""
+        """Ends one holder, and returns what went wrong in the change to the
+        next."""
         how = (signal.SIGKILL, signal.SIGSTOP, signal.SIGTERM)[i % 3]
-        # Among so many, the first attempt to acquire may time out.
+        # With so many processes, the first attempt to acquire may time out.
         run, name = self.begin(f"w{i}", "3s", "--wait", "1m")
         if how == signal.SIGSTOP:
             self.world.freeze(run)
         else:
             run.send_signal(how)
         if how == signal.SIGTERM:
-            # The steps ignore it. Another one kills them, but only a second
-            # after leasehold saw the first, which a busy machine may delay.
+            # The steps ignore TERM. A second TERM kills them, but only if it
+            # comes a second after leasehold saw the first, which a busy
+            # machine may delay.
             threading.Thread(target=insist, args=[run], daemon=True).start()
-        # The first thing that it does is to look for its predecessor.
+        # The successor's command searches for processes of its predecessor.
         heir = self.world.run("run", "--wait", "1m", f"w{i}", "--",
                               "pgrep", "-fa", f"^{name} 1000$", limit=90)
         if how == signal.SIGSTOP:
             run.send_signal(signal.SIGCONT)
         run.communicate(timeout=100)
-        # It has found nothing.
+        # pgrep exits with 1 if it has found nothing.
         return "" if heir.code == 1 else f"{how.name}: {heir.out}{heir.err}"
 
     def test_none_is_left_when_the_next_holder_starts(self):
@@ -225,8 +227,8 @@ def cgroup_root():
 
 @unittest.skipUnless(os.geteuid() == 0, "needs root, to begin with")
 class Delegated(worlds.ProgramTest):
-    """Who is not root may not kill a step that is, but may end a cgroup of its
-    own."""
+    """An ordinary user may not kill a step that runs as root, but may kill a
+    cgroup that was delegated to that user."""
 
     nobody = 65534
 
@@ -242,7 +244,7 @@ class Delegated(worlds.ProgramTest):
         for name in "", "cgroup.procs", "cgroup.subtree_control":
             os.chown(os.path.join(self.own, name), self.nobody, self.nobody)
         os.chown(self.world.folder, self.nobody, self.nobody)
-        # As sudo does.
+        # A set-user-ID copy of setpriv stands in for sudo.
         self.sudo = self.world.path("sudo")
         shutil.copy(shutil.which("setpriv"), self.sudo)
         os.chmod(self.sudo, 0o4755)
@@ -262,6 +264,6 @@ class Delegated(worlds.ProgramTest):
         self.assertEqual((got.code, user), (0, "65534"), got.err)
         self.assertFalse(worlds.is_alive(int(step)))
         self.assertNotIn("out_of_reach", got.err)
-        # Only the one that was delegated is left.
+        # No cgroup of a command is left below the delegated one.
         self.assertEqual([x.name for x in os.scandir(self.own) if x.is_dir()],
                          [])

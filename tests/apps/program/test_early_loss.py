@@ -12,7 +12,8 @@ class EarlyLoss(test_run.RunTest):
     stores = ("postgres",)
 
     def start_and_lose(self, verb):
-        """Breaks the lease during the read of wishes that follows a grant."""
+        """Breaks the lease while the program checks for pauses and handovers,
+        right after the grant."""
         has_asked, is_granted, is_lost = (threading.Event() for _ in range(3))
 
         def look(request):

@@ -20,7 +20,8 @@ class EntityRecords(worlds.ProgramTest):
         self.assertEqual(self.world.run("schema", "apply").code, 0)
 
     def insert(self, work, many=1, *, left=3600, mode="null", state=b""):
-        """Old records; `work` is SQL, in which n counts from 1 to `many`."""
+        """Inserts old records. `work` is SQL, in which n counts from 1 to
+        `many`."""
         def at(seconds):
             if worlds.STORE == "postgres":
                 return f"now() + interval '{seconds} seconds'"

@@ -296,7 +296,8 @@ class Mistakes(fleets.FleetTest):
     def test_a_zone_that_would_be_misread(self):
         data = self.world.read("/usr/share/zoneinfo/Europe/Berlin")
         path = self.config(pool={"schedule": "TZ=Own @daily"})
-        # As in some slim files, the last transitions follow an older rule.
+        # In some slim zone files, the last transitions follow an older rule
+        # than the one at the end. This imitates such a file.
         for rule, code in (b"CET-1CEST", 0), (b"WET0WEST", 78):
             with open(self.world.path("Own"), "wb") as file:
                 file.write(data.replace(b"CET-1CEST", rule))

@@ -52,7 +52,7 @@ class Schedules(fleets.FleetTest):
     """SQLite's clock is that of its processes, which faketime sets."""
 
     def create_table(self):
-        """The pools do, under their clock."""
+        """Does nothing. The pools create the table, under their own clock."""
 
     def set_clock(self, utc):
         ahead = datetime.fromisoformat(utc + "Z").timestamp() - time.time()

@@ -9,7 +9,8 @@ import urllib.parse
 import worlds
 from readers import Reader, blocks_in, can_follow, text_of
 
-#: How a block begins, and the test that runs it.
+#: For each block that is tested elsewhere: how it begins, and the test that
+#: runs it.
 RUN_ELSEWHERE = {
     "export LEASEHOLD_STORE=sqlite:leases.db\njob=":
         "tests/apps/program/test_readme.py",
@@ -20,7 +21,7 @@ RUN_ELSEWHERE = {
     "FROM debian": "tests/container/run",
     "kubectl create": "tests/container/test_api_server.py",
 }
-#: How a block begins, and why no test types it.
+#: For each block that no test runs: how it begins, and why.
 NOT_RUN = {
     "examples/word-count/run": "would build and test the project again",
     "packaging/install-packages build": "installs on this machine",
@@ -120,7 +121,7 @@ class PoolPath(Tour, worlds.ProgramTest):
         reader.type("chmod +x make-report")
         self.world.run("run", "eu", "--", "sh", "-c",
                        "echo 59 | leasehold checkpoint put; false")
-        # Not started where the files are.
+        # The pool starts in another directory than that of its files.
         pool = self.world.pool(self.world.path("leasehold.yaml"),
                                prefix=["env", "-C", "/"])
         self.assertLess(pool.await_line("page 60 for eu"),
@@ -160,7 +161,7 @@ class Repairs(Tour, worlds.ProgramTest):
     guides = ["repairs"]
 
     def addresses(self):
-        """No due time comes during the test."""
+        """Moves the schedule, so that no due time comes during the test."""
         return {"0 2 * * *": f"0 {(time.gmtime().tm_hour + 12) % 24} * * *"}
 
     def follow(self, reader):
@@ -222,7 +223,8 @@ class Production(Tour, worlds.ProgramTest):
         self.repair(reader)
 
     def open_with_roles(self, reader, guide):
-        """Nobody creates a role twice."""
+        """Opens a guide. The second round skips the block that creates the
+        roles, since they exist."""
         reader.open(guide)
         if self.round == 2:
             self.assertIn("create role", reader.blocks.pop(0).text)
@@ -232,7 +234,7 @@ class Production(Tour, worlds.ProgramTest):
             reader.follow(block)
         self.open_with_roles(reader, "production")
         reader.through("ttl: 30s")
-        # In the place of systemd.
+        # These commands stand in for systemd.
         reader.type("""chmod +x make-report
             env -u LEASEHOLD_STORE CREDENTIALS_DIRECTORY="$PWD" \\
               leasehold pool --config leasehold.yaml >service.log 2>&1 &""")

@@ -85,7 +85,7 @@ class Endings(HistoryTest):
         return process
 
     def test_each_is_told_apart_with_its_holder_and_times(self):
-        # When each run must have begun and ended, by the common clock.
+        # The times between which each run must have begun and ended.
         marks = [time.time()]
         self.run_as("clean", "echo 1234 | leasehold checkpoint put")
         marks.append(time.time())

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The samples in docs/moving run as printed.
 
-The Go libraries are played by SQL on their tables, and Consul by a script.
+SQL on their tables stands in for the Go libraries, and a script for Consul.
 """
 
 import fcntl
@@ -76,14 +76,15 @@ class Page(worlds.ProgramTest):
         return self.end(self.start(text, **env), code)
 
     def hold(self, name):
-        """Until `end` closes the standard input of the result."""
+        """Holds a lock until `end` closes the standard input of the returned
+        process."""
         holder = self.start(f"leasehold lock --ttl 1h {name} -- "
                             "sh -c 'echo held; cat'")
         self.assertEqual(holder.stdout.readline(), "held\n")
         return holder
 
     def hold_file(self):
-        """Until the result is closed, or unlocked."""
+        """Holds a file lock until the returned file is closed or unlocked."""
         file = open(self.world.path("nightly.lock"), "w")
         self.addCleanup(file.close)
         fcntl.flock(file, fcntl.LOCK_EX)
@@ -96,7 +97,8 @@ class Page(worlds.ProgramTest):
         self.assertIn("waiting", process.stderr.readline(), process.args)
 
     def compare(self, page, name):
-        """The lines under "Side by side", with the lock free and then held."""
+        """Runs the lines under "Side by side", first with the lock free and
+        then with it held."""
         lines = [x for x in blocks(page)[0].splitlines()
                  if x and not x.startswith("consul ")]
         for line in lines:

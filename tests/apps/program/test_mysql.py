@@ -67,7 +67,8 @@ class Mysql(worlds.ProgramTest):
         last = len(self.stored())
         wait_for(lambda: len(self.stored()) > last + 3, 10, second.told)
         self.assertEqual(second.stop(), 0)
-        # One may have been stored that nobody wrote down any more.
+        # The killed command may have stored one checkpoint that it did not get
+        # to note.
         gaps = [b - a for a, b in zip(self.stored(), self.stored()[1:])]
         self.assertLessEqual(set(gaps), {1, 2})
         self.assertLessEqual(gaps.count(2), 1)

@@ -18,7 +18,7 @@ from worlds import wait_for
 
 IS_ROOT = os.geteuid() == 0
 
-# In front of a script: waits until a file is there.
+# A shell function for the start of a script, which waits until a file exists.
 AWAIT = 'await() { until [ -e "$1" ]; do sleep 0.05; done; }\n'
 
 
@@ -35,7 +35,7 @@ class RuntimeFolder(worlds.ProgramTest):
         return os.path.exists(self.world.path(name))
 
     def test_folders_of_others_stay(self):
-        # Six letters, as in names that mkdtemp makes.
+        # The suffixes have six letters, as in the names that mkdtemp makes.
         mine = {"leasehold-backup": {"lock": "", "notes": "dear"},
                 "leasehold-deploy": {"lock": ""},
                 "leasehold-AbCd12": {"lock": "", "1.state": "s", "notes": ""},
@@ -83,7 +83,8 @@ class RuntimeFolder(worlds.ProgramTest):
                           if x.startswith("leasehold-")], [])
 
     def test_a_run_is_not_over_because_its_folder_is_gone(self):
-        # As $XDG_RUNTIME_DIR, which ends with the session of a user.
+        # The folder stands in for $XDG_RUNTIME_DIR, which is removed when a
+        # user's session ends.
         os.mkdir(self.world.path("session"))
         pool = self.world.pool(self.world.config(command=[self.world.script(
             'rm -rf "$OUT/session"; echo x | leasehold checkpoint put\n'
@@ -102,7 +103,8 @@ class RuntimeFolder(worlds.ProgramTest):
                 "[ ! -e $OUT/go ] || exit 0\n" + AWAIT + "await $OUT/go")]))
         wait_for(lambda: self.world.lines("paths"), 10, pool.told)
         first = os.path.dirname(self.world.lines("paths")[0])
-        # Renamed: a second later it would be made again.
+        # Swap the folder by renaming, because the pool would recreate a
+        # missing one within a second.
         stranger = self.make("stranger", {}, 0o777)
         os.chown(stranger, 65534, 65534)
         os.rename(first, first + ".old")
@@ -181,7 +183,7 @@ class OutputFile(worlds.ProgramTest):
         os.mkdir(self.logs)
 
     def run_it(self, text="echo said", user="nobody", output=None):
-        """Returns what the end of the run was."""
+        """Runs a command in a pool, and returns how the run has ended."""
         pool = self.world.pool(self.world.config(
             command=["/bin/sh", "-c", text], rerun="1h", backoff="1h",
             run={"user": user,
@@ -268,7 +270,8 @@ class Http(worlds.ProgramTest):
         return pool
 
     def ask(self, text):
-        """Returns the status and the rest."""
+        """Sends an HTTP request, and returns the status and the rest of the
+        response."""
         with socket.create_connection(self.at, 10 * worlds.PATIENCE) as link:
             link.sendall(text.encode())
             link.shutdown(socket.SHUT_WR)
@@ -330,7 +333,7 @@ class Http(worlds.ProgramTest):
                 self.assertEqual(
                     self.ask("GET /livez HTTP/1.0\r\n\r\n")[0], 200)
             took = worlds.now() - begin
-            # Not after the others have timed out.
+            # The answers must come before the idle connections time out.
             self.assertLess(took, 4)
         finally:
             for link in idle:
@@ -344,7 +347,7 @@ class Http(worlds.ProgramTest):
         def size_of_page():
             size = len(self.ask("GET /status.json HTTP/1.0\r\n\r\n")[1])
             return size > 1_000_000 and size
-        # Pools are there a moment after this is served.
+        # The pools appear on the page a moment after it is first served.
         return pool, wait_for(size_of_page, 10, pool.told)
 
     def test_a_slow_reader_outlives_silent_connections(self):
@@ -355,15 +358,15 @@ class Http(worlds.ProgramTest):
             reader.connect(self.at)
             reader.sendall(b"GET /status.json HTTP/1.0\r\n\r\n")
             text = b""
-            # More than is on its way, so that some is sent after the others
-            # have come.
+            # Read more than the sockets can buffer, so that the server must
+            # send some of it after the idle connections have arrived.
             for enough in 1, 600_000:
                 while len(text) < enough:
                     text += reader.recv(65536)
                 for _ in range(200):
                     all_of_them.enter_context(
                         socket.create_connection(self.at))
-                # It is taken after them.
+                # This request is accepted after all those connections.
                 self.assertEqual(
                     self.ask("GET /livez HTTP/1.0\r\n\r\n")[0], 200)
             text += b"".join(iter(lambda: reader.recv(65536), b""))

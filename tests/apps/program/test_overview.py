@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`top`, `list` on a terminal, and what looking costs the store."""
+"""`top`, `list` on a terminal, and the load that viewers put on the store."""
 
 import concurrent.futures
 import re
@@ -148,7 +148,7 @@ class CostOfLooking(troubles.TroubledFleet):
     stores = ("postgres", "mysql", "redis")
 
     def test_one_statement_in_two_seconds_however_many_look(self):
-        # More records than an ordinary page of a list has.
+        # These are more records than an ordinary page of a list has.
         pool = self.pool("a", ["true"], rerun="1h", pool={
             "work": {"range": "u{1..300}"}, "max-held": 4})
         pool.await_event("released", limit=30, count=300)

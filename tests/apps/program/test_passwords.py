@@ -23,13 +23,14 @@ class PasswordTest(worlds.ProgramTest):
         self.publish(FIRST)
 
     def change(self, password):
-        """On the server."""
+        """Changes the password on the server."""
         self.account.set_password(password)
         self.account.cut()
         self.world.url = self.account.url(password)
 
     def publish(self, password):
-        """In the files; that of the password as Kubernetes swaps it."""
+        """Writes the new password to the files. The password file is swapped
+        in the way that Kubernetes does it."""
         world = self.world
         world.number += 1
         os.symlink(world.write(f"v{world.number}", password + "\r\n"),

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""An operator puts one night right: corrections, cancels and named times."""
+"""An operator repairs a nightly job: corrects checkpoints, cancels runs, and
+triggers runs for given due times."""
 
 import datetime
 import json
@@ -9,10 +10,12 @@ import signal
 import fleets
 from worlds import wait_for
 
-#: A program that has schedules, and knows no repairs.
+#: An earlier program, which has schedules but not the commands for these
+#: repairs.
 EARLIER = os.environ.get("LEASEHOLD_TEST_BEFORE_REPAIRS")
 
-#: Says what it finds and stores 400. A file tells it how to go on.
+#: A job that logs its due time and state, and stores 400. A file tells it how
+#: to continue.
 NIGHT = """
 echo "$LEASEHOLD_DUE $(cat "${LEASEHOLD_STATE:-/dev/null}")" >>"$OUT/runs"
 printf 400 | leasehold checkpoint put
@@ -37,7 +40,8 @@ TRACES = {
 
 
 def night(years_ago):
-    """A due time of a schedule that is far from due."""
+    """Returns a past due time of a schedule that will not be due again
+    soon."""
     today = datetime.date.today()
     month = (today.month + 5) % 12 + 1
     return f"{today.year - years_ago}-{month:02}-01T02:00:00Z"

@@ -62,7 +62,8 @@ class LargeStore(worlds.ProgramTest):
             process = self.start("list", "-q", "-o", output,
                                  stdout=subprocess.PIPE)
             with process.stdout as lines:
-                # It cannot end while so much is unread.
+                # The program is still running at this line, because so much of
+                # its output is unread.
                 next(x for x in lines if b"shard-66000" in x)
                 self.assertLess(self.peak_mib(process), most_mib, output)
                 rest = lines.read()

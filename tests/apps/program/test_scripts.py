@@ -32,8 +32,9 @@ class Descriptors(RunTest):
                 "-c", f"echo hi >&{theirs}; exec {theirs}>&-; read line",
                 verb=verb, pass_fds=[theirs], stdin=subprocess.PIPE)
             os.close(theirs)
-            # The end of file comes while the command, leasehold and the parent
-            # process of the command live: only the command had it.
+            # The end of file must come while the command, its parent and
+            # leasehold are still alive, which proves that only the command had
+            # the descriptor.
             with os.fdopen(ours) as pipe:
                 self.assertEqual(pipe.read(), "hi\n", verb)
             self.assertIsNone(process.poll(), verb)
@@ -77,7 +78,7 @@ class Signals(RunTest):
             process.send_signal(number)
             got = self.end_of(process)
             self.assertEqual(got.code, 128 + number, got.err)
-            # Nobody has to wait for the end of the ttl.
+            # The lease was released, so no successor has to wait for the ttl.
             self.assertEqual(self.world.show()["exit"], "abandoned")
 
     def test_quit_stops_a_pool_in_good_order(self):
@@ -96,7 +97,7 @@ class Terminal(RunTest):
     stores = ("sqlite",)
 
     def begin(self, *argv):
-        """On a terminal of its own, as its session's first process."""
+        """Starts a process on a new terminal, as the leader of its session."""
         environment = self.world.environment(
             {"LEASEHOLD_STORE": self.world.url})
         with worlds.FORKING:
@@ -133,7 +134,7 @@ class Terminal(RunTest):
 
     def test_nohup_keeps_it_running(self):
         for count, argv in enumerate(self.commands()):
-            # It writes a file where it is.
+            # nohup writes a file to the working directory.
             pid, terminal = self.begin("env", "-C", self.world.folder, "nohup",
                                        *argv)
             wait_for(lambda: len(self.world.lines("up")) > count, 10, argv)
@@ -170,7 +171,7 @@ class Machine(RunTest):
         run = ["run", "w", "-s", "memory:", "--", "true"]
         cases = [(f"--nofile={n}", ["pool", "-c", pool]) for n in range(6, 15)]
         cases += [(f"--nofile={n}", run) for n in range(6, 24)]
-        # A sanitizer needs more addresses.
+        # Skip these cases under a sanitizer, which needs more address space.
         if self.world.run("-V", prefix=["prlimit", "--as=99000000"]).code == 0:
             cases += [(f"--as={n}000000", run) for n in range(200, 240, 5)]
         for limit, command in cases:
@@ -179,7 +180,7 @@ class Machine(RunTest):
             self.assertIn(got.code, (0, 69, 71), (limit, command, got.err))
 
     def in_full_folder(self, command, options="size=16k"):
-        """Runs it with a TMPDIR in which is no room."""
+        """Runs a command with a TMPDIR that is full."""
         full = self.world.path("full")
         os.makedirs(full, exist_ok=True)
         return self.world.run(*command, env={"TMPDIR": full}, prefix=[
@@ -280,7 +281,8 @@ class Output(RunTest):
             "sh", "-c", r'''printf 'one\r two\r 50%%\r'; read x <"$OUT/go"
             printf '\r100%%\n'; echo done; exec sleep 60''']))
         pool.await_line("50%")
-        # For both, so that it does not wait for a reader.
+        # Open the FIFO for reading and writing, so that the call does not wait
+        # for a reader.
         with open(os.open(self.world.path("go"), os.O_RDWR), "wb") as f:
             f.write(b"\n")
             f.flush()
@@ -337,7 +339,8 @@ class Records(RunTest):
                            "-c", "exit 10")
 
         def records():
-            # Not the time that is left.
+            # Leave out the fields that change by themselves, such as the time
+            # left.
             return [{key: value for key, value in self.world.show(work).items()
                      if isinstance(value, str) or key == "token"}
                     for work in ("a", "b")]
@@ -366,7 +369,8 @@ class Records(RunTest):
         self.world.run(*run, "true")
         self.assertEqual(os.stat(path).st_mtime, 1e9)
         self.assertIsNone(self.world.show()["state_bytes"])
-        # Also if it is written at once, and as long as before.
+        # A new state is noticed even if it is written right away, and has the
+        # same length as the old one.
         for text in "one", "two", "six":
             self.world.run(*run, f'printf {text} >"{path}"')
             got = self.world.run("checkpoint", "get", "w")
@@ -405,7 +409,8 @@ class Loss(RunTest):
 
 
 class Restart(RunTest):
-    """Who waits goes on doing so while the store is away."""
+    """A process that waits for a lease keeps waiting while the store is
+    down."""
 
     stores = ("postgres",)
     alone = True
@@ -421,7 +426,7 @@ class Restart(RunTest):
         self.assertTrue(all(b"is held by" in line for line in heard), heard)
         server("stop")
         try:
-            # One comes while nobody is there.
+            # One more waiter starts while the store is down.
             waiting.append(self.start("w", "--wait", "10m", "--", "sh", "-c",
                                       'echo >>"$OUT/turns"'))
             for process in waiting:

@@ -13,7 +13,8 @@ from worlds import descendants, is_alive, wait_for
 
 MANAGER = "/lib/systemd/systemd"
 
-# In the background, because a user's manager must not be process 1.
+# systemd runs in the background, because a user's service manager must not be
+# process 1.
 BOOT = f"""echo $$ >"$0/cgroup.procs" &&
 exec unshare --mount --cgroup --net --pid --fork --kill-child --mount-proc \\
   sh -ec 'mount -t tmpfs none /run; mkdir -p /run/systemd/system /run/user
@@ -21,7 +22,7 @@ exec unshare --mount --cgroup --net --pid --fork --kill-child --mount-proc \\
     XDG_RUNTIME_DIR=/run/user {MANAGER} --user --unit=pool.service & wait'
 """
 
-# What a user's manager can do, too.
+# The settings of the unit that a user's service manager supports too.
 SETTINGS = r"(?m)^(?:Type|Exec|Kill|Timeout|Restart)\w*=.*"
 
 WORK = """leasehold detach -- sleep 999 >/dev/null 2>&1 &

@@ -26,8 +26,8 @@ def receivers(pid, number):
 
 class Startup(worlds.ProgramTest):
     def test_no_signal_reaches_a_connecting_thread(self):
-        # Such a thread can outlive the startup. A TERM delivered to it would
-        # end the process without releasing the leases acquired by then.
+        # A connecting thread can outlive the startup. A TERM delivered to it
+        # would end the process without releasing the leases acquired by then.
         for scheme in "postgresql", "mysql":
             server = socket.create_server(("127.0.0.1", 0))
             self.addCleanup(server.close)

@@ -105,7 +105,7 @@ struct c_fixture {
   std::vector<leasehold_job*> jobs;
   std::vector<int> descriptors;
 
-  // Places for results.
+  // Variables for the output arguments of calls.
   const leasehold_grant* grant = nullptr;
   leasehold_holder holder{};
   double left = 0;

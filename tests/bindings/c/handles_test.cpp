@@ -85,7 +85,8 @@ void check_race(bool closes_meanwhile) {
     BOOST_TEST(expected.contains(code), leasehold_code_name(code));
 }
 
-/// A child would inherit the sanitizer's locks from a thread that allocates.
+/// Call it before a fork. The child would otherwise inherit the sanitizer's
+/// locks from a thread that is allocating.
 void wait_until_other_threads_sleep() {
   for (int calm = 0; calm < 3; std::this_thread::yield())
     calm

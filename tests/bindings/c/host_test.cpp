@@ -80,7 +80,8 @@ bool keeps_signal_settings(const std::string& url, sighandler_t on_pipe) {
 }
 
 bool threads_block_signals(const std::string& url) {
-  // All but KILL, STOP, and the two of the C library.
+  // The mask has all signals but KILL, STOP, and the two that the C library
+  // reserves.
   constexpr auto all = 0xffff'fffe'7ffb'feffULL;
   live_jobs jobs{url};
   auto masks = facts_of_other_threads("SigBlk");
@@ -91,8 +92,8 @@ bool threads_block_signals(const std::string& url) {
 }
 
 [[noreturn]] bool exit_while_busy(const std::string& url) {
-  // Registered first, so it runs last: the threads meet what exit has torn
-  // down.
+  // This handler is registered first and so runs last. It gives the threads
+  // time to run into whatever exit has destroyed.
   std::atexit(
     [] { std::this_thread::sleep_for(std::chrono::milliseconds{100}); });
   live_jobs jobs{url};

@@ -61,7 +61,7 @@ BOOST_AUTO_TEST_CASE(a_wait_ends_at_its_timeout) {
   auto terms = with(&leasehold_terms::wait, 1);
   terms.timeout = 0.05;
   auto code = acquire("work", terms);
-  // On a busy machine, even the first answer may come later.
+  // On a busy machine, even the first answer may come after the timeout.
   BOOST_TEST(
     (code == LEASEHOLD_LEASE_HELD || code == LEASEHOLD_DEADLINE_EXCEEDED),
     leasehold_code_name(code));

@@ -2,7 +2,8 @@ if(NOT TARGET leasehold_c OR LEASEHOLD_SANITIZE)
   return()
 endif()
 
-# With Debian's Python, which has the database drivers and the frameworks.
+# These tests use Debian's Python, which has the database drivers and the
+# frameworks.
 function(leasehold_test_python name server)
   set(wrapper "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run)
   if(server STREQUAL sqlite)

@@ -194,7 +194,7 @@ def count(way, url, hold, table, steps, meanwhile=lambda: None):
 
 
 def main(way, table, steps, seed):
-    # The seeds take turns at the three places.
+    # The seed decides at which of the three points of a step the kill comes.
     chances = iter(range(3 * random.Random(seed).randrange(100, 200)
                          + int(seed)))
 

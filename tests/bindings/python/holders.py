@@ -17,7 +17,7 @@ import worlds
 worlds.PROGRAM = os.environ["LEASEHOLD_TEST_PROGRAM"]
 worlds.STORE = os.environ["LEASEHOLD_TEST_STORE"].replace("mariadb", "mysql")
 
-#: Seconds that no working call takes, even on a busy machine.
+#: No successful call takes so many seconds, even on a busy machine.
 LONG = 120
 
 #: A busy machine causes warnings, so scripts show only those of releases.
@@ -29,7 +29,8 @@ logging.getLogger("leasehold").addFilter(lambda x: "release of" in str(x.args))
 
 
 def meanwhile(function, *arguments):
-    """Calls it on a thread that does not keep a failed test from ending."""
+    """Calls `function` on a thread that does not keep a failed test from
+    ending."""
     result = Future()
 
     def call():
@@ -49,7 +50,8 @@ class HolderTest(worlds.ProgramTest):
         self.leases = self.open(holder="a", schema="apply")
 
     def allow_slow_answers(self):
-        """On a busy machine, a brief question would go unanswered."""
+        """Raises the limit for reading `job.state`, which a busy machine would
+        exceed."""
         self.enterContext(mock.patch("leasehold._state.BRIEF_SECONDS", LONG))
 
     def open(self, **options):
@@ -102,7 +104,7 @@ class HolderTest(worlds.ProgramTest):
 
     @contextlib.contextmanager
     def outage(self):
-        """Nobody can write to the SQLite file."""
+        """Locks the SQLite file, so that nobody can write to it."""
         with contextlib.closing(sqlite3.connect(
                 self.world.path("leases.db"), timeout=LONG)) as db:
             db.execute("begin immediate")

@@ -18,7 +18,7 @@ STEP = 0.1
 
 
 class Block:
-    """Counts on from the state that it finds."""
+    """A block that continues counting from the state that it finds."""
 
     def __init__(self, kind, job):
         self.kind, self.unit, self.token = kind, job.work_id, job.token
@@ -71,7 +71,8 @@ async def count(job, block):
         block.note_window(job)
         is_last = job.stop_reason not in (None, "lost")
         await asyncio.sleep(STEP)
-        # The others make no call that would tell them of a loss.
+        # Jobs with an even token store no checkpoint before the last, so that
+        # no call tells them of a loss.
         if job.token % 2 or is_last:
             await job.checkpoint(block.next_state())
             block.stored = block.tried
@@ -101,7 +102,7 @@ async def run_tasks():
 
 
 def on_starting(server):
-    """The master has the store open when it forks."""
+    """Opens the store in gunicorn's master process, before it forks."""
     server.leases = leasehold.open()
     server.leases.holder(UNITS[0])
 

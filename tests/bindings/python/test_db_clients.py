@@ -51,7 +51,7 @@ class Clients(HolderTest):
 
         count(2)
         self.assertEqual(self.last_run(way)["ending"], "succeeded")
-        # It raises between the checkpoint and the commit.
+        # The callback raises between the checkpoint and the commit.
         self.assertRaises(ZeroDivisionError, count, 9,
                           lambda: 1 / (next(places) - 1))
         # On SQLite, the open transaction would keep an operator waiting.
@@ -69,7 +69,8 @@ class Clients(HolderTest):
 
     def test_a_session_that_ends_without_its_last_commit_is_no_success(self):
         binds = {Table("mapped", MetaData()): self.engine}
-        # The last state of "same" is the one that is stored already.
+        # In the case "same", the last state equals the one that is already
+        # stored.
         for work, db, last in (("plain", Session(self.engine), 2),
                                ("token", Session(self.engine), 2),
                                ("same", Session(binds=binds), 1),
@@ -116,7 +117,7 @@ class Clients(HolderTest):
 
         @sync_to_async
         def step(job, n):
-            # As tools for debugging do.
+            # Wrap the cursor, as debugging tools do.
             with (mock.patch.object(db, "cursor", lambda x=db.cursor: x()),
                   transaction.atomic()):
                 job.checkpoint_in(db, n)

@@ -93,7 +93,7 @@ class Forks(HolderTest):
         self.assert_both_have_counted(LEASEHOLD_STORE=url)
 
     def test_the_writes_of_a_child_count_after_its_parent_has_closed(self):
-        # The last to close a SQLite file deletes its log.
+        # The last process to close a SQLite file deletes its write-ahead log.
         self.leases.close()
         process = self.start("""
             import socket

@@ -24,7 +24,7 @@ class Loops(HolderTest):
             job.checkpoint_in(self.db, state)
 
     async def look_during(self, away, back):
-        """All blocks end after the outage, so they must not fail."""
+        """The blocks end only after the outage, so none of them may fail."""
         async with AsyncExitStack() as stack:
             *readers, confirmed, doubtful, own_sql = [
                 await stack.enter_async_context(self.leases.hold(str(n)))
@@ -48,7 +48,7 @@ class Loops(HolderTest):
                     with self.assertRaisesRegex(leasehold.Unavailable,
                                                 "read_state"):
                         job.state
-                # A wait for each job would take 10 s.
+                # If each job waited for the store, this would take 10 s.
                 self.assertLess(time.monotonic() - began, 5)
                 patient = (asyncio.create_task(doubtful.read_state()),
                            asyncio.wrap_future(meanwhile(

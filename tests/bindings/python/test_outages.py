@@ -13,13 +13,13 @@ from holders import LONG, HolderTest, meanwhile
 #: No window ends during a test.
 OPTIONS = {"ttl": 600, "store_timeout": 1}
 
-#: Well below the minute that a release is awaited.
+#: This is well below the minute for which a release is awaited.
 SOON = 30
 
 
 class Processes(HolderTest):
     def holder(self, before="", inside="", after=""):
-        """A process whose block waits for a line."""
+        """Starts a process whose block waits for a line of input."""
         process = self.start(f"""
             signal.signal(signal.SIGINT, signal.default_int_handler)
             leases = leasehold.open(**{OPTIONS})
@@ -214,7 +214,8 @@ class Tasks(HolderTest, unittest.IsolatedAsyncioTestCase):
                 with suppress(TimeoutError):
                     await asyncio.wait_for(asyncio.gather(
                         job.checkpoint(2), job.checkpoint(3)), 1)
-                await asyncio.sleep(4)  # For the attempt in flight.
+                # Give the attempt in flight time to end.
+                await asyncio.sleep(4)
         self.assertEqual(self.successor().state, 1)
 
     async def test_a_cancelled_task_leaves_its_release_to_the_library(self):

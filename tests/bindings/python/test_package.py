@@ -12,7 +12,8 @@ import worlds
 
 
 def imports_of(file):
-    """Those inside of functions count too."""
+    """The modules of the package that a file imports, also inside of
+    functions."""
     return {name for x in ast.walk(ast.parse(file.read_text()))
             if isinstance(x, ast.ImportFrom) and x.level
             for name in ([x.module] if x.module else

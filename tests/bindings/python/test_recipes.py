@@ -16,7 +16,7 @@ from holders import LONG, HolderTest
 
 RECIPES = os.path.join(worlds.ROOT, "examples/python-frameworks")
 
-#: By the word that each prints for a step.
+#: The command of each recipe, keyed by the word that it prints for a step.
 COMMANDS = {
     "report": "gunicorn -c {folder}/gunicorn.conf.py -b unix:{name}.sock -w 2 "
               "wsgiref.simple_server:demo_app",
@@ -27,7 +27,7 @@ COMMANDS = {
 WORK = {"report": "reports", "reminder": "reminders", "page": "export",
         "invoice": "invoices"}
 
-#: Each checkpoint comes later than `shutdown` waits by default.
+#: Delays each checkpoint for longer than `shutdown` waits by default.
 SLOW_STEP = """if True:
     import asyncio, leasehold, time
     blocking, awaited = leasehold.Job.checkpoint, leasehold.AsyncJob.checkpoint
@@ -100,7 +100,8 @@ class Recipes(HolderTest):
         return sorted(n for x in self.all if x.word == word for n in x.steps())
 
     def await_progress(self):
-        """Returns the instances that work."""
+        """Waits for further steps, and returns the instances that are
+        working."""
         goals = {x: max(self.steps(x), default=0) + 3 for x in COMMANDS}
         self.wait_for(lambda: all(max(self.steps(x), default=0) >= goal
                                   for x, goal in goals.items()))
@@ -154,7 +155,8 @@ class Recipes(HolderTest):
             self.assertEqual([x["ending"] for x in runs[:2]],
                              ["running", "stopped"], word)
             self.assertIn("crashed", [x["ending"] for x in runs], word)
-            steps, repeats = self.steps(word), 1  # The kill may repeat one.
+            # The kill may cause one step to be repeated.
+            steps, repeats = self.steps(word), 1
             if word == "invoice":
                 with psycopg.connect(self.world.url.partition("?")[0]) as db:
                     steps, repeats = sorted(n for n, in db.execute(

@@ -52,7 +52,8 @@ class Relay(HolderTest):
 
     def assert_follows(self, first, second):
         both = first, second
-        # A checkpoint after the loss would be ahead of what the next found.
+        # A checkpoint that was stored after the loss would be ahead of what
+        # the successor found.
         self.assertTrue(first.stored <= second.found <= first.tried, both)
         if second.prior[0] != "expired":
             self.assertLess(first.ended, second.began, both)

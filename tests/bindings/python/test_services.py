@@ -173,7 +173,8 @@ class Services(HolderTest):
             """)
         self.assertEqual(process.stdout.readline(), "holding\n")
         with self.server_is("stop", "start"):
-            # A release would be awaited for a minute.
+            # The process must not wait for a release, which would take a
+            # minute.
             text = process.communicate("\n", timeout=30)[0]
         self.assertEqual(process.returncode, 0, text)
 

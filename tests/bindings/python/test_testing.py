@@ -147,7 +147,8 @@ class Stores(unittest.TestCase):
 
 class PytestTest(HolderTest):
     def pytest(self, code, *options, **variables):
-        """Its real store is a file that must not appear."""
+        """Runs pytest on `code`. The real store is set to a file that must
+        never be created."""
         real = self.world.path("real.db")
         got = subprocess.run(
             [sys.executable, "-m", "pytest", "-p", "leasehold.pytest_plugin",

@@ -60,7 +60,8 @@ class AnyDriver:
         self.assertEqual(self.successor().state, 1)
 
     def test_after_a_loss_not_even_a_commit_keeps_the_rows(self):
-        # The store knows of the first loss, and only the job of the second.
+        # The store knows of the first loss, and only the job knows of the
+        # second.
         for lose in self.world.break_lease, self.leases.close:
             with self.assertRaises(leasehold.LeaseLost):
                 with self.leases.hold("w") as job:
@@ -145,7 +146,7 @@ class Sqlite(AnyDriver, HolderTest):
             with mock.patch("_sqlite3.__file__", copy):
                 self.assertRaisesRegex(leasehold.Error, "own copy",
                                        job.checkpoint_in, self.db, 1)
-                # Whichever copy comes second to a file is refused.
+                # Whichever copy of SQLite opens a file second is refused.
                 self.assertRaisesRegex(leasehold.Error, "own copy", self.open)
                 other = self.world.path("other file.db")
                 with leasehold.open(f"sqlite://{other.replace(' ', '%20')}"):

@@ -10,8 +10,9 @@ from contextlib import closing, suppress
 import leasehold
 from holders import HolderTest
 
-#: By whether the connection is closed, `afresh`, and an earlier commit:
-#: whether `hold` raises, and how its run ends.
+#: Each key says whether the connection is closed, whether `afresh` is set, and
+#: whether there was an earlier commit. Its value says whether `hold` raises,
+#: and how the run ends.
 VERDICTS = {
     (False, False, False): (False, "failed"),
     (False, False, True): (False, "succeeded"),

@@ -8,7 +8,7 @@ using namespace leasehold::backend;
 
 namespace {
 
-// Stores must be there before `main`.
+// The stores must be registered before `main` begins.
 const auto early = store_source::parse("sqlite:early.db");
 
 } // namespace

@@ -6,7 +6,7 @@ fleet  Three members and three servers of entities, through restarts of the
        store and rolling restarts.
 crowd  Many runs of one pool that end in one outage.
 
-Exits with 1 if a bar is missed. Use an optimised build on an idle machine.
+Exits with 1 if a target is missed. Use an optimised build on an idle machine.
 """
 
 import argparse
@@ -32,7 +32,8 @@ sleep $((1 + LEASEHOLD_TOKEN % 4))
 echo "$HOLDER $LEASEHOLD_WORK_ID done $LEASEHOLD_TOKEN" >>"$OUT/journal"
 """
 
-#: A request has 10 s, of which the last 0.25 s are kept for its answer's way.
+#: A request has 10 s, of which the last 0.25 s are reserved for delivering the
+#: answer.
 REQUEST_TIME = 9.7
 
 CALLERS = [f"old{n}" for n in range(24)] + ["new0", "new1"]
@@ -116,7 +117,8 @@ class Fleet:
 
 
 def wrong_replies(journal):
-    """Each request adds one, which one of unknown outcome may have done."""
+    """Counts the replies with a wrong sum. Each request adds one, and a
+    request with an unknown outcome may have done so."""
     last, doubts, wrong = collections.Counter(), collections.Counter(), 0
     for _, unit, what, words in journal:
         if what == "failed":
@@ -213,7 +215,7 @@ def main():
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("build", type=lambda x: Path(x).resolve())
-    parser.add_argument("bar", choices=("fleet", "crowd"))
+    parser.add_argument("target", choices=("fleet", "crowd"))
     parser.add_argument("--store", default="postgres",
                         choices=[x for x in STORES if x != "sqlite"])
     for option, default, meaning in (
@@ -226,7 +228,7 @@ def main():
     how = parser.parse_args()
     use(how.build, how.store)
     with contextlib.closing(Stage(how.build)) as stage:
-        return not all((fleet if how.bar == "fleet" else crowd)(stage, how))
+        return not all((fleet if how.target == "fleet" else crowd)(stage, how))
 
 
 if __name__ == "__main__":

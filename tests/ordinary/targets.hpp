@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The processes of bars.py. They use the default settings.
+// The processes that targets.py starts. They use the default settings.
 #pragma once
 
 #include "ordinary/actor_ways.hpp"
@@ -9,7 +9,7 @@
 
 namespace leasehold::ordinary {
 
-/// On the clock of Python's time.monotonic.
+/// The current time, on the same clock as Python's time.monotonic.
 inline std::string seconds_now() {
   std::chrono::duration<double> now
     = std::chrono::steady_clock::now().time_since_epoch();
@@ -53,7 +53,8 @@ inline void counter_callers(const orders& todo) {
   });
 }
 
-/// Keeps its notes until the end, so that they cost the LEASE little time.
+/// An observer that buffers its notes until the end, so that they cost the
+/// LEASE little time.
 class lease_notes : public lease_observer {
 public:
   void on_renew(const token& tok, int, duration,
