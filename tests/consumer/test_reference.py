@@ -3,7 +3,7 @@
 
 import re
 
-from building import BUILD, BuildTest, attempt
+from building import BUILD, ROOT, BuildTest, attempt
 
 
 class Reference(BuildTest):
@@ -21,6 +21,10 @@ class Reference(BuildTest):
             self.assertNotIn(f">{name}<", classes)
         self.assertIn("checkpoint_in", page("namespaceleasehold.html"))
         self.assertIn("The main header", page("leasehold_8hpp.html"))
-        headers = re.findall(r">leasehold/(\w+)\.hpp</a>", page("index.html"))
-        self.assertEqual(headers[:4],
-                         ["leasehold", "test_kit", "blocking", "lock"])
+
+        # The main page links to each name of the core before all else.
+        core, _, rest = page("index.html").partition("Advanced</h")
+        self.assertIn("Earlier forms</h", rest)
+        names = (ROOT / "tests/lint/public_names.txt").read_text()
+        for name in re.findall(r"^(\S+) +core$", names, re.M):
+            self.assertIn(f">{name}</a>", core)
