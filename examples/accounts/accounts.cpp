@@ -23,7 +23,7 @@ using namespace leasehold;
 using namespace std::chrono_literals;
 
 /// Adds `amount`, which may be negative. `client` and `number` are the request
-/// ID: a client counts upwards, and finishes one booking before the next.
+/// ID. A client numbers its bookings upwards, and sends them one at a time.
 struct booking {
   std::string client;
   std::int64_t number = 0;
@@ -67,10 +67,10 @@ namespace {
 using account_actor = actor_with<caf::result<receipt>(booking),
                                  caf::result<receipt>(get_balance)>;
 
-// The request IDs are stored with the balance: both change, or neither.
+// The request IDs are stored with the balance, so both change atomically.
 struct account_state {
   std::int64_t balance = 0;
-  /// By client.
+  /// The number of the last booking of each client, to recognize repeats.
   std::map<std::string, std::int64_t> last_number;
 };
 
@@ -99,8 +99,8 @@ account_actor::behavior_type account(account_actor::pointer self,
           }};
 }
 
-/// Asks until there is a receipt. After not_delivered that is always safe.
-/// After unknown_outcome it is safe because of the request ID.
+/// Repeats the request until a receipt comes. A repeat is always safe after
+/// not_delivered. After unknown_outcome, the request ID makes it safe.
 template <class Request>
 receipt ask(const region_actor& accounts, int id, const Request& what) {
   caf::scoped_actor self{accounts->home_system()};
@@ -149,7 +149,8 @@ void move_money(const region_actor& accounts, const std::string& client) {
     book(any_account(random), amount);
   }
 
-  // The account may have moved since, but it knows the ID.
+  // Repeat the first request. The account recognizes its ID, even if the
+  // account has since moved to another server.
   auto again = ask(accounts, 0, booking{client, 1, opening_balance});
   std::cout << "request 1, sent once more, is "
             << (again.is_repeat ? "ignored" : "booked twice") << '\n';
@@ -172,7 +173,8 @@ int main(int argc, char** argv) try {
   lease_options me{.holder_id = name, .ttl = 2s};
   me.peers = *open_peers(sys, {.listen = role == "serve" ? "127.0.0.1:0" : ""});
   entity_options options{"account", *open_lease(sys, argv[2], me)};
-  // So few that each has some of the 12 accounts. Keep the default for more.
+  // With so few shards, each shard has some of the 12 accounts. A program with
+  // many entities should keep the default.
   options.shards = 3;
   if (role == "serve") {
     options.make = worker_from(account);

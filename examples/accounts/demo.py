@@ -31,13 +31,13 @@ def say(text: str) -> None:
 
 
 class Ledger:
-    """Follows what the client prints, and does the sums a second time."""
+    """Follows what the client prints, and computes each balance itself."""
 
     def __init__(self, lines: Iterable[str]) -> None:
         self.bookings = 0
         self.wrong: list[str] = []
         self.expected: dict[str, int] = collections.defaultdict(int)
-        #: Where each account was last booked.
+        #: The server that made the last booking of each account.
         self.server: dict[str, str] = {}
         self.other_lines = ""
         self.has_ended = False
@@ -73,7 +73,7 @@ class Ledger:
                          f"{self.bookings} bookings: {self.server}")
 
     def wait_for_servers(self, *names: str) -> None:
-        """Until each account was booked anew, on these servers and on all."""
+        """Waits until new bookings show all accounts on just these servers."""
         def is_spread() -> bool:
             return (len(self.server) == ACCOUNTS
                     and set(self.server.values()) == set(names))
@@ -86,8 +86,8 @@ class Ledger:
 
 
 def freeze(process: subprocess.Popen[str], database: str) -> None:
-    # SQLite has one lock for all writers. A process that froze with it would
-    # stop the others too, so take the lock for that moment.
+    # SQLite has one lock for all writers. A process that froze while holding
+    # the lock would block the others, so hold it here while the process stops.
     connection = sqlite3.connect(database, timeout=LIMIT)
     with contextlib.closing(connection):
         connection.execute("BEGIN EXCLUSIVE")

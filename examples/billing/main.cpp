@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The program that grows in docs/guides/cpp: a pool that sends invoices, and a
-// leader that sends reminders. It runs until TERM or INT. A file `regions`
-// replaces the list of its units.
+// leader that sends reminders. It runs until TERM or INT. If the file `regions`
+// exists, the pool takes its units from there.
 //
 //   billing --leasehold.store=sqlite:leases.db [--invoices=1000]
 #include "leasehold/network/options.hpp"

@@ -11,7 +11,7 @@
 
 enum { total = 5 };
 
-// The lease of a process that ends here lapses after its ttl.
+// Exits on an error. A lease that is still held then lapses after its ttl.
 static void check(int code) {
   if (code != LEASEHOLD_OK) {
     fprintf(stderr, "%s: %s\n", leasehold_code_name(code), leasehold_message());
@@ -37,7 +37,7 @@ static void send_invoices(const char* url, const char* holder, int stop_at) {
   int sent = grant->state ? atoi(grant->state) : 0;
   printf("%s: found %d sent, prior exit %s\n", holder, sent, grant->prior_exit);
 
-  // It turns readable at a stop request or a loss, and fits any event loop.
+  // This descriptor becomes readable at a stop request or a lost lease.
   struct pollfd stop = {.events = POLLIN};
   check(leasehold_watch(job, LEASEHOLD_ON_STOP, &stop.fd));
   while (sent < total && poll(&stop, 1, 100) == 0) {

@@ -23,7 +23,7 @@ work_result import_orders(soci::session& sql, work_context& job, int fail_at) {
     sql << "insert into orders values (:id)", soci::use(order);
     if (order == fail_at)
       return failed("failed after inserting order " + std::to_string(order));
-    // Last before the commit. Throws if another holder has taken over.
+    // Call this just before the commit. It throws after a takeover.
     leasehold::checkpoint_in(sql, job, std::to_string(order));
     all.commit();
   }

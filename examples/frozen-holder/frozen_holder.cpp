@@ -32,18 +32,6 @@ caf::behavior do_steps(caf::event_based_actor* self, const assignment& job) {
   }};
 }
 
-// Stands in for a long pause: of a virtual machine, or for swapping.
-class freeze_after_step_3 : public lease_observer {
-public:
-  void on_checkpoint(const token&, std::size_t, const result_info&) override {
-    if (++checkpoints_ == 3)
-      std::raise(SIGSTOP);
-  }
-
-private:
-  int checkpoints_ = 0;
-};
-
 void run_once(const char* url, lease_options holder, worker_factory work) {
   holder.ttl = 3s;
   holder.margin = 500ms;
@@ -61,7 +49,12 @@ void run_once(const char* url, lease_options holder, worker_factory work) {
 void holder_a(const char* url) {
   lease_options holder;
   holder.holder_id = "a";
-  holder.observer = std::make_shared<freeze_after_step_3>();
+  // SIGSTOP stands in for a paused virtual machine, or for heavy swapping.
+  auto freeze_after_step_3 = [checkpoints = 0](const event_view& x) mutable {
+    if (x.kind == event_kind::checkpoint && ++checkpoints == 3)
+      std::raise(SIGSTOP);
+  };
+  holder.observer = stream_events_to({freeze_after_step_3});
   run_once(url, holder, worker_from(do_steps));
 }
 
@@ -71,7 +64,7 @@ void holder_b(const char* url, pid_t a) {
   auto work = worker_from([a](caf::event_based_actor* self, assignment job) {
     std::cout << "b has the lease, and a is fenced\na is thawed\n";
     kill(a, SIGCONT);
-    waitpid(a, nullptr, 0); // Only so that the lines of both keep their order.
+    waitpid(a, nullptr, 0); // Keeps the output of a and b in a fixed order.
     return do_steps(self, job);
   });
   run_once(url, holder, work);
@@ -90,7 +83,7 @@ int main(int argc, char** argv) try {
   }
   auto status = 0;
   if (a < 0 || waitpid(a, &status, WUNTRACED) < 0 || !WIFSTOPPED(status))
-    return 1; // It has printed its error, or found too few steps left.
+    return 1; // Holder a has failed, or had too few steps left to freeze.
   std::cout << "a is frozen\n";
   holder_b(url, a);
 

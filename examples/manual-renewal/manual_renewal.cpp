@@ -23,7 +23,7 @@ int main(int argc, char** argv) try {
                  .schema = leasehold::backend::schema_policy::apply}};
   auto lease = steady.acquire("export", {.managed = false}).value();
   for (auto step : {1, 2, 3}) {
-    lease.renew().value(); // another ttl from now
+    lease.renew().value(); // extends the lease to one ttl from now
     std::cout << "step " << step << " renewed; held: " << lease.held() << '\n';
   }
   lease.release(exit_mode::finished).value();

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// leasehold.h for JavaScript. Each function takes one object of arguments.
-// Those that talk to the store run on libuv's pool, and return a promise.
+// Wraps leasehold.h for JavaScript. Each function takes one object of
+// arguments. Functions that talk to the store run on libuv's thread pool, and
+// return a promise.
 #include <leasehold.h>
 #include <node_api.h>
 #include <stdbool.h>
@@ -164,7 +165,7 @@ static napi_value watch(call* c) {
   return js_number(c, descriptor);
 }
 
-/// Call it after LEASEHOLD_ON_ANSWER, or it blocks.
+/// Returns the granted lease. It blocks until the event LEASEHOLD_ON_ANSWER.
 static napi_value grant(call* c) {
   const leasehold_grant* got;
   if (fails(c, leasehold_await(c->handle, &got)))
@@ -198,7 +199,7 @@ static void execute(napi_env env, void* data) {
   (void)env;
   call* c = data;
   c->code = c->body(c);
-  // Only this thread has the message.
+  // The error message is thread-local, so copy it for the main thread.
   snprintf(c->message, sizeof c->message, "%s", leasehold_message());
 }
 
@@ -213,7 +214,7 @@ static void settle(napi_env env, napi_status status, void* data) {
   forget(c);
 }
 
-/// Returns a promise of the handle.
+/// Runs `body` on libuv's thread pool, and returns a promise of the handle.
 static napi_value on_pool(call* c, int (*body)(call*)) {
   napi_value promise;
   if (has_thrown(c)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the work sees of its lease, whether the library holds it or a pool.
-// Either supplies a `run`:
+// A Job is what the work sees of its lease. The lease is held by the library
+// (leasehold.mjs) or by a pool (pool.mjs). Both supply a `run` with these methods:
 //
 //   grant()                 {workId, token, state, prior}
 //   watch(notify)           calls `notify` when a stop or a loss may have come
@@ -28,10 +28,10 @@ export class Job {
   /** Aborted when the lease is lost, or the callback has ended. */
   lost = this.#lost.signal;
 
-  /** Aborted by a request to stop, and with `lost`. */
+  /** Aborted by a request to stop, and whenever `lost` is aborted. */
   stopping = this.#stopping.signal;
 
-  /** Calls `work` once `run` is granted, and releases it when that has settled. */
+  /** Calls `work` once the lease is granted, and releases the lease when `work` has settled. */
   static async perform(run, work) {
     let job, result;
     try {
@@ -40,7 +40,7 @@ export class Job {
       await job.check();
       result = await job.#call(work);
     } catch (error) {
-      // Only the name: every reader of the history would see the message.
+      // Record only the error's name, because every reader of the history would see its message.
       const why = `its callback threw ${error instanceof Error ? error.name : 'a value'}`;
       await run.release('abandoned', why).catch(ignore);
       throw error;
@@ -76,7 +76,7 @@ export class Job {
   /** Stores progress as JSON, and extends the lease. undefined clears it. */
   async checkpoint(value) {
     const state = JSON.stringify(value) ?? '';
-    // In a queue, so that no write overtakes an earlier one.
+    // Writes are queued, so that no write overtakes an earlier one.
     const write = this.#writes.then(() => this.#whileHeld(() => this.#run.checkpoint(state)));
     this.#writes = write.catch(ignore);
     await write;
@@ -101,7 +101,7 @@ export class Job {
     }
   }
 
-  /** Work that one of the job's signals has aborted has not failed. */
+  /** Calls `work`. An error that one of the job's signals has caused is not a failure. */
   async #untilStopped(work) {
     try {
       return await work(this);

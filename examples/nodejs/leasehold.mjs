@@ -7,16 +7,16 @@ import { Job, failure } from './job.mjs';
 
 export { isLoss, isOutage } from './job.mjs';
 
-// As in leasehold.h.
+// These numbers must equal the constants in leasehold.h.
 const EVENTS = { answer: 0, stop: 1, loss: 2 };
 const EXITS = { finished: 1, abandoned: 2, retired: 3 };
 
 const addon = createRequire(import.meta.url)('./addon.node');
 
-/** The `run` of job.mjs for a leasehold_job. */
+/** Wraps a leasehold_job as the `run` object that job.mjs describes. */
 function runOf(handle) {
   const sockets = [];
-  // A socket closes its descriptor, and keeps the process alive until then.
+  // A Socket takes over the descriptor, and keeps the process alive until it is closed.
   const on = (event, then) => {
     const fd = addon.watch({ handle, event });
     sockets.push(new Socket({ fd, writable: false }).on('end', then).resume());
@@ -46,7 +46,7 @@ function allow(names, options) {
   }
 }
 
-/** One holder on one store. Without `url`, that of LEASEHOLD_STORE. */
+/** Opens a store for one holder. Without `url`, it opens the store in LEASEHOLD_STORE. */
 export async function open(url, settings = {}) {
   allow(['holder', 'contact', 'schema', 'ttl', 'storeTimeout'], settings);
   const handle = await addon.open({ ...settings, url });
@@ -61,7 +61,7 @@ export async function open(url, settings = {}) {
       const job = addon.request({ ...options, ...flags, handle, name });
       return Job.perform(runOf(job), work);
     },
-    /** Asks all jobs to stop, and cancels present and future waits. A second stop gives up releases. */
+    /** Asks all jobs to stop, and cancels present and future waits. A second call gives up pending releases. */
     stop: () => addon.stop({ handle }),
     /** Waits for releases that have begun. Jobs that still run lose their leases. */
     async close() {

@@ -7,7 +7,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Job, failure, isOutage } from './job.mjs';
 
 const STOP_SIGNALS = ['SIGTERM', 'SIGINT'];
-const SOCKET_RETURN_MS = 3000; // A pool recreates one that a cleaner has removed.
+// How long to wait for a missing socket. A pool recreates a socket file that was deleted.
+const SOCKET_RETURN_MS = 3000;
 const OUTAGE_EXIT_CODE = 69;
 const RETRY_MS = 30_000;
 
@@ -38,7 +39,7 @@ async function ask(request) {
   throw failure(code, reply.message);
 }
 
-/** The pool waits out an outage, but one before 0.3.0 reports it. */
+/** Retries during an outage of the store, which pools before version 0.3.0 do not wait out. */
 async function withRetries(call) {
   const end = performance.now() + RETRY_MS;
   for (let pause = 100; ; pause = Math.min(2 * pause, 1000)) {
@@ -51,7 +52,7 @@ async function withRetries(call) {
   }
 }
 
-/** The `run` of job.mjs behind the checkpoint socket. */
+/** The `run` object that job.mjs describes, implemented on the pool's checkpoint socket. */
 class PoolRun {
   exit;
   #isSignalled = false;
@@ -77,7 +78,7 @@ class PoolRun {
       notify();
     };
     for (const name of STOP_SIGNALS) process.on(name, onSignal);
-    // For a loss after the stop signal. It also keeps the process alive.
+    // Polls for a loss that comes after the stop signal. The timer also keeps the process alive.
     const timer = setInterval(() => this.#isSignalled && notify(), 250);
     this.#unwatch = () => {
       clearInterval(timer);
@@ -96,19 +97,19 @@ class PoolRun {
 
   checkpoint(state) {
     return withRetries(async () => {
-      if (this.#isSignalled) await this.stopReason(); // Throws if it was stopped as lost.
+      if (this.#isSignalled) await this.stopReason(); // Throws if the signal meant a lost lease.
       return ask({ op: 'put', state });
     });
   }
 
-  /** The pool does that, by the exit code of the process. */
+  /** Only notes the exit mode. The pool releases the lease, according to the process's exit code. */
   async release(exit) {
     this.exit = exit;
     this.#unwatch?.();
   }
 }
 
-/** As `hold`. After `job.retire()` the process will exit with `retiredExit`. */
+/** Runs `work` under the pool's lease. After `job.retire()`, the exit code is `retiredExit`. */
 export async function currentJob({ retiredExit }, work) {
   if (!variable('SOCKET')) {
     throw failure('config_invalid',

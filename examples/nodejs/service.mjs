@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Start it twice. One sends invoices, and the other goes on where that stopped.
+// Start this service twice. One instance sends invoices. If it stops, the other resumes its work.
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isLoss, isOutage, open } from './leasehold.mjs';
 
@@ -17,7 +17,7 @@ async function sendInvoices(job) {
 const leases = await open(process.argv[2] ?? 'sqlite:leases.db', { ttl: 5 });
 for (const name of ['SIGTERM', 'SIGINT']) process.once(name, leases.stop);
 
-// After a handover or a loss, it stands by again.
+// After a handover or a lost lease, the service waits for the lease again.
 for (;;) {
   try {
     console.log('standing by');

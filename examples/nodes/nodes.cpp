@@ -33,7 +33,7 @@ void serve(caf::actor_system& sys, const char* url, const char* address) {
   options.listen = address;
   node server{sys, spawn_backend(sys, source.open()), options};
   std::printf("serving on %s\n", server.address().c_str());
-  // Until standard input ends.
+  // Serve until standard input ends.
   std::getchar();
 }
 

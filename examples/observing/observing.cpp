@@ -11,8 +11,8 @@ using namespace leasehold;
 
 namespace {
 
-// Called on the client's threads, before the caller gets its result. It must
-// return quickly, not throw, and not call the client.
+// These methods run on the client's threads, before the caller gets its result.
+// They must return quickly, and must neither throw nor call the client.
 class printer : public lease_observer {
 public:
   void on_acquire(std::string_view work_id, const token&, const prior& found,

@@ -58,7 +58,7 @@ class Shop(contextlib.ExitStack):
 
     def freeze(self, name: str) -> None:
         print(f"freezing {name}", flush=True)
-        # A process that froze with SQLite's lock would stop the others too.
+        # A process that froze holding SQLite's lock would block the others.
         with self.database_locked():
             self.servers[name].send_signal(signal.SIGSTOP)
             os.waitpid(self.servers[name].pid, os.WUNTRACED)

@@ -3,7 +3,7 @@
 // Orders that expire after 3 s unless they are paid, and that reserve stock
 // meanwhile. shop.hpp has the two entities. demo.py runs both roles:
 //
-//   orders serve URL NAME    holds a share of both types until TERM or INT
+//   orders serve URL NAME    runs orders and stocks until TERM or INT
 //   orders buy URL COUNT     places orders, pays half, and checks the stock
 #include "leasehold/network/peers.hpp"
 
@@ -51,7 +51,8 @@ void place_all(const region_actor& orders, int total) {
     }};
 }
 
-/// get_status changes nothing, so only its alarm can let an order expire.
+/// Waits until each order is paid or expired, and checks the stock. get_status
+/// changes nothing, so an order that expires proves that its alarm has fired.
 bool check_all(const region_actor& orders, const region_actor& stocks,
                int total) {
   std::map<std::string, int> ended;

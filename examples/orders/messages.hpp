@@ -5,7 +5,7 @@
 
 #include <string>
 
-/// To an order, which answers this and the next three with its status.
+/// A request to an order. An order answers all its requests with its status.
 struct place_order {
   std::string item;
   int count = 0;
@@ -13,16 +13,16 @@ struct place_order {
 
 struct pay_order {};
 
-/// A stock answers it with the number of items that are reserved.
+/// Asks an order for its status, or a stock for its number of reserved items.
 struct get_status {};
 
-/// The stock has stored this booking of the order.
+/// The stock's reply once it has stored the booking with this number.
 struct booked {
   int number = 0;
 };
 
-/// To a stock: reserve `count` items, or give them back if it is negative. Each
-/// order numbers its bookings from 1.
+/// Asks a stock to reserve `count` items. A negative count gives items back.
+/// Each order numbers its bookings from 1.
 struct booking {
   std::string order;
   int number = 0;

@@ -13,23 +13,32 @@ struct order_state {
   std::string item;
   int count = 0;
   std::int64_t expires_us = 0;
-  std::vector<int> outbox; ///< The counts of the bookings that are not done.
-  int number = 1;          ///< The number of the first of them.
+  std::vector<int> outbox; ///< The item count of each unconfirmed booking.
+  int number = 1;          ///< The booking number of the outbox's first entry.
 };
 
 struct stock_state {
   int reserved = 0;
-  std::map<std::string, int> last_number; ///< By order.
+  /// The number of the last booking of each order, to recognize repeats.
+  std::map<std::string, int> last_number;
 };
 
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(order_state, status, item, count, expires_us,
                                    outbox, number)
 NLOHMANN_DEFINE_TYPE_NON_INTRUSIVE(stock_state, reserved, last_number)
 
+/// Throws if the state is unreadable, which ends the entity.
+template <class State>
+std::shared_ptr<State> stored_state(const assignment& job) {
+  auto found = restore<State>(job.found, codec::json{});
+  if (!found)
+    throw std::runtime_error{render(found.error())};
+  return std::make_shared<State>(std::move(*found));
+}
+
 inline caf::behavior order(caf::event_based_actor* self,
                            const assignment& job) {
-  auto x = std::make_shared<order_state>(
-    *decode<order_state>(job.found.state, codec::json{}));
+  auto x = stored_state<order_state>(job);
   auto now = [job] { return entity_now(job).time_since_epoch(); };
   auto left = [=] { return duration{x->expires_us} - now(); };
   auto save = [=](duration send_in) {
@@ -41,13 +50,14 @@ inline caf::behavior order(caf::event_based_actor* self,
       cancel_entity_alarm(job);
     return store_then(self, job, *x, codec::json{}, x->status);
   };
-  // The order does not wait for the stock. It gets the reply through its queue.
+  // The order does not wait for the stock's reply. It forwards the reply to
+  // itself, so that the reply waits its turn among the order's requests.
   auto send = [=] {
     post(self, booking{entity_id(job), x->number, x->outbox.front()})
       .request(entity(job, "stock", x->item), caf::infinite)
       .then(
         [job](booked done) { post_anon(entity(job, entity_id(job)), done); },
-        [](const caf::error&) { /* The alarm sends it again. */ });
+        [](const caf::error&) { /* The next alarm resends the booking. */ });
   };
   return {
     [=](const place_order& what) {
@@ -64,7 +74,7 @@ inline caf::behavior order(caf::event_based_actor* self,
     [=](entity_alarm) {
       auto is_sending = !x->outbox.empty();
       if (is_sending)
-        send(); // Before any change, so only what is stored is sent.
+        send(); // Send before changing the state: only stored bookings may go.
       if (x->status == "open" && left() <= 0s) {
         x->status = "expired";
         x->outbox.push_back(-x->count);
@@ -84,8 +94,7 @@ inline caf::behavior order(caf::event_based_actor* self,
 
 inline caf::behavior stock(caf::event_based_actor* self,
                            const assignment& job) {
-  auto x = std::make_shared<stock_state>(
-    *decode<stock_state>(job.found.state, codec::json{}));
+  auto x = stored_state<stock_state>(job);
   return {[=](const booking& what) {
             if (auto& last = x->last_number[what.order]; what.number > last) {
               last = what.number;

@@ -11,7 +11,7 @@
 using namespace leasehold;
 using namespace leasehold::conformance;
 
-/// An empty store for each test, whose time moves only by `pass`.
+/// Gives each test an empty store, whose clock advances only through `pass`.
 struct subject {
   static constexpr bool exact_time = true;
 

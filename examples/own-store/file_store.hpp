@@ -31,7 +31,7 @@ class table {
 public:
   explicit table(const std::string& folder)
     : path_(folder + "/leases"), folder_(open(folder)) {
-    // A store for production gives up here after a time limit.
+    // A store for production would wait for this lock only up to a timeout.
     require(::flock(::fileno(folder_.get()), LOCK_EX) == 0);
     if (!std::filesystem::exists(path_))
       return;
@@ -47,7 +47,7 @@ public:
     }
   }
 
-  /// All or nothing, and on disk when it returns.
+  /// Replaces the file atomically. The data is on disk when this returns.
   void commit() {
     std::erase_if(records, [](auto& x) { return !x.second.exists(); });
     auto next = path_ + ".next";
@@ -90,10 +90,10 @@ private:
   file folder_;
 };
 
-/// One session. No member may throw: errors are results.
+/// One session with the store. Its methods return errors, and must not throw.
 class file_store : public store {
 public:
-  /// All sessions must have the same time: that of a server, if there is one.
+  /// All sessions must use the same clock, preferably the database server's.
   explicit file_store(std::string folder,
                       store_clock clock = system_store_clock())
     : folder_(std::move(folder)), clock_(std::move(clock)) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A pool consumes the partitions of a log, each under a lease of its own. A run
-// takes one batch, and the checkpoint is the offset of the next. Several
+// takes one batch, and the checkpoint is the offset of the next batch. Several
 // processes that run this pool on one store share the partitions.
 #include "leasehold/blocking.hpp"
 
@@ -31,7 +31,8 @@ int main(int argc, char** argv) try {
     auto batch = records.substr(offset, 3);
     std::lock_guard guard{mutex};
     consumed[partition] += " " + batch + "@" + std::to_string(offset);
-    // The pool stores the offset, releases, and runs this again after `rerun`.
+    // The pool stores the offset, releases the lease, and runs this function
+    // again after the pause `rerun`.
     return succeeded(std::to_string(offset + batch.size()));
   };
   auto outcome = leases

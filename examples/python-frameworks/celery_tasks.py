@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One of all Celery workers makes the daily export."""
+"""Only one of the Celery workers makes the daily export."""
 
 import multiprocessing
 import time

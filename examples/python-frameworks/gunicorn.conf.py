@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One worker of all gunicorn servers sends the reports."""
+"""Among all gunicorn servers, only one worker process sends the reports."""
 
 import logging
 import threading

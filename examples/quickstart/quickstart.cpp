@@ -18,6 +18,7 @@ void count_to_3(caf::event_based_actor* self, const assignment& job) {
 
 int main(int argc, char** argv) {
   lease_system sys;
-  auto me = open_lease(sys, argc > 1 ? argv[1] : "", argc > 2 ? argv[2] : "");
+  lease_options holder{.holder_id = argc > 2 ? argv[2] : ""};
+  auto me = open_lease(sys, argc > 1 ? argv[1] : "", holder);
   return pool_main(sys, me, {"eu", "us"}, worker_from(count_to_3));
 }

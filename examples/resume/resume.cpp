@@ -47,7 +47,7 @@ int main(int argc, char** argv) try {
       std::cout << "  line " << at->next << ": total " << at->total << '\n';
       if (at->next == 2) {
         shutdown.request_stop(); // as another thread would on SIGTERM
-        job.wait_for(1h);        // as for more input; a stop ends the wait
+        job.wait_for(1h);        // waits for more input, or for a stop
       }
     }
     return succeeded(""); // clears the checkpoint: the next run starts anew

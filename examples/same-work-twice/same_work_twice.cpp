@@ -25,8 +25,8 @@ int main(int argc, char** argv) try {
   first.release(exit_mode::finished).value();
   std::cout << "ann releases it\n";
 
-  // From here on its client neither renews nor watches the lease. Otherwise it
-  // would see that the time is up, and refuse the late write by itself.
+  // After stop_renewal, the client neither renews nor watches the lease. A
+  // client that watched it would refuse the late write before the store could.
   auto stalled = slow.acquire("invoices").value();
   stalled.stop_renewal();
   std::cout << "slow holds the lease, and stalls\n";
@@ -35,7 +35,7 @@ int main(int argc, char** argv) try {
             << to_string(second.found().exit) << '\n';
   second.checkpoint("written by bob").value();
 
-  // The store compares fencing tokens, and this one is superseded.
+  // The store compares fencing tokens, and bob's token is newer.
   auto late = stalled.checkpoint("written by slow");
   std::cout << "slow wakes up and writes: " << to_string(late.why().code)
             << '\n';

@@ -24,7 +24,7 @@ void stand(std::stop_token stop, client& leases, std::promise<void> leading) {
     std::mutex mutex;
     std::unique_lock lock{mutex};
     std::condition_variable_any timer;
-    // The token ends the wait at once on a stop, or if the lease is lost.
+    // The stop token ends the wait at once on a stop or a lost lease.
     while (!timer.wait_for(lock, job.stop_token(), 1h,
                            [&] { return job.stop_requested(); }))
       std::cout << "the hourly jobs are due\n";
@@ -59,7 +59,7 @@ int main(int argc, char** argv) try {
   leader = a.leader("scheduler").value();
   std::cout << "the leader is now " << leader.holder_id << '\n';
 
-  // The destructor of `second` stops it, too.
+  // The destructor of the thread `second` makes node-b step down.
 } catch (const std::exception& e) {
 
   std::cerr << e.what() << '\n';
