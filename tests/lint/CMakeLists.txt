@@ -9,7 +9,7 @@ function(leasehold_add_lint name)
 endfunction()
 
 foreach(name architecture commits contract debian_packages error_codes layering
-    links log_events manual readme_code rooms)
+    links log_events manual public_names readme_code rooms)
   leasehold_add_lint(${name})
 endforeach()
 

@@ -14,7 +14,7 @@ from links import links_in, prose
 
 MAX_WORDS = 22_000
 MAX_WORDS_OF_PATH = 5_000
-#: A CAF application, the pool runner, and nodes.
+#: The reading paths: a CAF application, the pool runner, and nodes.
 PATHS = 3
 NUMBERED_LIST = re.compile(r"^1\. .*(?:\n(?:\d+\.| ) .*)*", re.M)
 ACTOR_ROW = re.compile(r"^\| ([A-Z]+) \|", re.M)

@@ -24,8 +24,8 @@ def new_files(root):
     got = subprocess.run(
         ["git", "-C", root, "diff", "-M", "--diff-filter=A", "--name-only",
          "-z", BASE], check=True, capture_output=True, text=True)
-    # One that was deleted again is no longer there. Programs that were written
-    # against a released version stay as they were.
+    # Leave out files that were deleted again, and the programs that were
+    # written against a released version, which must not change.
     return [x for x in got.stdout.split("\0")
             if x and os.path.exists(os.path.join(root, x))
             and not re.match("tests/released/.*/programs/", x)]
@@ -73,7 +73,7 @@ def main():
     files = new_files(root)
     cpp = [root / x for x in files if x.endswith((".cpp", ".hpp"))]
     units, unbuilt = tidy.units(build, cpp)
-    # The largest first, so that no core is left with it at the end.
+    # Start the largest units first, so that the cores finish together.
     units.sort(key=lambda x: -len(x[0]))
 
     def run(command):

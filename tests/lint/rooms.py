@@ -23,8 +23,8 @@ HOMES = {"caf.hpp": "caf_extensions",
 
 
 def room(top, name):
-    """The folder of a file. One at the top belongs to the folder of its
-    source file, or else stands alone."""
+    """The folder to which a file belongs. A header at the top of a layer
+    belongs to the folder of its source file, or else forms a unit alone."""
     if name in HOMES:
         return HOMES[name]
     if name.startswith("caf_extensions/network/"):
@@ -37,7 +37,8 @@ def room(top, name):
 
 
 def includes(top):
-    """For each room in `top`, the others that it includes, and one place."""
+    """Maps each folder in `top` to the folders that it includes, each with
+    one such include as an example."""
     graph = {}
     for path in sorted(top.rglob("*.?pp")):
         name = path.relative_to(top).as_posix()

@@ -17,11 +17,12 @@ from pathlib import Path
 
 TESTS = Path(__file__).resolve().parents[1]
 
-#: Steps per function. The defaults spend minutes per unit inside std::string.
+#: Limits the static analyzer's steps per function. With the defaults, it
+#: spends minutes per unit inside std::string.
 ANALYZER_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang",
                    "max-nodes=10000,c++-stdlib-inlining=false"]
 
-#: Headers to precompile, and what shows that a unit uses their library.
+#: Headers to precompile. A unit needs one if it includes the file beside it.
 HEAVY = {"bits/stdc++.h": b"/bits/chrono.h", "caf/all.hpp": b"/caf/config.hpp",
          "boost/test/unit_test.hpp": b"/boost/test/unit_test.hpp"}
 
@@ -32,7 +33,7 @@ BUILDS_HEADERS = re.compile(r'(-Xclang )?-include(-pch)? (-Xclang )?'
 precompiling = threading.Lock()
 precompiled = {}
 
-#: In the build folder. Their sources say what they skip.
+#: Plugins for clang-tidy, in the build folder. Their sources explain them.
 SKIP_BODIES = "tests/lint/libskip_library_bodies.so"
 PLUGINS = "tests/lint/libskip_libraries.so", SKIP_BODIES
 
@@ -54,9 +55,10 @@ def compiled(build):
             sources = [Path(x).resolve() for x in
                        re.findall(r'#include "(.*)"', path.read_text())]
         words = shlex.split(BUILDS_HEADERS.sub("", entry["command"]))
-        # The flags may be those of g++.
+        # The flags may be those of g++, with warnings that clang lacks.
         flags = [*words[1:words.index("-o")], "-Wno-unknown-warning-option"]
-        # These change no finding, but each would need its own precompilation.
+        # Drop -O and -fPIC. They change no finding, but each variant would
+        # need precompiled headers of its own.
         yield sources, [x for x in flags if not x.startswith(("-O", "-fPI"))]
 
 
