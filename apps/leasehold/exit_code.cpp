@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/exit_code.hpp"
 
-#include "leasehold/support/passing_error.hpp"
+#include "leasehold/support/transient_error.hpp"
 
 #include <chrono>
 #include <cstdlib>
@@ -53,7 +53,8 @@ int exit_code_of(ec code, ec also) noexcept {
 }
 
 int exit_code_of(const std::exception& x) noexcept {
-  return internal::may_pass(x) ? exit_code::shortage : exit_code::bad_config;
+  return internal::is_transient_error(x) ? exit_code::shortage
+                                         : exit_code::bad_config;
 }
 
 void end_soon(int code, std::string folder) {

@@ -3,7 +3,7 @@
 
 #include "leasehold/exit_code.hpp"
 #include "leasehold/support/loaded_function.hpp"
-#include "leasehold/support/passing_error.hpp"
+#include "leasehold/support/transient_error.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <dlfcn.h>
@@ -20,7 +20,7 @@ namespace {
 /// reason only as text.
 bool is_shortage(const std::string& why) {
   return why.find("failed to map segment") != why.npos
-         || std::ranges::any_of(internal::passing_codes, [&](int code) {
+         || std::ranges::any_of(internal::transient_codes, [&](int code) {
               return why.ends_with(std::generic_category().message(code));
             });
 }

@@ -151,7 +151,7 @@ BOOST_AUTO_TEST_CASE(a_caller_reports_a_holder_that_fails_its_requests) {
   auto wrong = serve("a");
   await(call(client, "x", 1));
   BOOST_TEST(failed->all.at(0) == "n#0 not_delivered");
-  auto got = fleet::decode_complaint(
+  auto got = fleet::decode_trouble_report(
     row_of("leasehold.entity/n#trouble/0").value().state.value_or(""));
   BOOST_TEST(got.number == row_of("n#0").value().number);
   BOOST_TEST(got.problem.find("has 2 shards") != order::npos);

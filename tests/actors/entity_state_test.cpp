@@ -28,15 +28,15 @@ struct surroundings {
   entity_effect take(const events::any& event) {
     auto step = next(state, event);
     state = step.state;
-    const auto* now = std::get_if<events::look>(&event);
+    const auto* now = std::get_if<events::recheck>(&event);
     seen.insert(step.effect);
-    if (!is_possible(step.effect, now != nullptr ? *now : events::look{}))
+    if (!is_possible(step.effect, now != nullptr ? *now : events::recheck{}))
       BOOST_FAIL("effect " << static_cast<int>(step.effect) << " on the way to "
                            << to_string(state.phase));
     return step.effect;
   }
 
-  bool is_possible(entity_effect effect, const events::look& now) {
+  bool is_possible(entity_effect effect, const events::recheck& now) {
     using enum entity_effect;
     switch (effect) {
       case illegal:
@@ -116,15 +116,15 @@ BOOST_AUTO_TEST_CASE(no_walk_of_an_entity_takes_an_impossible_step) {
     for (int i = 0; i < 100 && x.state.phase != entity_phase::removed; ++i) {
       if (one_in(3))
         x.happen(dice->next() % 8);
-      x.take(events::look{static_cast<queue_head>(dice->next() % 5), one_in(2),
-                          one_in(8), one_in(20), !one_in(10), one_in(2),
-                          !one_in(4), !one_in(4), one_in(2)});
+      x.take(events::recheck{static_cast<queue_head>(dice->next() % 5),
+                             one_in(2), one_in(8), one_in(20), !one_in(10),
+                             one_in(2), !one_in(4), !one_in(4), one_in(2)});
     }
     // From any state, a stop must end the entity within a few steps.
     for (int i = 0; i < 5 && x.state.phase != entity_phase::removed; ++i) {
       x.happen(0);
       x.take(
-        events::look{.is_due = true, .must_leave = true, .may_stop = true});
+        events::recheck{.is_due = true, .must_leave = true, .may_stop = true});
     }
     BOOST_TEST_REQUIRE(to_string(x.state.phase) == "removed");
     seen.merge(x.seen);

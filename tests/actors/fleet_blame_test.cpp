@@ -214,7 +214,7 @@ BOOST_AUTO_TEST_CASE(the_planner_allows_a_unit_only_after_a_read) {
     for (auto event : {mark, stand_by, allow, urge})
       BOOST_TEST(fleet::next_plan_state({stage}, event).has_value()
                  == (stage == reading));
-    for (auto event : {call, bar, rest})
+    for (auto event : {call, block, rest})
       BOOST_TEST((fleet::next_plan_state({stage}, event)
                     .value_or(fleet::plan_state{allowed})
                     .stage

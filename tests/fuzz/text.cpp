@@ -75,7 +75,7 @@ void redis_text(std::string_view text) {
   info.risk({});
   for (auto& name : info.primaries())
     HOLDS(name.find('\n') == std::string::npos);
-  if (auto place = internal::redis_place{"here", 1}.redirection(text))
+  if (auto place = internal::redis_endpoint{"here", 1}.redirection(text))
     HOLDS(!place->host.empty() && place->port != 0);
 }
 
@@ -160,7 +160,7 @@ void stored_runs(std::string_view text) {
   HOLDS(fleet::decode_alarm(encode(alarm)) == alarm);
   HOLDS(fleet::marker_in(text).at_us >= 0
         && fleet::decode_roster(text).size() <= text.size()
-        && fleet::decode_complaint(text).number >= 0);
+        && fleet::decode_trouble_report(text).number >= 0);
   if (auto times = fleet::schedule::from_text(text))
     HOLDS(times->next(now_us) > now_us);
   if (auto stored = backend::record_from(text))

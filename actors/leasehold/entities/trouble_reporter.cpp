@@ -37,7 +37,7 @@ void trouble_reporter::report(std::uint32_t shard,
     observer_->on_entity_failed(what.work_id, ec::not_delivered, what.problem);
   if (!has_record)
     return;
-  auto work_id = fleet::complaint_prefix(type_) + std::to_string(shard);
+  auto work_id = fleet::trouble_report_prefix(type_) + std::to_string(shard);
   std::vector<operation> ops;
   if (!x.tok.empty())
     ops.push_back(operation::forget(std::exchange(x.tok, {})));

@@ -26,14 +26,14 @@ std::uint32_t shard_of(std::string_view id, std::uint32_t shards) noexcept {
 }
 
 std::string encode(shard_report x) {
-  line_writer out{std::string{shard_mark}};
+  line_writer out{std::string{shard_header}};
   each_key(x, out);
   return out.text;
 }
 
 std::optional<shard_report>
 decode_report(const std::optional<std::string>& state) {
-  if (!state || !state->starts_with(shard_mark))
+  if (!state || !state->starts_with(shard_header))
     return std::nullopt;
   shard_report x;
   for (line_reader in{*state}; in.next();)

@@ -8,8 +8,8 @@
 #include "leasehold/network/handshake_queue.hpp"
 #include "leasehold/network/node_report.hpp"
 #include "leasehold/network/request_filter.hpp"
-#include "leasehold/support/passing_error.hpp"
 #include "leasehold/support/threads.hpp"
+#include "leasehold/support/transient_error.hpp"
 
 #include <sys/epoll.h>
 #include <sys/resource.h>
@@ -498,8 +498,8 @@ node::node(caf::actor_system& sys, backend_actor store, node_options options) {
   try {
     impl_ = std::make_unique<impl>(sys, store, std::move(options));
   } catch (const std::runtime_error& error) {
-    if (internal::may_pass(error))
-      throw internal::passing_error{start + error.what()};
+    if (internal::is_transient_error(error))
+      throw internal::transient_error{start + error.what()};
     throw std::runtime_error{start + error.what()};
   }
 }

@@ -7,8 +7,8 @@
 #include "leasehold/network/dialer.hpp"
 #include "leasehold/network/tunnel.hpp"
 #include "leasehold/settings/overrides.hpp"
-#include "leasehold/support/passing_error.hpp"
 #include "leasehold/support/threads.hpp"
+#include "leasehold/support/transient_error.hpp"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -374,7 +374,8 @@ spawned<peers_ptr> open_peers(caf::actor_system& sys, peer_options options) {
       std::make_shared<network::socket_peers>(sys, std::move(options))};
   } catch (const std::runtime_error& error) {
     return fail(ec::config_invalid, start + error.what(),
-                internal::may_pass(error) ? ec::unavailable : ec::none);
+                internal::is_transient_error(error) ? ec::unavailable
+                                                    : ec::none);
   }
 }
 

@@ -3,8 +3,8 @@
 
 #include "leasehold/identifier.hpp"
 #include "leasehold/support/no_fork.hpp"
-#include "leasehold/support/passing_error.hpp"
 #include "leasehold/support/threads.hpp"
+#include "leasehold/support/transient_error.hpp"
 
 #include <netdb.h>
 #include <netinet/in.h>
@@ -55,12 +55,12 @@ address_list resolve(const endpoint& x, deadline end) {
   lock.unlock();
   scope.reset();
   if (result.wait_until(end) != std::future_status::ready)
-    throw internal::passing_error{"the name lookup timed out"};
+    throw internal::transient_error{"the name lookup timed out"};
   scope.emplace();
   lock.lock();
   running.erase(key);
   if (result.get().empty())
-    throw internal::passing_error{"the host name is unknown"};
+    throw internal::transient_error{"the host name is unknown"};
   return result.get();
 }
 
@@ -105,8 +105,8 @@ descriptor listen_on(endpoint& where, const char* refusal) {
     throw std::runtime_error{refusal};
   auto fd = internal::listen_at(address);
   if (!fd && errno == EADDRNOTAVAIL)
-    throw internal::passing_error{std::generic_category().message(errno)
-                                  + internal::address_remedy};
+    throw internal::transient_error{std::generic_category().message(errno)
+                                    + internal::address_remedy};
   or_errno(fd.get());
   where = {address.host(), address.port()};
   return fd;

@@ -57,15 +57,15 @@ start_plan plan_start(const run_work& call, const slot_asks& grant, bool afresh,
   start.note.discarded_us = past.time_of_state();
   if (call.due_us != 0) {
     start.has_spent_state = afresh && standing.tried_us != call.due_us;
-    fleet::turn_to_named(standing, start.note.due_us = call.due_us,
-                         past.failed_us != 0);
+    fleet::set_named_time(standing, start.note.due_us = call.due_us,
+                          past.failed_us != 0);
     // A due time that a pool has to run anyway does not count as named by the
     // caller, so it keeps its count of attempts.
     standing.is_named = call.due_us != standing.owed_us;
   } else {
     start.has_spent_state
       = afresh
-        && (fleet::turn_to_present(past, got.now_us) || past.has_spent_state);
+        && (fleet::catch_up_due_time(past, got.now_us) || past.has_spent_state);
     // A run without a due time that resumes the state of a named due time
     // counts for that due time.
     if (afresh && standing.is_named && !start.has_spent_state)

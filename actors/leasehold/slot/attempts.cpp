@@ -63,7 +63,7 @@ void slot::note_start(run_note start, bool follows_spent_state) {
     x.policy = options_->failures();
   auto own = std::exchange(failed_, nullptr);
   if (!note.standing && own && !follows_success(found)) {
-    fleet::turn_to(*own, note.due_us);
+    fleet::set_tried_time(*own, note.due_us);
     note.standing = std::move(*own);
   }
   if (!single_) {
@@ -203,7 +203,7 @@ slot::failure_count slot::count_failure(std::uint32_t state) const {
     policy.attempts = 1;
     standing.crashed_attempts.clear();
     out.gives_up = fleet::judge_failure(standing, note, policy);
-  } else if (state != 0 && !fleet::rests_on_crashes(standing)) {
+  } else if (state != 0 && !fleet::includes_crashes(standing)) {
     // Without the state, or if the count includes crashes, the pool's planner
     // decides instead. It sees the state and the notes about losses.
     out.gives_up = fleet::judge_failure(standing, note, policy);

@@ -6,8 +6,8 @@
 #include "leasehold/process/descriptor.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/task_thread.hpp"
-#include "leasehold/support/passing_error.hpp"
 #include "leasehold/support/threads.hpp"
+#include "leasehold/support/transient_error.hpp"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -116,8 +116,8 @@ std::vector<process::descriptor> fill_stdio() {
                           process::explain_shortage(code));
   if (code == EADDRNOTAVAIL)
     text += internal::address_remedy;
-  if (internal::may_pass(code))
-    throw internal::passing_error{text};
+  if (internal::is_transient_error(code))
+    throw internal::transient_error{text};
   throw std::runtime_error{
     text + "; if another pool runs here, use port 0 to pick a free port"};
 }

@@ -48,7 +48,7 @@ bool shorten_histories(std::vector<backend::row>& rows, std::size_t count) {
       continue;
     auto& text = *x.history;
     auto kept = internal::first_lines(text, count).size();
-    auto end = std::min(text.find(internal::failure_mark), text.size());
+    auto end = std::min(text.find(internal::failure_separator), text.size());
     if (kept >= end)
       continue;
     text.erase(kept, end - kept).shrink_to_fit();

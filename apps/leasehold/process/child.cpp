@@ -3,7 +3,7 @@
 
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/start_failure.hpp"
-#include "leasehold/support/passing_error.hpp"
+#include "leasehold/support/transient_error.hpp"
 
 #include <fmt/format.h>
 #include <sys/epoll.h>
@@ -64,7 +64,8 @@ int shell_exit_code(const child_exit& x) noexcept {
 }
 
 bool may_start_later(const child_exit& x) noexcept {
-  return x.how != child_exit::kind::not_started || internal::may_pass(x.code);
+  return x.how != child_exit::kind::not_started
+         || internal::is_transient_error(x.code);
 }
 
 child::child(child_context& context, child_id id, prepared_child prepared)

@@ -64,8 +64,8 @@ public:
   }
 
   void read_complaints(fleet::type_health& x) {
-    auto got
-      = list({.prefix = fleet::complaint_prefix(x.type), .with_state = true});
+    auto got = list(
+      {.prefix = fleet::trouble_report_prefix(x.type), .with_state = true});
     std::erase_if(got.rows, [&](auto& row) {
       return !row.state || !fleet::is_held(row, got.now_us);
     });
@@ -80,7 +80,7 @@ public:
         if (fleet::is_held(row, held.now_us))
           grants[row.work_id] = row.number;
     for (auto& row : got.rows) {
-      auto what = fleet::decode_complaint(row.state.value_or(""));
+      auto what = fleet::decode_trouble_report(row.state.value_or(""));
       if (what.number != 0 && grants[what.work_id] == what.number
           && x.troubled++ == 0)
         x.trouble = printable(row.holder_id) + " reports of "
