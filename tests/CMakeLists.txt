@@ -45,7 +45,7 @@ add_subdirectory(bench/limit)
 # Only so that clang-tidy knows their flags.
 if(NOT LEASEHOLD_BUILD_BENCH)
   add_library(gate_cost OBJECT EXCLUDE_FROM_ALL
-    bench/callers.cpp bench/checkpoint_time.cpp bench/entity_bars.cpp
+    bench/callers.cpp bench/checkpoint_time.cpp bench/entity_bench.cpp
     bench/gate_cost.cpp)
   target_link_libraries(gate_cost PRIVATE leasehold::actors)
 endif()

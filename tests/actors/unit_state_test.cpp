@@ -111,7 +111,7 @@ private:
     } else if (pool_.is_wanted() && coin()) {
       step_pool(ev::park{});
     } else if (pool_.is_waiting()) {
-      step_pool(one_of<ev::any>({ev::queue{}, ev::queue{true}, ev::bar{}}));
+      step_pool(one_of<ev::any>({ev::queue{}, ev::queue{true}, ev::block{}}));
     }
   }
 
@@ -291,7 +291,7 @@ BOOST_AUTO_TEST_CASE(an_illegal_step_is_reported_and_changes_nothing) {
   on_broken_invariant = [&](auto& text) { reports.push_back(text); };
   const unit_state running{.phase = phase::running};
   for (const ev::any& event : std::initializer_list<ev::any>{
-         ev::granted{}, ev::permit{}, ev::queue{}, ev::park{}, ev::bar{},
+         ev::granted{}, ev::permit{}, ev::queue{}, ev::park{}, ev::block{},
          ev::refused{ec::lease_held},
          ev::released{ec::none, exit_mode::none}}) {
     auto state = running;

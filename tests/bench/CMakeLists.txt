@@ -1,7 +1,7 @@
-foreach(name batch_gain callers checkpoint_time entity_bars gate_cost handoff
+foreach(name batch_gain callers checkpoint_time entity_bench gate_cost handoff
   hold_leases lock_pairs pool_slots)
   add_executable(${name} ${name}.cpp)
   target_link_libraries(${name} PRIVATE
     leasehold::network leasehold_warnings)
 endforeach()
-target_link_libraries(entity_bars PRIVATE CAF::io)
+target_link_libraries(entity_bench PRIVATE CAF::io)

@@ -74,8 +74,9 @@ int main() try {
     self->wait_for(spawn_worker<sink>(sys, job, &with));
     extra.push_back(with.get_future().get() - plain.back());
   }
-  std::printf("a message takes %.0f ns, and the gate adds %.0f ns (goal: 50)\n",
-              median(plain), median(extra));
+  std::printf(
+    "a message takes %.0f ns, and the gate adds %.0f ns (target: 50)\n",
+    median(plain), median(extra));
   caf::anon_send_exit(lease, caf::exit_reason::user_shutdown);
   return median(extra) <= 50 ? 0 : 1;
 

@@ -50,7 +50,7 @@ if(TARGET leasehold)
   add_node_test(load test_load.py
     CLASSES NarrowLink Queued Balanced Stalled Watched)
   add_node_test(load.long test_load.py
-    CLASSES NarrowLinkBars MediumNarrowLinkBars Starved StarvedBars)
+    CLASSES NarrowLinkBench MediumNarrowLinkBench Starved StarvedBench)
   add_node_test(guide test_guide.py "${private_network}")
   add_node_test(names test_names.py "${private_network}")
 endif()

@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Stores and nodes under load: test_load.py PROGRAM [CLASS...] [-k NAME]
 
-The classes whose names end with Bars take minutes. LEASEHOLD_TEST_STORE names
+The classes whose names end with Bench take minutes. LEASEHOLD_TEST_STORE names
 the kind of store, if a wrapper has started one.
 """
 
@@ -122,16 +122,16 @@ class NarrowLink(LoadTest):
         self.carry('leasehold checkpoint put <"$OUT/state"')
 
 
-class NarrowLinkBars(NarrowLink):
+class NarrowLinkBench(NarrowLink):
     units, size, rate, slack = 100, MIB, 100e6 / 8, 1.5
     timing = {"ttl": "30s", "renew": "15s", "timeout": "5s"}
 
 
-class MediumNarrowLinkBars(NarrowLinkBars):
+class MediumNarrowLinkBench(NarrowLinkBench):
     units, size, rate = 300, MIB // 16, 10e6 / 8
 
 
-class LongNarrowLinkBars(NarrowLinkBars):
+class LongNarrowLinkBench(NarrowLinkBench):
     units = 1000
 
 
@@ -334,7 +334,7 @@ class Starved(LoadTest):
         self.assertTrue(served)
 
 
-class StarvedBars(Starved):
+class StarvedBench(Starved):
     holders, ttl = 30, 30
 
 

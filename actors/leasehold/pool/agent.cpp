@@ -202,7 +202,7 @@ void agent::on_freed(const std::vector<std::string>& work_ids) {
 
 void agent::admit(unit& x) {
   if (is_own_first_place(self_, *x.id)) {
-    permits_.step(x, unit_events::bar{});
+    permits_.step(x, unit_events::block{});
     return;
   }
   auto& all = view_poller_.seen();
@@ -210,7 +210,7 @@ void agent::admit(unit& x) {
   if (is_blocked)
     planner_.on_blocked(x);
   if (is_blocked || !planner_.allows(x)) {
-    permits_.step(x, unit_events::bar{});
+    permits_.step(x, unit_events::block{});
     return;
   }
   if (!x.state.is_wanted())
@@ -242,7 +242,7 @@ void agent::review(unit& x) {
   auto& all = view_poller_.seen();
   auto is_blocked
     = [&] { return obstacle(all, *x.id, how_.holder_id) != nullptr; };
-  if (x.state.phase == unit_phase::barred || x.state.phase == unit_phase::ready
+  if (x.state.phase == unit_phase::blocked || x.state.phase == unit_phase::ready
       || (x.state.phase == unit_phase::parked
           && (!permits_.limit || is_blocked()))) {
     admit(x);

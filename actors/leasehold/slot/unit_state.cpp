@@ -32,8 +32,8 @@ struct unit_rules {
     return to(ready);
   }
 
-  effect operator()(unit_events::bar) {
-    return x.is_waiting() ? to(barred) : effect::illegal;
+  effect operator()(unit_events::block) {
+    return x.is_waiting() ? to(blocked) : effect::illegal;
   }
 
   effect operator()(unit_events::park) {
@@ -226,7 +226,7 @@ private:
 };
 
 constexpr std::array unit_event_names{
-  "queue",   "bar",        "park",        "withdraw", "follow",
+  "queue",   "block",      "park",        "withdraw", "follow",
   "permit",  "interrupt",  "recall",      "granted",  "refused",
   "start",   "give_back",  "yield",       "stop",     "lost",
   "overdue", "grace_over", "worker_down", "released"};
@@ -234,7 +234,7 @@ static_assert(unit_event_names.size() == std::variant_size_v<unit_events::any>);
 
 constexpr enum_names<12> unit_phases{
   "unit_phase",
-  {"resting", "barred", "parked", "ready", "acquiring", "checking", "running",
+  {"resting", "blocked", "parked", "ready", "acquiring", "checking", "running",
    "releasing", "returning", "retired", "dead", "stopped"}};
 
 } // namespace

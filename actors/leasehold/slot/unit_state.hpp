@@ -26,7 +26,7 @@ enum class unit_phase : std::uint8_t {
   /// The unit pauses after a run, a refusal or a failure.
   resting,
   /// A pause, a handover, the schedule or its failures hold the unit back.
-  barred,
+  blocked,
   /// Another holder has the unit, and this pool does not poll it.
   parked,
   /// The unit is in the queue for a permit.
@@ -129,7 +129,7 @@ struct queue {
   bool urgent = false;
 };
 
-struct bar {};
+struct block {};
 
 struct park {};
 
@@ -207,9 +207,9 @@ struct released {
 };
 
 using any
-  = std::variant<queue, bar, park, withdraw, follow, permit, interrupt, recall,
-                 granted, refused, start, give_back, yield, stop, lost, overdue,
-                 grace_over, worker_down, released>;
+  = std::variant<queue, block, park, withdraw, follow, permit, interrupt,
+                 recall, granted, refused, start, give_back, yield, stop, lost,
+                 overdue, grace_over, worker_down, released>;
 
 } // namespace unit_events
 

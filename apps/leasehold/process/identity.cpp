@@ -71,17 +71,17 @@ acting_as::acting_as(const identity& who) noexcept
   is_other_ = true;
   if (syscall(SYS_setresgid, -1, who.group, -1) != 0
       || syscall(SYS_setresuid, -1, who.user, -1) != 0) {
-    go_back();
+    restore_identity();
     is_other_ = false;
   }
 }
 
 acting_as::~acting_as() {
   if (is_other_)
-    go_back();
+    restore_identity();
 }
 
-void acting_as::go_back() const noexcept {
+void acting_as::restore_identity() const noexcept {
   auto code = errno;
   if (syscall(SYS_setresuid, -1, user_, -1) != 0
       || syscall(SYS_setresgid, -1, group_, -1) != 0

@@ -40,7 +40,7 @@ public:
   }
 
 private:
-  void go_back() const noexcept;
+  void restore_identity() const noexcept;
 
   uid_t user_;
   gid_t group_;

@@ -8,7 +8,7 @@ import subprocess
 import sys
 import time
 
-from .harness import POSTGRES, bar, cost, process_cpu, server_cpu, sql
+from .harness import POSTGRES, benchmark, cost, process_cpu, server_cpu, sql
 
 
 def fleet(b, ttl, seconds, *renew, disturb=lambda: None, leases=10000):
@@ -35,27 +35,27 @@ def paced(b):
     return (server_cpu() - before) / took, got["cpu_seconds"] / 8
 
 
-@bar("fleet/server-cpu", "postgres", "<= 2")
+@benchmark("fleet/server-cpu", "postgres", "<= 2")
 def _(b):
     b.fleet = fleet(b, 4, 10)
     b.paced = paced(b)
     return b.fleet[0], b.paced[0]
 
 
-@bar("fleet/own-cpu", "postgres", "<= 5")
+@benchmark("fleet/own-cpu", "postgres", "<= 5")
 def _(b):
     if not hasattr(b, "fleet"):
         b.fleet, b.paced = fleet(b, 4, 10), paced(b)
     return b.fleet[1], b.paced[1]
 
 
-@bar("fleet/lost-at-1s", "postgres", "<= 0 leases")
+@benchmark("fleet/lost-at-1s", "postgres", "<= 0 leases")
 def _(b):
     text = fleet(b, 1, 10)[2]
     return float(re.search(r"lost (\d+)", text)[1]), None
 
 
-@bar("fleet/lost-at-1s-with-stalls", "postgres", "<= 0 leases")
+@benchmark("fleet/lost-at-1s-with-stalls", "postgres", "<= 0 leases")
 def _(b):
     """Renewed every 250 ms: a stall of half the ttl just when a renewal is due
     would use up the whole window otherwise."""
@@ -79,12 +79,12 @@ def million(b):
     return b.million
 
 
-@bar("million/lost", "postgres", "<= 0 leases")
+@benchmark("million/lost", "postgres", "<= 0 leases")
 def _(b):
     return float(re.search(r"lost (\d+)", million(b)[2])[1]), None
 
 
-@bar("million/cpu", "postgres", "<= 1 core")
+@benchmark("million/cpu", "postgres", "<= 1 core")
 def _(b):
     """Of the server and the process together."""
     return sum(million(b)[:2]), None
@@ -111,18 +111,18 @@ def list_cost(b):
                 large_store(b))
 
 
-@bar("large/list-time", "postgres", "<= 1.5")
+@benchmark("large/list-time", "postgres", "<= 1.5")
 def _(b):
     copy = "copy (select * from large_store order by work_id) to stdout"
     return list_cost(b)[0], cost("psql", "-qX", "-c", copy, POSTGRES)[0]
 
 
-@bar("large/list-memory", "postgres", "<= 64 MiB")
+@benchmark("large/list-memory", "postgres", "<= 64 MiB")
 def _(b):
     return list_cost(b)[1], None
 
 
-@bar("large/watch-cpu", "postgres", "<= 0.05 cores")
+@benchmark("large/watch-cpu", "postgres", "<= 0.05 cores")
 def _(b):
     """Its own, once it has read the store, while ten leases a second end."""
     watch = subprocess.Popen(
@@ -157,7 +157,7 @@ pools:
 """
 
 
-@bar("idle/xids", "postgres", "<= 0 /s")
+@benchmark("idle/xids", "postgres", "<= 0 /s")
 def _(b):
     """1,000 units that somebody else holds."""
     b.run(f"{b.build}/apps/leasehold", "schema", "apply", "-s", POSTGRES)
@@ -196,22 +196,22 @@ def _(b):
     return b.idle[0], None
 
 
-@bar("idle/wal-syncs", "postgres", "<= 0 /s")
+@benchmark("idle/wal-syncs", "postgres", "<= 0 /s")
 def _(b):
     return b.idle[1], None
 
 
-@bar("idle/statements", "postgres", "<= 2 /s")
+@benchmark("idle/statements", "postgres", "<= 2 /s")
 def _(b):
     return b.idle[2], None
 
 
-@bar("idle/cpu", "postgres", "<= 0.01 cores")
+@benchmark("idle/cpu", "postgres", "<= 0.01 cores")
 def _(b):
     return b.idle_cores, None
 
 
-@bar("plan/all-expired", "postgres", "<= 2")
+@benchmark("plan/all-expired", "postgres", "<= 2")
 def _(b):
     """The time of a batch after statistics that mislead, and usually."""
     took = []
@@ -227,7 +227,7 @@ def _(b):
     return tuple(took)
 
 
-@bar("bloat/hot-share", "postgres", ">= 0.99 of all")
+@benchmark("bloat/hot-share", "postgres", ">= 0.99 of all")
 def _(b):
     """10 million renewals, or what fits into two minutes."""
     b.run(f"{b.build}/apps/leasehold", "schema", "apply", "-s", POSTGRES)
@@ -251,6 +251,6 @@ def _(b):
     return (after[1] - before[1]) / (after[0] - before[0]), None
 
 
-@bar("bloat/growth", "postgres", "<= 2.5 times")
+@benchmark("bloat/growth", "postgres", "<= 2.5 times")
 def _(b):
     return b.growth, None

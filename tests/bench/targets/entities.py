@@ -1,20 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Requests to entities. entity_bars runs its own baselines and rounds."""
+"""Requests to entities. entity_bench runs its own baselines and rounds."""
 
 import functools
 import re
 
-from .harness import POSTGRES, bar
+from .harness import POSTGRES, benchmark
 
 
 @functools.cache
 def figures(b, part):
-    text = b.run(b.program("entity_bars"), POSTGRES, part)
+    text = b.run(b.program("entity_bench"), POSTGRES, part)
     return [float(x) for x in re.findall(r": ([-+.\d]+)", text)]
 
 
-def add(name, goal, part, line=0):
-    bar(f"entities/{name}", "postgres", goal)(
+def add(name, target, part, line=0):
+    benchmark(f"entities/{name}", "postgres", target)(
         lambda b: (figures(b, part)[line], None))
 
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the bars share: their list, the stores and the programs."""
+"""What the benchmarks share: their list, the stores and the programs."""
 
 import contextlib
 import json
@@ -14,14 +14,14 @@ MYSQL = os.environ.get("LEASEHOLD_TEST_MYSQL")
 ETCD = os.environ.get("LEASEHOLD_TEST_ETCD")
 REDIS = os.environ.get("LEASEHOLD_TEST_REDIS")
 
-BARS = []
+BENCHMARKS = []
 
 
-def bar(name, store, goal):
+def benchmark(name, store, target):
     """The function returns our figure and that of the limit, or None. If that
     limit is a fair one, the figure of the bare one follows."""
     def add(function):
-        BARS.append((name, store, goal, function))
+        BENCHMARKS.append((name, store, target, function))
         return function
     return add
 

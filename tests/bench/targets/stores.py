@@ -3,7 +3,7 @@
 
 import functools
 
-from .harness import bar
+from .harness import benchmark
 
 
 def renewals(store, b):
@@ -15,5 +15,5 @@ def renewals(store, b):
     return tuple(x["per_second"] for x in runs)
 
 
-for name, goal in ("sqlite", 0.5), ("mysql", 0.85), ("redis", 0.85):
-    bar(f"{name}/renew", name, f">= {goal}")(functools.partial(renewals, name))
+for name, target in ("sqlite", 0.5), ("mysql", 0.85), ("redis", 0.85):
+    benchmark(f"{name}/renew", name, f">= {target}")(functools.partial(renewals, name))

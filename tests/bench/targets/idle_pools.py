@@ -11,7 +11,7 @@ import threading
 import time
 import urllib.parse
 
-from .harness import POSTGRES, bar
+from .harness import POSTGRES, benchmark
 
 #: Each member writes its record once in this many seconds.
 PERIOD = 4
@@ -73,11 +73,11 @@ def against_six_pools(b, pools, pauses):
         return sum(ours) / PERIOD, sum(few) / PERIOD
 
 
-@bar("idle/60-pools", "postgres", "<= 10")
+@benchmark("idle/60-pools", "postgres", "<= 10")
 def _(b):
     return against_six_pools(b, 60, 1)
 
 
-@bar("idle/100-pauses", "postgres", "<= 1.5")
+@benchmark("idle/100-pauses", "postgres", "<= 1.5")
 def _(b):
     return against_six_pools(b, 6, 100)

@@ -11,7 +11,7 @@ import subprocess
 import sys
 import time
 
-from .harness import POSTGRES, bar, sql
+from .harness import POSTGRES, benchmark, sql
 
 #: Each prints one byte. The first goes on until it is stopped.
 LASTING = ["/bin/sh", "-c", "echo; exec sleep 3600"]
@@ -82,22 +82,22 @@ def against_loop(b, count, command):
     return tuple(took)
 
 
-@bar("starts/2000-lasting", "postgres", "<= 2.5")
+@benchmark("starts/2000-lasting", "postgres", "<= 2.5")
 def _(b):
     return against_loop(b, 2000, LASTING)
 
 
-@bar("starts/2000-brief", "postgres", "<= 2.5")
+@benchmark("starts/2000-brief", "postgres", "<= 2.5")
 def _(b):
     return against_loop(b, 2000, BRIEF)
 
 
-@bar("starts/10000-lasting", "postgres", "<= 2.5")
+@benchmark("starts/10000-lasting", "postgres", "<= 2.5")
 def _(b):
     return against_loop(b, 10000, LASTING)
 
 
-@bar("starts/10000-brief", "postgres", "<= 2.5")
+@benchmark("starts/10000-brief", "postgres", "<= 2.5")
 def _(b):
     return against_loop(b, 10000, BRIEF)
 
@@ -116,6 +116,6 @@ def crowd(b, members, each, ttl):
             return lines.read()
 
 
-@bar("starts/lost-by-50-members", "postgres", "<= 0 leases")
+@benchmark("starts/lost-by-50-members", "postgres", "<= 0 leases")
 def _(b):
     return crowd(b, members=50, each=80, ttl=5).count('"event":"lost"'), None

@@ -5,7 +5,7 @@ import functools
 import json
 import re
 
-from .harness import POSTGRES, bar, rate, sql
+from .harness import POSTGRES, benchmark, rate, sql
 
 
 def against(b, ours, fair, bare, *how, field="per_second"):
@@ -14,21 +14,21 @@ def against(b, ours, fair, bare, *how, field="per_second"):
                           for x in (fair, bare))
 
 
-@bar("renew/one-session", "postgres", ">= 0.6")
+@benchmark("renew/one-session", "postgres", ">= 0.6")
 def _(b):
     return against(b, b.ours("postgres", "renew", "--callers", 2, "--batch",
                              256, "--leases", 10000),
                    "fair-renew", "renew", 1, 256)
 
 
-@bar("renew/two-sessions", "postgres", ">= 0.5")
+@benchmark("renew/two-sessions", "postgres", ">= 0.5")
 def _(b):
     ours = b.both_of_ours("postgres", "renew", "--callers", 2, "--batch", 256,
                           "--leases", 5000)
     return against(b, {"per_second": ours}, "fair-renew", "renew", 2, 256)
 
 
-@bar("renew/single-p50", "postgres", "<= 0.001 s")
+@benchmark("renew/single-p50", "postgres", "<= 0.001 s")
 def _(b):
     return against(b, b.ours("postgres", "renew"), "fair-renew", "single",
                    1, 1, 1, field="p50_seconds")
@@ -51,18 +51,18 @@ def latency_at_random(kind, b):
 
 
 for kind in "actors", "threads":
-    for work, count, limit, goals in (
+    for work, count, limit, targets in (
             ("cycle", 1, (1, 1, 1), (0.7, 0.7)),
             ("cycle", 64, (2, 32, 64), (0.35, 0.25)),
             ("checkpoint", 256, (1, 256, 512, 100), (0.6, 0.35))):
-        bar(f"callers/{kind}-{work}-{count}", "postgres",
-            f">= {goals[kind == 'threads']}")(functools.partial(
+        benchmark(f"callers/{kind}-{work}-{count}", "postgres",
+            f">= {targets[kind == 'threads']}")(functools.partial(
                 callers_rate, (kind, work, count), ("fair-" + work, *limit)))
-    bar(f"callers/{kind}-at-random", "postgres", "<= 0.001 s")(
+    benchmark(f"callers/{kind}-at-random", "postgres", "<= 0.001 s")(
         functools.partial(latency_at_random, kind))
 
 
-@bar("cycle/64-callers", "postgres", ">= 0.35")
+@benchmark("cycle/64-callers", "postgres", ">= 0.35")
 def _(b):
     """`leasehold bench` must show what actors/cycle-64 does."""
     return rate(b.ours("postgres", "release", "--callers", 64),
@@ -74,13 +74,13 @@ def checkpoints(b, callers, size):
                   512, "--state-bytes", size)
 
 
-@bar("checkpoint/4-KiB", "postgres", ">= 0.6")
+@benchmark("checkpoint/4-KiB", "postgres", ">= 0.6")
 def _(b):
     return against(b, checkpoints(b, 256, 4096), "fair-checkpoint",
                    "checkpoint", 1, 256, 512, 4096)
 
 
-@bar("checkpoint/64-KiB", "postgres", ">= 0.7")
+@benchmark("checkpoint/64-KiB", "postgres", ">= 0.7")
 def _(b):
     return against(b, checkpoints(b, 64, 65536), "fair-checkpoint", "single",
                    8, 1, 512, 65536)
@@ -102,14 +102,14 @@ def large_checkpoints(b, is_compressed, *flags):
     return written / got["calls"], got["p50_seconds"]
 
 
-@bar("compression/json-wal", "postgres", "<= 0.35")
+@benchmark("compression/json-wal", "postgres", "<= 0.35")
 def _(b):
     """These two hold lz4 against a table without compression."""
     return tuple(large_checkpoints(b, x, "--json-states")[0]
                  for x in (True, False))
 
 
-@bar("compression/json-time", "postgres", "<= 1")
+@benchmark("compression/json-time", "postgres", "<= 1")
 def _(b):
     return tuple(large_checkpoints(b, x, "--json-states")[1]
                  for x in (True, False))
@@ -122,42 +122,42 @@ def percentiles(text, what):
 
 
 def handoffs(b):
-    """Runs once for all bars that it serves."""
+    """Runs once for all benchmarks that it serves."""
     if not hasattr(b, "handoff_text"):
         b.handoff_text = b.run(b.program("handoff"), POSTGRES, 400, 64)
     return b.handoff_text
 
 
-@bar("handoff/p50", "postgres", "<= 0.001 s")
+@benchmark("handoff/p50", "postgres", "<= 0.001 s")
 def _(b):
     return (percentiles(handoffs(b), "release")[0],
             b.limit("postgres", "handoff", rows=1)["p50_seconds"])
 
 
-@bar("handoff/against-idle", "postgres", "<= 1.5")
+@benchmark("handoff/against-idle", "postgres", "<= 1.5")
 def _(b):
     """Ours begins on idle cores each time; here the limit does, too."""
     return (b.ours("postgres", "handoff")["p50_seconds"],
             b.limit("postgres", "handoff", rows=1, rate=150)["p50_seconds"])
 
 
-@bar("handoff/p99", "postgres", "<= 0.010 s")
+@benchmark("handoff/p99", "postgres", "<= 0.010 s")
 def _(b):
     return (percentiles(handoffs(b), "release")[1],
             b.limit("postgres", "handoff", rows=1)["p99_seconds"])
 
 
-@bar("takeover/p50", "postgres", "<= 0.020 s")
+@benchmark("takeover/p50", "postgres", "<= 0.020 s")
 def _(b):
     return percentiles(handoffs(b), "crash")[0], None
 
 
-@bar("takeover/p99", "postgres", "<= 0.100 s")
+@benchmark("takeover/p99", "postgres", "<= 0.100 s")
 def _(b):
     return percentiles(handoffs(b), "crash")[1], None
 
 
-@bar("contend/64", "postgres", ">= 700 /s")
+@benchmark("contend/64", "postgres", ">= 700 /s")
 def _(b):
     got = re.findall(r"(\d+) handovers/s", handoffs(b))
     # Each waits for two flushes: one caller after the other, without actors.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// entity_bars [CAF-OPTION...] URL [PART]: requests to entities in another
+// entity_bench [CAF-OPTION...] URL [PART]: requests to entities in another
 // process, beside plain CAF requests and `leasehold bench`; and what an entity
 // costs. The parts are rate, single, first, stored and memory; and for alarms
 // punctual, backlog, moved and distant.
@@ -381,7 +381,7 @@ void measure(peer_system<>& sys, std::uint16_t port) {
 int main(int argc, char** argv) try {
   std::array<int, 2> pipe{};
   if (argc < 2 || ::pipe(pipe.data()) != 0) {
-    std::puts("Usage: entity_bars [CAF-OPTION...] URL [PART]");
+    std::puts("Usage: entity_bench [CAF-OPTION...] URL [PART]");
     return 64;
   }
   std::setvbuf(stdout, nullptr, _IOLBF, 0);

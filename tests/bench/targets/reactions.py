@@ -17,7 +17,7 @@ import urllib.request
 from functools import partial
 from pathlib import Path
 
-from .harness import bar
+from .harness import benchmark
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "apps/program"))
 
@@ -37,7 +37,7 @@ def within(seconds, name, store="sqlite"):
             if store != "sqlite":
                 world.url = b.urls[store]
             return function(world), None
-    return lambda function: bar(name, store, f"<= {seconds} s")(
+    return lambda function: benchmark(name, store, f"<= {seconds} s")(
         partial(measure, function))
 
 

@@ -3,7 +3,7 @@
 
 import statistics
 
-from .harness import bar, cost
+from .harness import benchmark, cost
 
 #: Prints the microseconds that each of two commands takes, by turns.
 BY_TURNS = """
@@ -54,32 +54,32 @@ def beyond_cat(b, verb, round_trip):
     return statistics.median(took[::2]) - limit, limit
 
 
-@bar("sqlite/put", "sqlite", "<= 0.015 s")
+@benchmark("sqlite/put", "sqlite", "<= 0.015 s")
 def _(b):
     return beyond_cat(b, "put", b.ours("sqlite", "checkpoint")["p50_seconds"])
 
 
-@bar("sqlite/get", "sqlite", "<= 0.015 s")
+@benchmark("sqlite/get", "sqlite", "<= 0.015 s")
 def _(b):
     """A read waits for no disk, so nothing is allowed for it."""
     return beyond_cat(b, "get", 0)
 
 
-@bar("sqlite/run", "sqlite", "<= 0.05 s")
+@benchmark("sqlite/run", "sqlite", "<= 0.05 s")
 def _(b):
     return side_by_side(b, under_lease(b, "run", "sqlite"), flock(b))
 
 
-@bar("sqlite/lock", "sqlite", "<= 0.05 s")
+@benchmark("sqlite/lock", "sqlite", "<= 0.05 s")
 def _(b):
     return side_by_side(b, under_lease(b, "lock", "sqlite"), flock(b))
 
 
-@bar("etcdctl/lock-on-sqlite", "etcd", "<= 0.05 s")
+@benchmark("etcdctl/lock-on-sqlite", "etcd", "<= 0.05 s")
 def _(b):
     return side_by_side(b, under_lease(b, "lock", "sqlite"), etcdctl(b))
 
 
-@bar("etcdctl/run-on-sqlite", "etcd", "<= 0.05 s")
+@benchmark("etcdctl/run-on-sqlite", "etcd", "<= 0.05 s")
 def _(b):
     return side_by_side(b, under_lease(b, "run", "sqlite"), etcdctl(b))
