@@ -304,8 +304,6 @@ void child::answer(child_request request, child_events::answer_function reply) {
       result.stop_reason = "lost";
     else
       result.stop_reason = stop_reason_;
-  } else if (request.op == checkpoint_op::fail) {
-    has_reported_failure_ = true;
   } else if (events_.on_request) {
     events_.on_request(std::move(request), std::move(reply));
     return;
@@ -530,9 +528,6 @@ void child::finish() {
 }
 
 void child::report_exit() {
-  if (has_reported_failure_ && result_.how == child_exit::kind::exited
-      && result_.code == 0)
-    result_.code = 1;
   if (!left_over_.empty() && context_.options.on_left_over) {
     std::vector<std::string> names;
     for (auto& [pid, name] : left_over_)

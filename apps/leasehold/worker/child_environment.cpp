@@ -59,7 +59,7 @@ std::string due_variable(std::int64_t due_us) {
 } // namespace
 
 void add_lease_variables(process::child_spec& spec, const assignment& job,
-                         bool has_tokens) {
+                         bool has_tokens, bool is_afresh) {
   auto set = [&spec](const char* name, std::string value) {
     spec.environment.emplace_back(name, std::move(value));
   };
@@ -79,6 +79,7 @@ void add_lease_variables(process::child_spec& spec, const assignment& job,
   set("LEASEHOLD_DUE", due_variable(info.due_us));
   set("LEASEHOLD_ATTEMPT", std::to_string(info.attempt));
   set("LEASEHOLD_TRIGGERED", info.is_triggered ? "1" : "");
+  set("LEASEHOLD_AFRESH", is_afresh ? "1" : "");
   set("LEASEHOLD_PLACE", info.place.work_id());
   set("LEASEHOLD_PLACE_TOKEN",
       info.place.empty() ? "" : std::to_string(info.place.number()));

@@ -10,7 +10,7 @@ namespace leasehold::app {
 /// Sets the LEASEHOLD_ variables that describe the run. Without `has_tokens`
 /// there is no LEASEHOLD_TOKEN.
 void add_lease_variables(process::child_spec& spec, const assignment& job,
-                         bool has_tokens);
+                         bool has_tokens, bool is_afresh);
 
 /// Removes LEASEHOLD_STORE and the variables that the store's settings use,
 /// since they may hold passwords; for another user, all but a few that every

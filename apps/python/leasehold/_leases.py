@@ -13,6 +13,7 @@ from . import _library as c
 from ._client import Clients
 from ._hold import Hold
 from ._request import OwnRequest
+from ._run import call_former_handler
 
 if TYPE_CHECKING:
     from datetime import timedelta
@@ -113,8 +114,7 @@ class Leases:
         def on_signal(number: int, frame: Any) -> None:
             if not self._clients.is_stopped:
                 self.stop()
-            if callable(former) and former is not signal.default_int_handler:
-                former(number, frame)
+            call_former_handler(former, number, frame)
 
         # Web servers set SA_RESTART for the signal, which `signal.signal`
         # would clear. So save the action and restore it.

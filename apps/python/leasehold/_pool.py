@@ -18,7 +18,7 @@ from ._errors import Error, LeaseLost, Unavailable, error
 from ._green import is_readable
 from ._hold import Hold
 from ._run import (ABANDONED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED, Grant,
-                   Patience, Prior, Request, wait_for)
+                   Patience, Prior, Request, call_former_handler, wait_for)
 
 # How long to wait for the pool to recreate a socket that a cleaner of /tmp has
 # removed.
@@ -166,8 +166,7 @@ class PoolRun:
     def on_signal(self, former: Any, number: int, frame: object) -> None:
         self.signal = number
         self.request_stop()
-        if callable(former) and former is not signal.default_int_handler:
-            former(number, frame)
+        call_former_handler(former, number, frame)
 
     def request_stop(self) -> None:
         self._announce(ON_STOP)

@@ -108,3 +108,11 @@ def wait_for(run: Run, event: int, seconds: float = float("inf")) -> None:
             seconds -= LONGEST_POLL_SECONDS
     finally:
         os.close(descriptor)
+
+
+def call_former_handler(former: object, number: int, frame: object) -> None:
+    """Passes on a signal that has asked the work to stop. Python's default
+    handler is left out, since its KeyboardInterrupt would cut the work off."""
+    import signal
+    if callable(former) and former is not signal.default_int_handler:
+        former(number, frame)

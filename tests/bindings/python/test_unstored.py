@@ -3,6 +3,7 @@
 
 import asyncio
 import itertools
+import logging
 import sqlite3
 import warnings
 from contextlib import closing, suppress
@@ -24,7 +25,17 @@ VERDICTS = {
     (True, True, True): (True, "failed")}
 
 
+def is_not_about_a_slow_release(record):
+    return "confirm the release" not in record.getMessage()
+
+
 class Unstored(HolderTest):
+    def setUp(self):
+        super().setUp()
+        logger = logging.getLogger("leasehold")
+        logger.addFilter(is_not_about_a_slow_release)
+        self.addCleanup(logger.removeFilter, is_not_about_a_slow_release)
+
     def connect(self):
         return self.enterContext(closing(sqlite3.connect(
             self.world.path("leases.db"))))
