@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Callers as users write them, with every option at its default. With a pause,
-// each rests for a random time of that mean between two rounds.
+// This program measures callers that are written as users would write them,
+// with every option at its default. If PAUSE is given, each caller sleeps
+// between two rounds for a random time whose mean is PAUSE seconds.
 #include "leasehold/blocking.hpp"
 #include "leasehold/leasehold.hpp"
 
@@ -26,7 +27,7 @@ using seconds = std::chrono::duration<double>;
 }
 
 struct caller {
-  /// Returns the pause before the next round.
+  /// Records how long this round took, and returns the pause before the next.
   duration end_round() {
     std::lock_guard guard{mtx};
     took.push_back(seconds{steady_clock::now() - began}.count());

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// checkpoint_time URL COUNT: the median seconds of a checkpoint from C++, for
-// python_cost.
+// `checkpoint_time URL COUNT` prints the median seconds that a checkpoint takes
+// from C++. The script python_cost uses that figure as its baseline.
 #include "leasehold/blocking.hpp"
 
 #include <algorithm>

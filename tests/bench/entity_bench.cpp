@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// entity_bench [CAF-OPTION...] URL [PART]: requests to entities in another
-// process, beside plain CAF requests and `leasehold bench`; and what an entity
-// costs. The parts are rate, single, first, stored and memory; and for alarms
-// punctual, backlog, moved and distant.
+// `entity_bench [CAF-OPTION...] URL [PART]` compares requests to entities in
+// another process with plain CAF requests and with `leasehold bench`. It also
+// measures the memory of an entity. PART selects one measurement: rate, single,
+// first, stored or memory, or for alarms punctual, backlog, moved or distant.
 #include "leasehold/leasehold.hpp"
 #include "leasehold/network/peers.hpp"
 
@@ -40,21 +40,25 @@ caf::behavior echo(caf::event_based_actor* self, const assignment& job) {
           }};
 }
 
-/// The store is on this machine, so this is also its time.
+/// Returns the wall-clock time `later` from now, in microseconds. The store
+/// runs on this machine, so the result is also a time on the store's clock.
 std::int64_t wall_us(duration later) {
   return (std::chrono::system_clock::now() + later).time_since_epoch() / 1us;
 }
 
-/// What the alarms of this process have seen.
+/// Records how late each alarm of this process fired, and when the first and
+/// the last alarm did.
 struct {
   std::mutex mtx;
   std::vector<duration> delays;
   stopwatch::time_point first;
   stopwatch::time_point last;
-} rung;
+} fired;
 
-/// A number is the time of its alarm. `true` moves that to an hour from now.
-caf::behavior sleeper(caf::event_based_actor* self, const assignment& job) {
+/// This entity stores a state for every message. An integer message sets its
+/// alarm to that time, and the message `true` sets it to an hour from now.
+caf::behavior alarm_entity(caf::event_based_actor* self,
+                           const assignment& job) {
   auto store
     = [=] { return store_then(self, job, std::string(state_bytes, 'x'), 0); };
   return {[=](std::int64_t at_us) {
@@ -67,11 +71,11 @@ caf::behavior sleeper(caf::event_based_actor* self, const assignment& job) {
             return store();
           },
           [=](const entity_alarm& x) {
-            std::lock_guard guard{rung.mtx};
-            rung.last = stopwatch::now();
-            if (rung.delays.empty())
-              rung.first = rung.last;
-            rung.delays.emplace_back(wall_us(0s) - x.due_us);
+            std::lock_guard guard{fired.mtx};
+            fired.last = stopwatch::now();
+            if (fired.delays.empty())
+              fired.first = fired.last;
+            fired.delays.emplace_back(wall_us(0s) - x.due_us);
             return store();
           }};
 }
@@ -94,7 +98,7 @@ int serve(peer_system<>& sys, int pipe) {
   return code;
 }
 
-/// A request to repeat, and its receiver.
+/// Each element holds a receiver and the request to send to it repeatedly.
 template <class T>
 using calls = std::vector<std::pair<caf::actor, T>>;
 
@@ -112,8 +116,8 @@ void repeat(caf::event_based_actor* self, const std::pair<caf::actor, T>& call,
           });
 }
 
-/// Requests per second, if each call is made `times` in a row by an actor of
-/// its own, or else all by the same actor.
+/// Makes each call `times` times in a row, and returns the requests per second.
+/// Each call has its own sending actor, unless `one_actor` is set.
 template <class T>
 double rate(caf::actor_system& sys, const calls<T>& all, int times,
             bool one_actor = false) {
@@ -151,7 +155,8 @@ double resident_kib() {
   return pages * static_cast<double>(::sysconf(_SC_PAGESIZE)) / 1024;
 }
 
-/// The median time of `count` requests in a row, in milliseconds.
+/// Sends `count` requests one after the other, and returns their median time in
+/// milliseconds.
 template <class Reply, class MakeCall>
 double latency(caf::actor_system& sys, int count, MakeCall make) {
   caf::scoped_actor self{sys};
@@ -200,7 +205,8 @@ void measure_memory(caf::actor_system& sys, const lease_actor& lease) {
                 return std::pair{region, stop_entities{}};
               }) / 1e3);
 
-  // What is allocated, because the free memory of those would hide any growth.
+  // Idle entities are measured by allocated bytes. Resident memory would hide
+  // any growth, because they reuse the memory that the active entities freed.
   options.type = "idle";
   options.idle = 1ms;
   region = *spawn_entities(sys, options);
@@ -215,20 +221,21 @@ void measure_memory(caf::actor_system& sys, const lease_actor& lease) {
               (allocated_after(active, 10 * active) - before) / (10 * active));
 }
 
-/// Entities with alarms, in this process.
+/// Measures the alarms of entities that run in this process.
 class alarm_bench {
 public:
   alarm_bench(caf::actor_system& sys, const lease_actor& lease,
               const char* type, duration idle = 2min)
     : sys_(sys), options_{.type = type,
                           .lease = lease,
-                          .make = worker_from(sleeper),
+                          .make = worker_from(alarm_entity),
                           .idle = idle},
       region_(*spawn_entities(sys, options_)) {
     ask_all(-callers, callers, false);
   }
 
-  /// Its entities have ended by the time of their alarms.
+  /// Measures how late alarms fire. The entities have stopped for idleness by
+  /// the time that their alarms are due.
   void punctual() {
     constexpr int count = 2000;
     auto all = to_entities(region_, 0, count, wall_us(5s));
@@ -242,7 +249,8 @@ public:
       static_cast<double>(delays[0] / 1.0ms));
   }
 
-  /// The handlers of both kinds store a state.
+  /// Compares the rate of alarms that are all due at once with the rate of
+  /// first requests to entities. The handlers of both store a state.
   void backlog() {
     constexpr int count = 100'000;
     ask_all(0, count, false);
@@ -252,8 +260,10 @@ public:
     ask_all(0, count, at_us);
     restart(at_us);
     await(count);
-    auto alarms = count / static_cast<double>((rung.last - rung.first) / 1.0s);
-    // The table ages meanwhile, so the baseline is taken before and after.
+    auto alarms
+      = count / static_cast<double>((fired.last - fired.first) / 1.0s);
+    // The table ages during the measurement, so the baseline is the mean of one
+    // run before the alarms and one run after them.
     restart(0);
     first_requests = (first_requests + ask_all(0, count, false)) / 2;
     std::printf("alarms that are due at once, against first requests: %.2f (at "
@@ -285,7 +295,7 @@ public:
   }
 
 private:
-  /// Returns the requests per second.
+  /// Sends `what` to `count` entities, and returns the requests per second.
   template <class T>
   double ask_all(int first, int count, T what) {
     auto began = stopwatch::now();
@@ -294,7 +304,8 @@ private:
     return count / static_cast<double>((stopwatch::now() - began) / 1.0s);
   }
 
-  /// Nobody serves the type until that time.
+  /// Stops the region, and starts a new one at the wall-clock time `at_us`. No
+  /// process serves the entity type in between.
   void restart(std::int64_t at_us) {
     latency<entities_stopped>(sys_, 1, [&] {
       return std::pair{region_, stop_entities{}};
@@ -304,13 +315,14 @@ private:
     ask_all(-callers, callers, false);
   }
 
-  /// Returns the delays in ascending order.
+  /// Waits until `count` alarms have fired, and returns their delays in
+  /// ascending order.
   static std::vector<duration> await(std::size_t count) {
     for (;; std::this_thread::sleep_for(100ms)) {
-      std::lock_guard guard{rung.mtx};
-      if (rung.delays.size() >= count) {
-        std::ranges::sort(rung.delays);
-        return std::exchange(rung.delays, {});
+      std::lock_guard guard{fired.mtx};
+      if (fired.delays.size() >= count) {
+        std::ranges::sort(fired.delays);
+        return std::exchange(fired.delays, {});
       }
     }
   }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The cost of a worker's window check: the same class handles a full mailbox,
+// This program measures the cost of a worker's gate, which checks the lease's
+// window before each message. The same actor class handles a full mailbox
 // alternately with and without a gate.
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/leasehold.hpp"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Rates and latencies of calls on PostgreSQL."""
+"""These benchmarks measure rates and latencies of calls on PostgreSQL."""
 
 import functools
 import json
@@ -9,7 +9,8 @@ from .harness import POSTGRES, benchmark, rate, sql
 
 
 def against(b, ours, fair, bare, *how, field="per_second"):
-    """Our figure, that of the fair baseline, and that of the bare one."""
+    """Runs the baselines `fair` and `bare`. Returns leasehold's figure, taken
+    from `ours`, followed by the figures of those two."""
     return ours[field], *(b.limit("postgres", x, *how)[field]
                           for x in (fair, bare))
 
@@ -46,7 +47,8 @@ def callers_rate(how, limit, b):
 
 
 def latency_at_random(kind, b):
-    """About 2,500 checkpoints a second."""
+    """Returns the median latency when 256 callers pause for 0.1 s on average,
+    which makes about 2,500 checkpoints a second."""
     return callers(b, kind, "checkpoint", 256, pause=0.1)["p50_seconds"], None
 
 
@@ -55,16 +57,18 @@ for kind in "actors", "threads":
             ("cycle", 1, (1, 1, 1), (0.7, 0.7)),
             ("cycle", 64, (2, 32, 64), (0.35, 0.25)),
             ("checkpoint", 256, (1, 256, 512, 100), (0.6, 0.35))):
-        benchmark(f"callers/{kind}-{work}-{count}", "postgres",
-            f">= {targets[kind == 'threads']}")(functools.partial(
-                callers_rate, (kind, work, count), ("fair-" + work, *limit)))
+        target = f">= {targets[kind == 'threads']}"
+        benchmark(f"callers/{kind}-{work}-{count}", "postgres", target)(
+            functools.partial(callers_rate, (kind, work, count),
+                              ("fair-" + work, *limit)))
     benchmark(f"callers/{kind}-at-random", "postgres", "<= 0.001 s")(
         functools.partial(latency_at_random, kind))
 
 
 @benchmark("cycle/64-callers", "postgres", ">= 0.35")
 def _(b):
-    """`leasehold bench` must show what actors/cycle-64 does."""
+    """`leasehold bench` must reach the same target as the benchmark
+    callers/actors-cycle-64."""
     return rate(b.ours("postgres", "release", "--callers", 64),
                 b.limit("postgres", "fair-cycle", 2, 32, 64))
 
@@ -87,7 +91,8 @@ def _(b):
 
 
 def large_checkpoints(b, is_compressed, *flags):
-    """Bytes of WAL for each checkpoint of 64 KiB, and the median time."""
+    """Writes checkpoints of 64 KiB. Returns the bytes of WAL per checkpoint,
+    and the median seconds that a checkpoint takes."""
     b.urls["large"] = f"{POSTGRES}?table=large_states"
     sql("drop table if exists large_states")
     b.run(f"{b.build}/apps/leasehold", "schema", "apply", "-s",
@@ -104,7 +109,8 @@ def large_checkpoints(b, is_compressed, *flags):
 
 @benchmark("compression/json-wal", "postgres", "<= 0.35")
 def _(b):
-    """These two hold lz4 against a table without compression."""
+    """This benchmark and the next compare a table that compresses with lz4 to
+    a table without compression."""
     return tuple(large_checkpoints(b, x, "--json-states")[0]
                  for x in (True, False))
 
@@ -122,7 +128,8 @@ def percentiles(text, what):
 
 
 def handoffs(b):
-    """Runs once for all benchmarks that it serves."""
+    """Returns the output of the program `handoff`, which runs only once for
+    all the benchmarks that need it."""
     if not hasattr(b, "handoff_text"):
         b.handoff_text = b.run(b.program("handoff"), POSTGRES, 400, 64)
     return b.handoff_text
@@ -136,7 +143,8 @@ def _(b):
 
 @benchmark("handoff/against-idle", "postgres", "<= 1.5")
 def _(b):
-    """Ours begins on idle cores each time; here the limit does, too."""
+    """Each handoff of `leasehold bench` begins on idle cores. The baseline is
+    limited to 150 handoffs a second, so that its handoffs do too."""
     return (b.ours("postgres", "handoff")["p50_seconds"],
             b.limit("postgres", "handoff", rows=1, rate=150)["p50_seconds"])
 
@@ -160,6 +168,7 @@ def _(b):
 @benchmark("contend/64", "postgres", ">= 700 /s")
 def _(b):
     got = re.findall(r"(\d+) handovers/s", handoffs(b))
-    # Each waits for two flushes: one caller after the other, without actors.
+    # Each handover waits for two flushes to disk. The baseline passes the
+    # lease from one caller to the next, without actors.
     return (min(map(float, got)),
             b.limit("postgres", "handoff", rows=1)["per_second"])

@@ -1,11 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Short commands, from their start to their exit."""
+"""These benchmarks time short commands from their start to their exit."""
 
 import statistics
 
 from .harness import benchmark, cost
 
-#: Prints the microseconds that each of two commands takes, by turns.
+#: This script runs the commands $2 and $3 alternately, $1 times each, and
+#: prints the microseconds of every run.
 BY_TURNS = """
 echo x | leasehold checkpoint put || exit
 for ((i = 0; i < $1; ++i)); do
@@ -28,7 +29,8 @@ def under_lease(b, verb, store):
 
 
 def side_by_side(b, *wrappers):
-    """The median time of each around a command that does nothing."""
+    """Returns, for each wrapper such as `flock`, the median seconds that it
+    takes to run /bin/true."""
     took = [[cost(*x, "/bin/true")[0] for x in wrappers]
             for _ in range(turns(b))]
     return tuple(map(statistics.median, zip(*took)))
@@ -44,8 +46,9 @@ def etcdctl(b):
 
 
 def beyond_cat(b, verb, round_trip):
-    """What `checkpoint VERB` takes beyond `cat` and the round trip, and what
-    those two take."""
+    """Times `leasehold checkpoint VERB` against a baseline, which is the time
+    of `cat` plus `round_trip`. Returns the seconds that the command takes
+    beyond the baseline, and the baseline."""
     got = b.run("env", f"PATH={b.build}/apps:/usr/bin:/bin",
                 *under_lease(b, "run", "sqlite"), "bash", "-c", BY_TURNS,
                 "bash", 4 * turns(b), f"leasehold checkpoint {verb}", "cat")
@@ -61,7 +64,8 @@ def _(b):
 
 @benchmark("sqlite/get", "sqlite", "<= 0.015 s")
 def _(b):
-    """A read waits for no disk, so nothing is allowed for it."""
+    """A read does not wait for the disk, so the baseline includes no time for
+    a round trip to the store."""
     return beyond_cat(b, "get", 0)
 
 

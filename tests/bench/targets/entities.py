@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Requests to entities. entity_bench runs its own baselines and rounds."""
+"""These benchmarks measure requests to entities. The program entity_bench runs
+the baselines and the rounds itself, so this module only reads the figures that
+it prints."""
 
 import functools
 import re

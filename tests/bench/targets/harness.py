@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the benchmarks share: their list, the stores and the programs."""
+"""This module has what the benchmarks share: their registry, the URLs of the
+stores, and functions that run programs."""
 
 import contextlib
 import json
@@ -18,8 +19,16 @@ BENCHMARKS = []
 
 
 def benchmark(name, store, target):
-    """The function returns our figure and that of the limit, or None. If that
-    limit is a fair one, the figure of the bare one follows."""
+    """Returns a decorator that registers a function as a benchmark.
+
+    The function gets a `Bench`. It returns a tuple of leasehold's figure and
+    the baseline's, which is None if there is no baseline. If the baseline is a
+    "fair" one, which makes the checks that any lease needs, a third element
+    is the figure of the "bare" one, which compares little more than the token.
+
+    A `target` with a unit, such as "<= 0.05 s", applies to leasehold's figure.
+    A `target` without a unit applies to the ratio of the first two figures.
+    """
     def add(function):
         BENCHMARKS.append((name, store, target, function))
         return function
@@ -43,6 +52,8 @@ class Bench:
 
     def limit(self, store, operation, connections=1, batch=1, rows=10000,
               state=0, rate=0, seconds=None):
+        """Runs the baseline program of a store, from tests/bench/limit, and
+        returns its figures."""
         url = self.sqlite + ".limit" if store == "sqlite" else self.urls[store]
         return json.loads(self.run(
             f"{self.build}/tests/bench/limit/limit_{store}", url, operation,
@@ -55,13 +66,15 @@ class Bench:
                 self.urls[store], "-o", "json", *map(str, flags)]
 
     def ours(self, store, operation, *flags, seconds=None):
+        """Runs `leasehold bench`, and returns its figures for `operation`."""
         got = json.loads(self.run(*self.command(store, operation, *flags,
                                                 seconds=seconds)))
         return next(x for x in got["operations"]
                     if x["operation"] == operation)
 
     def both_of_ours(self, store, operation, *flags):
-        """Two processes at a time: the sum of their rates."""
+        """Runs `leasehold bench` in two processes at once, and returns the sum
+        of their rates."""
         running = [subprocess.Popen(self.command(store, operation, *flags),
                                     stdout=subprocess.PIPE) for _ in range(2)]
         return sum(json.loads(x.communicate()[0])["operations"][0]
@@ -85,7 +98,8 @@ def sql(text):
 
 
 def server_cpu():
-    """Seconds that all processes of the server took, those that ended too."""
+    """Returns the CPU seconds that the processes of the PostgreSQL server have
+    used, including those that have exited."""
     with open(f"{os.environ['PGDATA']}/postmaster.pid", encoding="utf-8") as f:
         main = f.readline().strip()
     with open(f"/proc/{main}/task/{main}/children", encoding="utf-8") as f:
@@ -101,14 +115,15 @@ def server_cpu():
 
 
 def process_cpu(pid):
-    """Seconds that a running process has taken."""
+    """Returns the CPU seconds that a running process has used."""
     with open(f"/proc/{pid}/stat", encoding="utf-8") as f:
         ticks = f.read().rpartition(")")[2].split()[11:13]
     return sum(map(int, ticks)) / os.sysconf("SC_CLK_TCK")
 
 
 def cost(*command):
-    """The seconds and the peak MiB of a command, whose output is dropped."""
+    """Runs a command and discards its output. Returns the elapsed seconds and
+    the peak memory in MiB."""
     began = time.monotonic()
     process = subprocess.Popen(command, stdout=subprocess.DEVNULL)
     _, status, use = os.wait4(process.pid, 0)

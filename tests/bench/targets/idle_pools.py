@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a process reads from its store while it has nothing to do."""
+"""These benchmarks measure how much an idle process reads from its store."""
 
 import contextlib
 import json
@@ -18,7 +18,8 @@ PERIOD = 4
 
 
 class Relay(socketserver.BaseRequestHandler):
-    """Counts the bytes that PostgreSQL sends."""
+    """Forwards a connection to PostgreSQL, and counts the bytes that the
+    server sends."""
 
     def handle(self):
         url = urllib.parse.urlsplit(POSTGRES)
@@ -36,7 +37,9 @@ class Relay(socketserver.BaseRequestHandler):
 
 @contextlib.contextmanager
 def idle_process(b, pools, pauses):
-    """Yields the growing list of the sizes that it has read."""
+    """Runs a process with `pools` pools, all paused, on a table with `pauses`
+    pauses. Yields a list that grows by the size of each chunk that the server
+    sends to the process."""
     program = f"{b.build}/apps/leasehold"
     table = f"idle_{pools}_{pauses}"
     url = f"{POSTGRES}?table={table}"
@@ -64,7 +67,8 @@ def idle_process(b, pools, pauses):
 
 
 def against_six_pools(b, pools, pauses):
-    """Bytes a second, and those of 6 pools with one pause."""
+    """Returns the bytes per second that an idle process reads, and the same
+    figure for the baseline: a process with six pools and one pause."""
     with idle_process(b, pools, pauses) as ours, idle_process(b, 6, 1) as few:
         time.sleep(PERIOD + 1.5)
         ours.clear()

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What many leases and large tables cost on PostgreSQL."""
+"""These benchmarks measure the cost of many leases and of large tables on
+PostgreSQL."""
 
 import json
 import os
@@ -12,7 +13,8 @@ from .harness import POSTGRES, benchmark, cost, process_cpu, server_cpu, sql
 
 
 def fleet(b, ttl, seconds, *renew, disturb=lambda: None, leases=10000):
-    """Many leases: what the server and the process take, and what is said."""
+    """Runs the program `hold_leases`. Returns the cores that the server used,
+    the cores that the program used, and the output of the program."""
     process = subprocess.Popen(
         [b.program("hold_leases"), POSTGRES, str(leases), str(ttl),
          str(seconds), *renew], stdout=subprocess.PIPE, text=True)
@@ -29,6 +31,8 @@ def fleet(b, ttl, seconds, *renew, disturb=lambda: None, leases=10000):
 
 
 def paced(b):
+    """Runs the baseline at 5,000 renewals a second. Returns the cores that the
+    server used and the cores that the baseline used."""
     before, began = server_cpu(), time.monotonic()
     got = b.limit("postgres", "renew", 1, 256, rate=5000, seconds=8)
     took = time.monotonic() - began
@@ -57,8 +61,9 @@ def _(b):
 
 @benchmark("fleet/lost-at-1s-with-stalls", "postgres", "<= 0 leases")
 def _(b):
-    """Renewed every 250 ms: a stall of half the ttl just when a renewal is due
-    would use up the whole window otherwise."""
+    """The leases are renewed every 250 ms here. At the default interval, a
+    stall of half the ttl that begins just when a renewal is due would use up
+    the whole window."""
     server = os.environ["LEASEHOLD_TEST_POSTGRES_SERVER"]
 
     def stall():
@@ -86,12 +91,14 @@ def _(b):
 
 @benchmark("million/cpu", "postgres", "<= 1 core")
 def _(b):
-    """Of the server and the process together."""
+    """The figure is the sum of the cores that the server and the holder
+    use."""
     return sum(million(b)[:2]), None
 
 
 def large_store(b):
-    """The URL of a table with a million records."""
+    """Returns the URL of a table with a million records, which the first call
+    creates."""
     url = f"{POSTGRES}?table=large_store"
     if not hasattr(b, "has_large_store"):
         sql("drop table if exists large_store")
@@ -124,7 +131,8 @@ def _(b):
 
 @benchmark("large/watch-cpu", "postgres", "<= 0.05 cores")
 def _(b):
-    """Its own, once it has read the store, while ten leases a second end."""
+    """Measures the cores that `leasehold watch` itself uses after its first
+    read of the store, while ten leases a second end."""
     watch = subprocess.Popen(
         [f"{b.build}/apps/leasehold", "watch", "--changes-only", "-s",
          large_store(b)], stdout=subprocess.PIPE)
@@ -159,28 +167,32 @@ pools:
 
 @benchmark("idle/xids", "postgres", "<= 0 /s")
 def _(b):
-    """1,000 units that somebody else holds."""
+    """Counts the transaction IDs used per second while a pool waits for 1,000
+    units that another holder has. The next three benchmarks report other
+    figures of this run."""
     b.run(f"{b.build}/apps/leasehold", "schema", "apply", "-s", POSTGRES)
     sql("truncate leasehold_leases; insert into leasehold_leases (work_id, "
         "holder_id, expires_at) select 'unit-' || i, 'other', now() + "
         "interval '1 h' from generate_series(1, 1000) i")
-    # What the server does by itself is not to count.
+    # Autovacuum is turned off so that its work does not count as the pool's.
     sql("alter table leasehold_leases set (autovacuum_enabled = off)")
     path = b.sqlite + ".yaml"
     with open(path, "w", encoding="utf-8") as f:
         f.write(WAITING % POSTGRES)
     pool = subprocess.Popen([f"{b.build}/apps/leasehold", "pool", "-c", path],
                             stderr=subprocess.DEVNULL)
-    look = ("select pg_snapshot_xmax(pg_current_snapshot()), wal_sync, "
-            "xact_commit from pg_stat_wal, pg_stat_database where datname = "
-            "'lease'")
+    query = ("select pg_snapshot_xmax(pg_current_snapshot()), wal_sync, "
+             "xact_commit from pg_stat_wal, pg_stat_database where datname = "
+             "'lease'")
 
     def numbers():
-        return [int(x) for x in sql(look).split("|")]
+        return [int(x) for x in sql(query).split("|")]
 
-    # Also what the server writes behind all that is over then.
+    # After this pause, the server has also finished the background writes that
+    # the setup caused.
     time.sleep(20)
-    # A look costs something itself: two of them tell how much.
+    # Reading the counters raises them. Two reads in a row show by how much,
+    # and that amount is subtracted below.
     first, before = numbers(), numbers()
     used = process_cpu(pool.pid)
     time.sleep(20)
@@ -213,7 +225,9 @@ def _(b):
 
 @benchmark("plan/all-expired", "postgres", "<= 2")
 def _(b):
-    """The time of a batch after statistics that mislead, and usually."""
+    """Compares the time of a batch of renewals after the planner's statistics
+    were taken with all leases expired, which misleads the planner, to the time
+    after they were taken with all leases live."""
     took = []
     for when in "-", "+":
         b.run(f"{b.build}/apps/leasehold", "schema", "apply", "-s", POSTGRES)
@@ -229,23 +243,24 @@ def _(b):
 
 @benchmark("bloat/hot-share", "postgres", ">= 0.99 of all")
 def _(b):
-    """10 million renewals, or what fits into two minutes."""
+    """Renews leases for as many seconds as --bloat says, and returns the share
+    of the updates that were HOT (heap-only tuple) updates."""
     b.run(f"{b.build}/apps/leasehold", "schema", "apply", "-s", POSTGRES)
-    look = ("select n_tup_upd, n_tup_hot_upd, pg_relation_size(relid) from "
-            "pg_stat_user_tables where relname = 'leasehold_leases'")
+    query = ("select n_tup_upd, n_tup_hot_upd, pg_relation_size(relid) from "
+             "pg_stat_user_tables where relname = 'leasehold_leases'")
     sql("truncate leasehold_leases")
-    before = [int(x) for x in sql(look).split("|")]
+    before = [int(x) for x in sql(query).split("|")]
     running = subprocess.Popen(
         b.command("postgres", "renew", "--callers", 2, "--batch", 256,
                   "--leases", 10000, seconds=b.options.bloat),
         stdout=subprocess.PIPE)
     time.sleep(1)
-    first = int(sql(look).split("|")[2])
+    first = int(sql(query).split("|")[2])
     time.sleep(b.options.bloat - 2)
-    last = int(sql(look).split("|")[2])
+    last = int(sql(query).split("|")[2])
     done = json.loads(running.communicate()[0])["operations"][0]["calls"]
     time.sleep(1)
-    after = [int(x) for x in sql(look).split("|")]
+    after = [int(x) for x in sql(query).split("|")]
     b.growth = last / first
     print(f"({done} renewals, table {first} -> {last} bytes)")
     return (after[1] - before[1]) / (after[0] - before[0]), None

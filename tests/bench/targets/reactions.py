@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How soon the program reacts to signals, losses and outages.
+"""These benchmarks time the reactions to signals, lost leases and outages.
 
-The tests of the program show that it reacts, and lend their worlds.
+The tests in tests/apps/program check that `leasehold` reacts, but not how
+soon. The benchmarks use their fixture, `worlds.World`.
 """
 
 import contextlib
@@ -25,12 +26,14 @@ import worlds  # noqa: E402
 from proxies import Proxy  # noqa: E402
 from worlds import descendants, is_alive, now, wait_for  # noqa: E402
 
-STUBBORN = ["sh", "-c", "trap '' TERM; sleep 1000 & "
-            'echo "$LEASEHOLD_SOCKET" >"$OUT/socket"; wait']
+IGNORES_TERM = ["sh", "-c", "trap '' TERM; sleep 1000 & "
+                'echo "$LEASEHOLD_SOCKET" >"$OUT/socket"; wait']
 
 
 def within(seconds, name, store="sqlite"):
-    """The function gets a world of its own, and returns seconds."""
+    """Returns a decorator that registers a benchmark with a target of at most
+    `seconds`. The decorated function gets a new `World`, and returns the
+    seconds that it measured."""
     def measure(function, b):
         worlds.PROGRAM = f"{b.build}/apps/leasehold"
         with contextlib.closing(worlds.World()) as world:
@@ -41,20 +44,23 @@ def within(seconds, name, store="sqlite"):
         partial(measure, function))
 
 
-def at_work(world, **settings):
-    """A pool whose command ignores TERM, and all processes below it."""
-    pool = world.pool(world.config(command=STUBBORN, **settings))
+def start_work(world, **settings):
+    """Starts a pool whose command ignores SIGTERM. Returns the pool and the
+    process IDs of its descendants."""
+    pool = world.pool(world.config(command=IGNORES_TERM, **settings))
     wait_for(lambda: world.read("socket"), 5, pool.told)
     return pool, descendants(pool.pid)
 
 
-def end_of(processes):
+def exit_time(processes):
+    """Waits until all the processes have exited, and returns that time."""
     wait_for(lambda: not any(map(is_alive, processes)), 5, "their end")
     return now()
 
 
 def serving(world, group, **settings):
-    """A configuration whose `http` or `network` listens, and its port."""
+    """Writes a configuration in which `group` ("http" or "network") listens on
+    a free port. Returns the path of the file and the port."""
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
     path = Path(world.config(command=["sleep", "1000"], **settings))
@@ -71,7 +77,8 @@ def locked(world):
 
 
 def expiry(db):
-    """When the lease on w ends, by the clock of `now`."""
+    """Returns when the lease on the unit "w" expires, by the clock of
+    `now`."""
     micros, = db.execute("select expires_at from leasehold_leases "
                          "where work_id = 'w'").fetchone()
     return micros / 1e6 - time.time() + now()
@@ -79,39 +86,41 @@ def expiry(db):
 
 @within(1, "reaction/kill")
 def _(world):
-    pool, work = at_work(world)
+    pool, work = start_work(world)
     killed = pool.kill()
-    return end_of(work) - killed
+    return exit_time(work) - killed
 
 
 @within(0.5, "reaction/stop-beyond-grace")
 def _(world):
-    pool, work = at_work(world, stop={"grace": "1s"})
+    pool, work = start_work(world, stop={"grace": "1s"})
     stopped = pool.send(signal.SIGTERM)
-    return end_of({pool.pid, *work}) - stopped - 1
+    return exit_time({pool.pid, *work}) - stopped - 1
 
 
 @within(0, "reaction/outage-after-expiry")
 def _(world):
-    """These two are negative if the work ends before its lease."""
-    _, work = at_work(world, ttl="4s", stop={"grace": "1h"})
+    """The result of this benchmark and of the next is negative if the work
+    ends before its lease expires."""
+    _, work = start_work(world, ttl="4s", stop={"grace": "1h"})
     with locked(world) as db:
-        return end_of(work) - expiry(db)
+        return exit_time(work) - expiry(db)
 
 
 @within(0, "reaction/theft-after-expiry")
 def _(world):
-    _, work = at_work(world, ttl="4s", stop={"grace": "1h"})
+    _, work = start_work(world, ttl="4s", stop={"grace": "1h"})
     with locked(world) as db, db:
         end = expiry(db)
         db.execute("update leasehold_leases set holder_id = 'thief', "
                    "fencing_token = fencing_token + 1000 where work_id = 'w'")
-    return end_of(work) - end
+    return exit_time(work) - end
 
 
 @within(0.5, "reaction/rerun-beyond-pause")
 def _(world):
-    """The longer one of the pauses after a success and after a failure."""
+    """Measures how late a unit runs again after a success and after a failure,
+    and returns the longer delay."""
     units = "true", "false"
     pool = world.pool(world.config(command=["env", "{work}"], work=units,
                                    rerun="300ms", backoff="300ms"))
@@ -122,22 +131,23 @@ def _(world):
 
 @within(0.6, "reaction/watchdog")
 def _(world):
-    """The longest time between two signs of life."""
+    """Returns the longest time between two pings to systemd's watchdog."""
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
         manager.bind(world.path("notify"))
         manager.settimeout(10)
-        world.pool(world.config(command=STUBBORN), env={
+        world.pool(world.config(command=IGNORES_TERM), env={
             "NOTIFY_SOCKET": world.path("notify"), "WATCHDOG_USEC": "600000"})
-        fed = []
-        while len(fed) < 10:
+        pings = []
+        while len(pings) < 10:
             if manager.recv(4096) == b"WATCHDOG=1":
-                fed.append(now())
-    return max(y - x for x, y in zip(fed, fed[1:]))
+                pings.append(now())
+    return max(y - x for x, y in zip(pings, pings[1:]))
 
 
 @within(1, "reaction/20-probes")
 def _(world):
-    """Beside 600 silent connections and 64 readers that stand still."""
+    """Times 20 requests for /livez while 600 other connections send nothing
+    and 64 more do not read their responses."""
     config, port = serving(world, "http", pool={
         "work": {"range": "unit-{1..5000}"}, "max-held": 1})
     world.pool(config).await_event("acquired")
@@ -156,7 +166,8 @@ def _(world):
 
 
 def beyond_timeout(world, *command, **more):
-    """What a command that gets no answer takes beyond its timeout."""
+    """Runs a command that gets no answer, and returns the seconds by which it
+    exceeds its timeout."""
     got = world.run(*command, "--timeout", "1s", **more)
     assert got.code == 69, got.err
     return got.took - 1
@@ -164,7 +175,7 @@ def beyond_timeout(world, *command, **more):
 
 @within(0.2, "timeout/put")
 def _(world):
-    at_work(world)
+    start_work(world)
     with locked(world):
         return beyond_timeout(world, "checkpoint", "put", stdin=b"x", env={
             "LEASEHOLD_SOCKET": world.lines("socket")[0]})
@@ -178,7 +189,8 @@ def _(world):
 
 
 def silent_from(pattern, world):
-    """The server does not get the first request that matches."""
+    """Returns the seconds by which `leasehold show` exceeds its timeout when a
+    proxy holds back the first request that matches `pattern`."""
     over = threading.Event()
     proxy = Proxy(world.url, lambda x: re.search(pattern, x) and over.wait())
     with contextlib.closing(proxy):
@@ -188,24 +200,28 @@ def silent_from(pattern, world):
 
 
 def reconnect(world):
-    """From the end of an outage of five seconds to the next answer."""
+    """Returns the seconds from the end of a five-second outage until
+    `leasehold watch` reaches the store again."""
     back = 0.0
 
-    def look(_):
+    def cut_in_outage(_):
         if now() < back:
-            # Several connections may cut at once.
+            # The threads of several connections may call `cut` at once, and
+            # then one of them can find the list of sockets empty.
             with contextlib.suppress(IndexError):
                 proxy.cut()
 
-    # Unlike a holder, `watch` adds no growing pause to that of the store.
-    with contextlib.closing(Proxy(world.url, look)) as proxy, \
-            open(world.path("said"), "wb") as said:
+    # The client is `watch` because, unlike a holder, it adds no backoff of its
+    # own to that of the store's connection.
+    with contextlib.closing(Proxy(world.url, cut_in_outage)) as proxy, \
+            open(world.path("output"), "wb") as output:
         world.run("run", "w", "--", "true")
         world.spawn([worlds.PROGRAM, "watch", "-o", "ndjson", "--interval",
-                     "50ms", "-s", proxy.url], stdout=said, stderr=said)
-        wait_for(lambda: b"found" in world.read("said"), 5, "its first look")
+                     "50ms", "-s", proxy.url], stdout=output, stderr=output)
+        wait_for(lambda: b"found" in world.read("output"), 5, "an event")
         back = now() + 5
-        wait_for(lambda: b"reachable again" in world.read("said"), 5, "a look")
+        wait_for(lambda: b"reachable again" in world.read("output"), 5,
+                 "the reconnection")
         return now() - back
 
 
@@ -219,12 +235,14 @@ for kind in "postgres", "mysql", "redis", "etcd":
 
 @within(1.3, "reconnect/node")
 def _(world):
-    """From the return of a node to that of the work that its outage ended."""
+    """Kills a node, which ends its client's work. Returns the seconds from the
+    node's restart until the client has taken the lease again."""
     config, port = serving(world, "network", work=["other"])
     node = world.pool(config)
     node.await_event("node_listening")
-    pool, work = at_work(world, url=f"leasehold://127.0.0.1:{port}", ttl="3s")
+    pool, work = start_work(world, url=f"leasehold://127.0.0.1:{port}",
+                            ttl="3s")
     node.kill()
-    end_of(work)
+    exit_time(work)
     back = world.pool(config).await_event("node_listening")["at"]
     return pool.await_event("takeover")["at"] - back

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How long a pool takes to start its commands, against a loop in bash."""
+"""These benchmarks compare how long a pool and a loop in bash take to start
+many commands."""
 
 import contextlib
 import json
@@ -13,7 +14,7 @@ import time
 
 from .harness import POSTGRES, benchmark, sql
 
-#: Each prints one byte. The first goes on until it is stopped.
+#: Both commands print one byte. LASTING then runs until it is stopped.
 LASTING = ["/bin/sh", "-c", "echo; exec sleep 3600"]
 BRIEF = ["/bin/echo"]
 
@@ -21,7 +22,8 @@ LOOP = 'for ((i = 0; i < $0; ++i)); do "$@" & done; wait'
 
 
 def pool(b, name, count, command, ttl=30, sessions=2):
-    """The command line of a pool with units of its own."""
+    """Returns the command line of a pool with `count` units that no other pool
+    shares."""
     path = f"{b.sqlite}.{name}.yaml"
     with open(path, "w", encoding="utf-8") as f:
         json.dump({
@@ -34,7 +36,8 @@ def pool(b, name, count, command, ttl=30, sessions=2):
 
 
 class Starters:
-    """Processes whose commands all print to one pipe."""
+    """Runs processes that start commands. All those commands print to one
+    pipe, so the number of bytes tells how many have started."""
 
     def __init__(self):
         sql("truncate leasehold_leases")
@@ -46,7 +49,8 @@ class Starters:
                                              stderr=log, process_group=0))
 
     def await_commands(self, count):
-        """Returns the seconds that it took."""
+        """Waits until `count` commands have started, and returns the seconds
+        that the wait took."""
         began = time.monotonic()
         while count > 0:
             time.sleep(0.01)
@@ -59,7 +63,7 @@ class Starters:
         for each in self.running:
             os.killpg(each.pid, signal.SIGTERM)
         os.close(self.write)
-        # It ends with the last command.
+        # The pipe reaches its end when the last command has exited.
         with open(self.read, "rb") as rest:
             rest.read()
         for each in self.running:
@@ -102,8 +106,9 @@ def _(b):
     return against_loop(b, 10000, BRIEF)
 
 
-def crowd(b, members, each, ttl):
-    """The log of members that all start at once."""
+def start_members(b, members, each, ttl):
+    """Starts `members` pools at once, with `each` commands per pool. Returns
+    their common log one ttl after the last command has started."""
     commands = [pool(b, f"member{i}", each, LASTING, ttl, sessions=1)
                 for i in range(members)]
     path = b.sqlite + ".log"
@@ -118,4 +123,5 @@ def crowd(b, members, each, ttl):
 
 @benchmark("starts/lost-by-50-members", "postgres", "<= 0 leases")
 def _(b):
-    return crowd(b, members=50, each=80, ttl=5).count('"event":"lost"'), None
+    log = start_members(b, members=50, each=80, ttl=5)
+    return log.count('"event":"lost"'), None

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Rates of calls on SQLite, MariaDB and Redis."""
+"""These benchmarks measure rates of renewals on SQLite, MariaDB and Redis."""
 
 import functools
 
@@ -7,7 +7,8 @@ from .harness import benchmark
 
 
 def renewals(store, b):
-    """Ours, the fair baseline and the bare one."""
+    """Returns the renewals per second of leasehold, of the fair baseline and
+    of the bare baseline."""
     runs = (b.ours(store, "renew", "--callers", 2, "--batch", 256,
                    "--leases", 10000),
             b.limit(store, "fair-renew", 1, 256),
@@ -16,4 +17,5 @@ def renewals(store, b):
 
 
 for name, target in ("sqlite", 0.5), ("mysql", 0.85), ("redis", 0.85):
-    benchmark(f"{name}/renew", name, f">= {target}")(functools.partial(renewals, name))
+    benchmark(f"{name}/renew", name, f">= {target}")(
+        functools.partial(renewals, name))
