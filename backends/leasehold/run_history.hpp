@@ -36,8 +36,8 @@ struct run_record {
 
   run_note note = {};
 
-  /// Whether the history may have dropped runs between this run and the next
-  /// newer one.
+  /// Set for the last failure if it is older than the recent runs. The history
+  /// may have dropped the runs in between.
   bool is_detached = false;
   /// The stored time of the last update. It equals `seen_us`, except that it is
   /// before `began_us` if the store's clock went back during the run.

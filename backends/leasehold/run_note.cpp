@@ -123,8 +123,9 @@ struct note_writer {
   }
 
   void operator()(std::string_view key, run_ending x) {
-    // Earlier versions do not know these two endings. They read only the first
-    // field, which names an ending that they treat in the same way.
+    // Earlier versions do not know these two endings. So `end` gets an ending
+    // that they treat in the same way, and the exact one goes into a second
+    // field, which they ignore.
     if (x == run_ending::cancelled || x == run_ending::corrected) {
       add(key, x == run_ending::cancelled ? "reset" : "scheduled");
       add(exact_ending_key, to_string(x));

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The kinds of records that share a table: how to tell the kind of a row, and
-// how its work ID is made. docs/reference/records.md says what each kind
-// contains, who writes it and who deletes it.
+// how its work ID is made. docs/reference/records.md says what each record
+// contains and what deletes it.
 #pragma once
 
 #include "leasehold/backend/store.hpp"
@@ -113,8 +113,8 @@ std::string waiter_work_id(std::string_view name, std::uint64_t random);
 
 bool is_waiter(const backend::row& record);
 
-/// Whether the record is bookkeeping, which commands that go through all units
-/// skip.
+/// Whether the record is the library's own bookkeeping, such as a member, a
+/// wish or a semaphore's waiter. Commands that go through all units skip it.
 inline bool is_hidden(const backend::row& record) {
   return is_fleet_record(record.work_id) || is_waiter(record);
 }
@@ -155,11 +155,12 @@ std::string shard_prefix(std::string_view type);
 /// The work ID of a shard, such as "customer#3". The indexes begin at 0.
 std::string shard_work_id(std::string_view type, std::uint32_t index);
 
-/// The index in the work ID of a shard of `type`.
+/// The index in the work ID of a shard of `type`; nothing for any other work
+/// ID.
 std::optional<std::uint32_t> shard_index_in(std::string_view work_id,
                                             std::string_view type) noexcept;
 
-/// The end of the year 9999.
+/// The latest time for an alarm: the end of the year 9999.
 inline constexpr std::int64_t latest_alarm_us = 253'402'300'799'000'000;
 
 /// The work ID of an entity's alarm, such as "leasehold.entity/order#alarm:17".

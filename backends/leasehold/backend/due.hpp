@@ -21,11 +21,11 @@ struct past_runs {
   /// When the last grant began or, if it was handed over, ended.
   std::int64_t attempted_us = 0;
 
-  /// The schedule of the last grant that had one.
+  /// The schedule ID of the last grant that had one.
   std::int64_t schedule = 0;
 
-  /// For retired work `since_end` is ignored, so that a pool learns of the
-  /// retirement at once.
+  /// For retired work, the pause after a success (`due_rule::since_end`) is
+  /// ignored, so that a pool learns of the retirement at once.
   bool is_retired = false;
 };
 

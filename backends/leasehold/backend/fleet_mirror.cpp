@@ -48,8 +48,9 @@ changes changes_in(backend::listing whole, const change_query& query) {
 
 bool fleet_mirror::copy::apply(changes got) {
   auto has_states = got.digest != digest;
-  // A changed digest must be explained by a changed row. An edit by hand
-  // changes the digest without updating the time of any row.
+  // If the digest has changed but none of the returned rows has, the copy is
+  // not trusted. That happens after an edit by hand, which updates no row's
+  // time.
   auto is_explained = !has_states || digest < 0;
   auto& rows = whole.rows;
   for (auto& x : got.recent.rows) {

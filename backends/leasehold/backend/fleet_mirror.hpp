@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Repeats a list of the fleet's records by reading only what has changed.
+// Makes repeated listings of the fleet's records (members and wishes) cheap, by
+// reading only what has changed.
 #pragma once
 
 #include "leasehold/backend/store.hpp"

@@ -43,7 +43,8 @@ row plain_row(const record& rec) {
   return result;
 }
 
-/// The run that the record shows, unless the history already has its line.
+/// The history line for the record's own run. Returns nothing if the history
+/// already has that line, or the lease was released as unused.
 std::optional<internal::run_line> newest_run(const record& rec) {
   if (rec.is_recorded || rec.details.reason == release_reason::unused)
     return std::nullopt;
@@ -101,8 +102,8 @@ outcome acquire(record& rec, std::int64_t& last_number, const operation& op,
     keep_run(rec, *run, history_runs);
   rec.note.clear();
   rec.is_recorded = false;
-  // A lease that was released as unused does not count as a predecessor, so the
-  // record keeps the one before it.
+  // A lease that was released as unused ran no work, so the record keeps the
+  // holder before it as the previous one.
   if (!fresh && details.reason != release_reason::unused) {
     rec.previous_exit = rec.released() ? rec.exit : exit_mode::expired;
     rec.previous_holder_id = rec.holder_id;

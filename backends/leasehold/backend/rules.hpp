@@ -34,7 +34,8 @@ struct record {
   std::string note;
   std::string past_runs;
   std::string last_failed_run;
-  /// Whether a fence has already added the current run to `past_runs`.
+  /// Whether a fence operation (`leasehold break`) has already added the
+  /// current run to `past_runs`.
   bool is_recorded = false;
   /// The size of a state that the store keeps elsewhere and has not loaded. A
   /// checkpoint that replaces the state resets it. Not a part of `to_bytes`.

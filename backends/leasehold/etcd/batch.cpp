@@ -120,9 +120,10 @@ private:
     return why;
   }
 
-  /// A holder that writes without a pause would win every race against a fence.
-  /// So an operation that has lost twice gives the record a new revision. The
-  /// holder then loses one race, and pauses for `turn_length`.
+  /// A holder that writes without a pause would win every race against a fence
+  /// operation (`leasehold break`). So an operation that does not extend the
+  /// lease, and has lost twice, gives the record a new revision. The holder
+  /// then loses one race, and pauses for `turn_length`.
   void ask_for_turns(const std::vector<task>& tasks) {
     transaction steps;
     for (auto& x : tasks)
@@ -242,8 +243,9 @@ private:
     return !x.is_done;
   }
 
-  /// Sets `lasts_us` of the next record. Returns whether the record needs a new
-  /// timer.
+  /// Sets for how long the holder may rely on the record to be written
+  /// (`lasts_us`). Returns whether the record needs a new timer, which is a
+  /// lease of etcd.
   static bool set_end(task& x, moment at) {
     auto& rec = x.next.rec;
     auto wanted_us = rec.expires_us - at.now_us;
@@ -309,12 +311,13 @@ private:
     if (written.empty())
       return;
     session_.give_identity();
-    // Attaches a key to each timer. If a timer has already ended, etcd rejects
-    // the whole transaction.
+    // Attaches a key to each timer (a lease of etcd). If a timer has already
+    // ended, etcd rejects the whole transaction.
     for (auto id : timers)
       steps.put(table_.keys.timer(id), "", id);
-    // Announces the freed leases. The key is also written if there is no timer,
-    // because etcd checks permissions only for steps that are not nested.
+    // Announces the freed leases. The key is also written if no timer key was.
+    // etcd checks permissions only for steps that are not nested, so the
+    // transaction needs at least one such write.
     if (!freed.empty() || timers.empty())
       steps.put(table_.keys.freed(), freed);
     auto got = session_.write(steps);
@@ -353,7 +356,9 @@ private:
   table& table_;
   std::int64_t inline_limit_;
 
-  // The value and the revision of the key `token-offset`, as last read.
+  // The key `token-offset` as last read: the offset, whether the store is
+  // sealed (refuses all grants during an export or import), and the key's
+  // revision.
   std::uint64_t token_offset_ = 0;
   bool is_sealed_ = false;
   std::int64_t offset_revision_ = 0;

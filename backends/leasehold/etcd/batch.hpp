@@ -6,7 +6,8 @@
 
 namespace leasehold::internal::etcd {
 
-/// The limit in bytes is a third of etcd's default limit for a request.
+/// How much one transaction may carry. The limit in bytes is a third of etcd's
+/// default limit for a request.
 inline constexpr chunk_limits batch_limits{
   records_per_transaction, std::size_t{512} * 1024, max_inline_state};
 

@@ -16,7 +16,7 @@ namespace {
 constexpr std::int64_t second_us = 1'000'000;
 
 /// Sends an HTTP request, whose reply carries the date. Returns nothing after a
-/// timeout. A port that serves only gRPC replies with no bytes or other ones.
+/// timeout. If the port serves only gRPC, the result is empty or is not HTTP.
 std::optional<std::string> ask_version(server_socket& member,
                                        socket_deadline end) try {
   constexpr std::size_t enough = 4096;

@@ -54,8 +54,9 @@ limit_clock::time_point connection::end_of_request() const {
   if (now >= end_)
     throw call_failed{ec::unavailable, "no time left for this operation"};
   // etcd never answers a request that was lost in a leader election, so half of
-  // the time is kept for another member. If that one is silent too, the cluster
-  // is just slow, and the next requests get all of the time.
+  // the time is kept for another member. After such a failure, the requests of
+  // this call and the next get all of the time, in case the cluster is just
+  // slow.
   return cluster_->has_others && patient_calls_ == 0 ? now + (end_ - now) / 2
                                                      : end_;
 }
@@ -76,7 +77,7 @@ std::string connection::call(std::string_view method,
         cluster_->turn.compare_exchange_strong(turn, turn + 1);
       member_.reset();
       if (moves_on)
-        patient_calls_ = 2; // this one and the next
+        patient_calls_ = 2; // this call and the next
       if (error.code == ec::unknown_outcome || attempt == max_attempts
           || (moves_on && !cluster_->has_others) || limit_clock::now() >= end_)
         throw;
@@ -108,8 +109,8 @@ void connection::give_identity() {
     return;
   auto key = cluster_->keys.identity();
   auto name = hex_digits(system_random()->next());
-  // The write to `freed` is there because etcd checks permissions only for
-  // steps that are not nested.
+  // The empty write to `freed` makes etcd check that we may write. It checks
+  // permissions only for steps that are not nested.
   auto got = read(transaction{}
                     .nest(transaction{}.if_revision_is(key, 0).put(key, name))
                     .get({key})

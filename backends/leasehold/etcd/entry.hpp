@@ -66,8 +66,9 @@ struct entry {
   /// The revision of the last write to the key; 0 if the key does not exist.
   std::int64_t revision = 0;
 
-  /// Whether the record is frozen because the store was moved. Earlier versions
-  /// cannot read a frozen entry.
+  /// Whether the record is frozen: it was moved to another store, and
+  /// operations on it fail here. Earlier versions cannot read a frozen entry,
+  /// so they fail too.
   bool is_frozen = false;
 
   friend bool operator==(const entry&, const entry&) = default;
@@ -88,8 +89,9 @@ inline std::int64_t offset_for(std::int64_t token,
 /// Keeps tokens below 2^53, up to which JSON carries numbers exactly.
 inline constexpr std::int64_t highest_token_offset = 8'000'000'000'000'000;
 
-/// Parses the key `token-offset`, which also holds the seal of the store. A
-/// missing key means offset 0.
+/// Parses the key `token-offset`, which also holds the store's seal: a word
+/// that stops all grants during an export or import. A missing key means offset
+/// 0.
 /// @throws call_failed
 sealable_counter read_token_offset(const key_value& found);
 
@@ -98,8 +100,9 @@ sealable_counter read_token_offset(const key_value& found);
 std::string entry_bytes(const entry& x,
                         std::optional<std::uint64_t> position = {});
 
-/// The first word of an entry that contains its final token. It sorts after the
-/// digits with which the entry of a fresh grant begins.
+/// The first word of an entry that contains its token. The entry of a fresh
+/// grant instead begins with the digits of its position, from which readers
+/// compute the token. This tag sorts after all digits.
 inline constexpr const char* final_token_tag = "S";
 
 /// Parses a key `lease`.

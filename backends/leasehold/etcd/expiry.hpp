@@ -25,8 +25,9 @@ struct observed_entry {
   /// lease; -1 if that time is known to have passed.
   std::int64_t ended_after_us = -1;
 
-  /// Whether the entry's timer is worth checking: the stored times suggest that
-  /// the lease has lapsed, but `ended_after_us` does not prove it yet.
+  /// Whether it is worth asking if the entry's timer (a lease of etcd) has
+  /// ended: the stored times suggest that the lease has lapsed, but
+  /// `ended_after_us` does not prove it yet.
   bool may_have_lapsed(moment at) const noexcept;
 
   /// Returns the record with an adjusted expiry, which is in the past only if
@@ -64,8 +65,8 @@ public:
   /// later; 0 if there is none.
   std::int64_t find(std::int64_t lasts_us, moment at) const;
 
-  /// The length for a new timer. It has some slack, so that the next writes can
-  /// use the timer too.
+  /// The length for a new timer that must last at least `lasts_us`. It has some
+  /// slack, so that the next writes can use the timer too.
   static std::chrono::seconds length_for(std::int64_t lasts_us) noexcept;
 
   /// Adds a timer. `at` must be a time before the timer was requested from

@@ -41,9 +41,10 @@ fingerprint_at(const std::shared_ptr<cluster>& all, const host& to,
   return std::nullopt;
 }
 
-/// Throws unless a majority of the hosts serves the same store as `found`. For
-/// the first store of this process, a majority of the hosts that answer is
-/// enough. Changing to another store takes a majority of all hosts.
+/// Accepts the store that `found` serves. If it is new to this process, a
+/// majority of the hosts must serve it too, or this throws. For the first store
+/// of this process, a majority of the hosts that answer is enough. Changing to
+/// another store takes a majority of all hosts.
 void require_majority(const std::shared_ptr<cluster>& all, const host& own,
                       member& found, int stop) {
   if (found.fingerprint == store_fingerprint{all->id, all->identity})
@@ -85,7 +86,8 @@ std::unique_ptr<member> open_member(const std::shared_ptr<cluster>& all,
   auto result = std::make_unique<member>(all, to, address, end, stop);
   result->log_in(end, stop);
   require_majority(all, to, *result, stop);
-  // The login had a time limit of its own, so the deadline starts again.
+  // The login had a time limit of its own, so reading the cluster's time gets a
+  // new deadline.
   end = limit_clock::now() + all->timeout;
   if (all->clock.is_unset() || !all->clock.has_date())
     all->clock.set(open_socket(*all, to, address, "", end, stop), end);

@@ -46,8 +46,8 @@ struct cluster : cluster_settings {
   /// for a frozen member.
   std::atomic<std::size_t> turn{0};
 
-  /// Whether the hosts have more than one address in all, so that there is
-  /// another member to try.
+  /// Whether there is another member to try: the URL has several hosts, or its
+  /// host has several addresses.
   std::atomic<bool> has_others{false};
 
   /// The cluster's ID and its highest revision so far. Both are 0 until the
@@ -90,13 +90,13 @@ public:
   bool visit_as(const member& own, socket_deadline end, int stop);
 
   /// Reads `fingerprint` after a login that no other session shares.
-  /// Sends one request, and returns the reply.
   /// @throws call_failed
   void visit_with_new_login();
 
   void begin(std::string_view method, const std::string& request,
              bool is_stream = false);
 
+  /// Sends one request, and returns the reply.
   /// @throws call_failed
   std::string call(std::string_view method, const std::string& request,
                    bool is_write, socket_deadline end, int stop = -1);

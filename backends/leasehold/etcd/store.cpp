@@ -146,8 +146,8 @@ private:
            --n, ++next)
         steps.nest(
           deletion_of(table_->keys, next->work_id, next->stored.revision));
-      // This write is there because etcd checks permissions only for steps that
-      // are not nested.
+      // This empty write makes etcd check that we may write. It checks
+      // permissions only for steps that are not nested.
       steps.put(table_->keys.freed(), "");
       for (auto& step : session_.write(steps).steps)
         deleted += step.succeeded ? 1 : 0;

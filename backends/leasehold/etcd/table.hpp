@@ -41,16 +41,17 @@ public:
   /// source. `found` is empty if the key is missing.
   observed_entry see(std::string work_id, const key_value& found);
 
-  /// For the leases that may have lapsed, asks etcd whether their timers have
-  /// ended, and if so sets `ended_after_us` to -1.
+  /// For the leases that may have lapsed, asks etcd whether their timers
+  /// (leases of etcd) have ended. If so, it notes that they have certainly
+  /// lapsed.
   void check_timers(const std::vector<observed_entry*>& all);
 
   /// Reads the keys `lease` in a range, and passes them through `see` and
   /// `check_timers`.
   page read_page(const key_range& range);
 
-  /// Returns a timer that ends no earlier than `lasts_us` after `at`. Starts
-  /// one if necessary.
+  /// Returns a timer (a lease of etcd) that ends no earlier than `lasts_us`
+  /// after `at`. Starts one if necessary.
   std::int64_t timer_for(std::int64_t lasts_us, moment at);
 
   table& shared;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Export and import for etcd. The seal, which stops all grants, is in the key
-// `token-offset`. Version 0.2 reads that key only when it connects, so a move
-// also freezes each record.
+// Export and import for etcd. The seal, a word that stops all grants, is in the
+// key `token-offset`. Version 0.2 reads that key only when it connects, so a
+// move to another store also freezes each record: it rewrites the record in a
+// form that 0.2 cannot read.
 #include "leasehold/etcd/batch.hpp"
 #include "leasehold/etcd/store.hpp"
 
@@ -117,8 +118,8 @@ private:
     auto found = session_.get(std::vector{keys_.token_offset()}).front();
     require_seal(read_token_offset(found).seal == known_seal_);
     steps.if_revision_is(keys_.token_offset(), found.revision);
-    // The write to `freed` is there because etcd checks permissions only for
-    // steps that are not nested.
+    // The empty write to `freed` makes etcd check that we may write. It checks
+    // permissions only for steps that are not nested.
     require_seal(!session_.write(steps.put(keys_.freed(), "")).steps.empty());
   }
 
@@ -147,8 +148,8 @@ private:
                                static_cast<std::int64_t>(limit)});
   }
 
-  /// Freezes or thaws all records. It skips a lease that is held or changes
-  /// meanwhile; the export detects those.
+  /// Freezes all records, so that operations on them fail, or undoes that. It
+  /// skips a lease that is held or changes meanwhile; the export detects those.
   void set_frozen(bool is_frozen) {
     for (std::string after;;) {
       auto all = read_entries(after, backend::history_page_rows).records;

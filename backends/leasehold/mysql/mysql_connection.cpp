@@ -154,13 +154,14 @@ st_mysql* mysql_connection::conn() const noexcept {
 }
 
 void mysql_connection::drop() noexcept {
-  // After the shutdown, no pending data can still reach the server or us.
+  // The socket is shut down first, so that nothing more is sent or received.
   if (session_ && session_->handle)
     ::shutdown(mysql_get_socket(conn()), SHUT_RDWR);
   session_.reset();
 }
 
-// Two lock timeouts fit into a call, so a locked row gets two attempts.
+// Two lock timeouts fit into a call, so a locked row gets two attempts. The
+// exception is a very short call, because the limit is at least one second.
 duration mysql_connection::lock_limit() const noexcept {
   auto seconds = std::chrono::duration_cast<std::chrono::seconds>(
     options_.timeout * 4 / 10);
@@ -284,7 +285,8 @@ mysql_reply mysql_connection::inspect_server(limit_clock::time_point end,
       limits += ", max_statement_time = " + std::to_string(limit.count() / 1000)
                 + "." + thousandths;
     } else if (name == "idle_transaction_timeout") {
-      // Only a client that is stopped between two packets idles this long.
+      // The server ends a transaction that idles this long, which happens only
+      // if the client is stopped between two packets.
       limits += ", idle_transaction_timeout = "
                 + std::to_string(
                   std::chrono::ceil<seconds>(options_.timeout).count() + 1);

@@ -142,8 +142,8 @@ public:
   /// Waits a limited time for connection attempts in progress.
   ~mysql_connection();
 
-  /// Connects if needed. Returns `ok`, `lost`, or `refused` for a rejected
-  /// login or with `unfit_number`.
+  /// Connects if needed. Returns `ok` or `lost`, or `refused` if the server
+  /// rejects the login or has unsafe settings (error `unfit_number`).
   mysql_reply connect(limit_clock::time_point end);
 
   /// Runs statements that are separated by semicolons. They are sent in one

@@ -14,7 +14,8 @@ namespace leasehold::internal {
 
 namespace {
 
-/// Returns whether the host name is checked. Accepts MySQL's own spelling.
+/// Takes `ssl-mode`, also in MySQL's spelling, such as VERIFY_IDENTITY. Returns
+/// whether the server's certificate must name the host.
 bool take_ssl_mode(url_reader& in) {
   for (auto& [key, value] : in.query)
     if (key == "ssl-mode")

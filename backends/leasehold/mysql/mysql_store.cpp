@@ -14,9 +14,10 @@ namespace leasehold::internal {
 
 namespace {
 
-// Bytes double in hex, and must fit the smallest max_allowed_packet in use,
-// 1 MiB. States that do not fit the varchar(8192) of a checkpoint packet travel
-// alone, in binary.
+// The limits of a chunk. Its bytes are sent as hex, at twice their size, and
+// must fit the smallest max_allowed_packet that servers commonly have, 1 MiB.
+// States that do not fit the varchar(8192) of a checkpoint packet travel alone,
+// in binary.
 constexpr chunk_limits limits{256, std::size_t{256} * 1024, 4096};
 
 /// A JSON array with one array per operation: its index, its work ID, and the
@@ -86,7 +87,8 @@ private:
   }
 
   /// Connects if needed. For a new session, it checks that the server
-  /// understands our SQL, and advances a token counter that is behind `issued`.
+  /// understands our SQL, and advances the token counter if it is behind a
+  /// token that this process has seen.
   mysql_reply start_session() {
     auto end = deadline_.end();
     auto result = connection_.connect(end);
@@ -214,9 +216,10 @@ private:
     return {};
   }
 
-  /// Refuses the lapsed leases whose rows are still locked by a transaction of
-  /// their holder. MySQL has no timeout for a single transaction, so this kills
-  /// the connection of an overdue one, if our user may do that.
+  /// Refuses the acquires of lapsed leases whose rows are still locked by a
+  /// transaction of their holder. MySQL has no timeout for a single
+  /// transaction, so this kills the connection of an overdue one, if our user
+  /// may do that.
   void refuse_open_transactions(const indexes& lapsed) {
     auto res = run("open_transactions", {{"rows", work_id_rows(lapsed)}});
     // The failed packet may have left its isolation level set for the next
@@ -244,7 +247,8 @@ private:
     }
   }
 
-  /// Reads first, so that a refusal takes no lock.
+  /// Answers acquires. It reads the records first, so that a refusal takes no
+  /// lock.
   statement_fault claim(const indexes& chunk, bool,
                         omissions& incomplete) override {
     constexpr int held = 0;

@@ -71,8 +71,8 @@ void postgres_connection::drop() noexcept {
   // Prepared statements end with the session.
   prepared_.clear();
   if (session_) {
-    // After the shutdown no pending data reaches the server or us, and closing
-    // cannot block.
+    // The socket is shut down first, so that nothing more is sent or received,
+    // and closing cannot block.
     ::shutdown(PQsocket(conn()), SHUT_RDWR);
     session_.reset();
   }

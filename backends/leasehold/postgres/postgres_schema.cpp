@@ -13,7 +13,8 @@ namespace leasehold::internal {
 
 namespace {
 
-/// The last three are the `own_columns`, which a shared table may lack.
+/// The columns of the lease table. The last three are the `own_columns`, which
+/// a table that is shared with another program may lack.
 constexpr std::array<expected_column, 13> lease_columns{{
   {"work_id", "text"},
   {"holder_id", "text"},
@@ -177,8 +178,9 @@ private:
     auto count = lease_columns.size() - (is_shared ? own_columns.size() : 0);
     report.compare(options_.table.plain(), {lease_columns.data(), count},
                    found);
-    // Detects the table of an old worklease. Applying the schema would add our
-    // columns to it, but would not make it usable.
+    // Detects the table of an old version of worklease, the Go library whose
+    // table we can share. Applying the schema would add our columns to it, but
+    // would not make it usable.
     if (is_shared && found.contains("clean_handoff")
         && !found.contains("exit_mode"))
       report.abort({ec::store_failed, ec::not_a_store,
@@ -297,7 +299,8 @@ failure apply_postgres_schema(postgres_options options) {
   options.connection.timeout = apply_timeout(options.connection.timeout);
   schema_session session{options};
   auto sql = schema_sql(dialect::postgres, options.table);
-  // Two steps, so that a missing function neither locks nor alters the table.
+  // The function for tokens=clock is created in a second step, so that adding
+  // only that function neither locks nor alters the table.
   auto why
     = session.apply(false, join_statements(sql.render_all("create_tables"))
                              + sql.render("repair_sequence"));

@@ -28,7 +28,8 @@ std::size_t index_at(const indexes& chunk, const postgres_rows& row) {
 }
 
 /// Whether the fast path `retake` would probably have made this grant, because
-/// the lease had been released in order.
+/// the previous holder released the lease after a success or with a reason,
+/// such as a handover.
 bool follows_release(const outcome& got) {
   auto& before = got.previous;
   return got.ok()
@@ -432,14 +433,16 @@ private:
            && sql_.connection().sessions() > 0;
   }
 
-  /// Notes that a commit has flushed the earlier releases. That holds only
-  /// within one session, because the server may have crashed between two.
+  /// Notes that a commit has also flushed the earlier releases to disk. That
+  /// holds only within one session, because the server may have crashed between
+  /// two.
   void note_flush() {
     if (sql_.connection().sessions() == unflushed_session_)
       unflushed_.clear();
   }
 
-  /// Flushes the releases that no later acquire has flushed.
+  /// Waits until the releases are on disk, unless the commit of a later acquire
+  /// has already flushed them.
   void finish() override {
     if (unflushed_.empty())
       return;
@@ -542,8 +545,8 @@ private:
   int unflushed_session_ = 0;
   bool is_second_forget_ = false;
 
-  /// Whether all acquires of the last batch found a released lease. The next
-  /// batch then tries the fast path first.
+  /// Whether `follows_release` held for all acquires of the last batch. The
+  /// next batch then first tries `retake`, the fast path for released leases.
   bool expects_released_ = false;
 };
 

@@ -67,8 +67,9 @@ public:
     arrays.emplace_back(pg_type::text).add(std::string_view{known_seal_});
     run(replaces ? "import replacing" : "import",
         parameters::of_arrays(arrays));
-    // If another command has changed the seal, the statement has written
-    // nothing.
+    // The statement writes only while the store has this import's seal, the
+    // word that stops grants. If another command has changed it, nothing was
+    // written.
     require_seal(read_seal() == known_seal_);
   }
 

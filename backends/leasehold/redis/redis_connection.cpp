@@ -76,7 +76,7 @@ redis_answer redis_connection::connect(limit_clock::time_point end) {
     return redis_loss(problem.detail + guess_cause(*group_, problem.detail));
   if (!problem.ok()) {
     auto result = redis_refusal(problem.detail);
-    result.code.clear(); // no command is to be repeated for it
+    result.code.clear(); // so that no command is repeated
     result.no_session = problem.also;
     return result;
   }
@@ -174,8 +174,9 @@ redis_answer redis_connection::run_here(std::size_t script,
     auto result = evaluate(loaded, rest, end);
     if (!result.ok())
       return result;
-    // Measured from the time of sending, this overestimates the server's lead.
-    // So the server never takes a call for late that is still in time.
+    // Estimates how far the server's clock is ahead of ours. Measuring from the
+    // time of sending errs on the high side, so the server never skips a call
+    // as late while it is still in time.
     ahead_ = result.view()[0].integer() - micros(left);
     if (result.view()[1].text() == "late")
       continue;
@@ -196,7 +197,7 @@ redis_answer redis_connection::ask_to_write(const redis_words& key,
   // Only the probe was sent, so the actual call has had no effect.
   result.sent = false;
   if (!result.is_lost() && result.code != "NOREPLICAS")
-    result.state = redis_answer::status::ok; // the script will say
+    result.state = redis_answer::status::ok; // the script reports it
   return result;
 }
 

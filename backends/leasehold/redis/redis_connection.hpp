@@ -26,8 +26,8 @@ public:
   /// Connects if needed. The other calls do this by themselves.
   redis_answer connect(limit_clock::time_point end);
 
-  /// Runs one of the scripts, whose own arguments begin with ARGV[2]. There is
-  /// at least one key.
+  /// Runs one of the scripts. It finds `arguments` from ARGV[2] on, because
+  /// ARGV[1] is the deadline. `keys` must not be empty.
   redis_answer run(std::size_t script, const redis_words& keys,
                    const redis_words& arguments, limit_clock::time_point end);
 
@@ -75,8 +75,9 @@ private:
 
   redis_answer await_replicas(limit_clock::time_point end);
 
-  /// Waits until every replica that could be promoted has the last write.
-  /// `count` replicas have confirmed it so far (ADR 80).
+  /// Waits until all replicas that keep up have the last write, since any of
+  /// them could be promoted (ADR 80). It gives up on one that is too slow.
+  /// `count` replicas have confirmed the write so far.
   redis_answer await_successors(std::int64_t count,
                                 limit_clock::time_point end);
 

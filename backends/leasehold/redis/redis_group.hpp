@@ -39,7 +39,8 @@ struct redis_endpoint {
 struct redis_settings {
   std::vector<redis_endpoint> seeds;
 
-  /// If set, the seeds are Sentinels, and this is their name for the primary.
+  /// If set, the `seeds` (the hosts of the URL) are Sentinels, and this is
+  /// their name for the primary.
   std::string sentinel;
 
   /// The login for Sentinels. If it is null, Sentinels that ask for a password

@@ -32,8 +32,8 @@ std::string risk_at(const redis_group_ptr& group,
 
 } catch (const redis_connect_error& e) {
 
-  // Without Sentinels or a cluster, an unreachable replica is no problem:
-  // hosted services do not let clients connect to their replicas.
+  // Without Sentinels or a cluster, a replica that we cannot reach is not
+  // reported: hosted services do not let clients connect to their replicas.
   return group->has_discovery_nodes()
              || e.cause >= redis_connect_error::kind::setup
            ? std::string{"does not work: "} + e.what()

@@ -22,8 +22,9 @@ public:
     return limit_clock::now() < skips_slow_until_ ? 0 : keeping_up_;
   }
 
-  /// Whether a write that `count` replicas have confirmed is safe without
-  /// another `review`.
+  /// Whether `count` covers all connected replicas, according to a `review` in
+  /// the last 200 ms. A write that they have confirmed then needs no further
+  /// check.
   bool is_all(std::int64_t count) const {
     using namespace std::chrono_literals;
     return count >= connected_ && limit_clock::now() < reviewed_at_ + 200ms;
@@ -39,8 +40,8 @@ public:
     return info.replica_stamp() == stamp_;
   }
 
-  /// Stops waiting for additional replicas for five seconds, because one is too
-  /// slow.
+  /// Call this when a replica is too slow. For five seconds, writes then wait
+  /// only for the number of replicas that the URL demands.
   void skip_slow_replicas() {
     skips_slow_until_ = limit_clock::now() + std::chrono::seconds{5};
   }

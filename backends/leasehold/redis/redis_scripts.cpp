@@ -79,9 +79,10 @@ local function wrong_type(key, kind)
 end
 )";
 
-// KEYS: the last token, the names, the records, then one lease per operation.
-// ARGV from 2: the largest state to return, then the words of each operation.
-// A success with nothing else to report is answered by the expiry alone.
+// Runs a batch of operations. KEYS: the last token, the sorted set of lease
+// keys, the hash of records, then one lease key per operation. ARGV from 2: the
+// largest state to return, then the words of each operation. A success with
+// nothing else to report is answered by the expiry alone.
 constexpr std::string_view execute_lua = R"(
 local refused, full = refusal(KEYS[1])
 if refused then return refused end
@@ -413,10 +414,11 @@ return out
 )";
 
 // The fast path for renewals. It renews all of them, or none if any needs a
-// decision, which execute_lua then makes. KEYS: the last token, the records.
-// ARGV from 2: "COUNT:TTL " for each group of leases, with the longest ttl
-// last; the leases; then the expected end of each record. Replies with the time
-// and, if it renewed them, 1.
+// decision, which execute_lua then makes. KEYS: the last token, the hash of
+// records. ARGV from 2: "COUNT:TTL " for each group of leases, with the longest
+// ttl last; the lease keys; then the text with which each record must end,
+// which has its token and holder. Replies with the time and, if it renewed
+// them, 1.
 constexpr std::string_view renew_lua = R"(
 local refused, full = refusal(KEYS[1])
 if refused then return refused end
@@ -446,9 +448,9 @@ local written = redis.pcall('HSET', KEYS[2], unpack(writes))
 return {at, type(written) == 'number' and 1 or nil}
 )";
 
-// Renewals while a cluster moves the slot. KEYS: the records. ARGV from 2: the
-// lease, the owner and the ttl of each. Replies with the time and, for each,
-// its expiry, or 0 if it was not renewed.
+// Renews leases while a cluster migrates their slot. KEYS: the hash of records.
+// ARGV from 2: for each lease its key, "TOKEN HOLDER" and the ttl. Replies with
+// the time and, for each, its expiry, or 0 if it was not renewed.
 constexpr std::string_view roaming_renew_lua = R"(
 local out = {at}
 for i = 2, #ARGV, 3 do
@@ -463,12 +465,13 @@ end
 return out
 )";
 
-// KEYS: the names, the records. ARGV from 2: the start, whether to exclude it,
-// the limits for rows and for bytes of state, whether to read only that key,
-// the end, whether to add details (1) and the history too (2), and the largest
-// state to return, if there is a limit. Replies with the time, the last name
-// read (empty at the end), whether the server is a replica, and the rows. Word
-// 11 of a row is its problem: the type of a foreign key, or "damaged".
+// Lists one page of records. KEYS: the sorted set of lease keys, the hash of
+// records. ARGV from 2: the start, whether to exclude it, the limits for rows
+// and for bytes of state, whether to read only that key, the end, whether to
+// add details (1) and the history too (2), and the largest state to return, if
+// there is a limit. Replies with the time, the last name read (empty at the
+// end), whether the server is a replica, and the rows. Word 11 of a row is its
+// problem: the type of a foreign key, or "damaged".
 constexpr std::string_view list_lua = R"(
 local from = (ARGV[3] == '1' and '(' or '[') .. ARGV[2]
 for i, kind in ipairs({'zset', 'hash'}) do
@@ -518,10 +521,11 @@ if #keys < tonumber(ARGV[4]) then out[2] = '' end
 return out
 )";
 
-// See fleet_mirror.hpp. KEYS: the names, the records. ARGV from 2: the prefix,
-// the time, the known digest, the modulus. Replies with the time, whether the
-// server is a replica, the sum, the digest, and rows as in a list; with the
-// time alone if a record is damaged.
+// Lists the records that have changed; see fleet_mirror.hpp. KEYS: the sorted
+// set of lease keys, the hash of records. ARGV from 2: the prefix, the time,
+// the known digest, the modulus. Replies with the time, whether the server is a
+// replica, the sum, the digest, and rows as in a list; with the time alone if a
+// record is damaged.
 constexpr std::string_view changes_lua = R"(
 local since, modulus = tonumber(ARGV[3]), tonumber(ARGV[5])
 local out, sum, digest = {at, refusal(KEYS[1]) and 1 or 0, 0, 0}, 0, 0
@@ -546,10 +550,10 @@ end
 return out
 )";
 
-// KEYS: the names, the records. ARGV from 2: the start, the retention, whether
-// to include lapsed leases, the limit for rows, the prefixes of wishes and of
-// entities. Replies with the time, the last name read, and the number of
-// deleted records.
+// Sweeps one page of records. KEYS: the sorted set of lease keys, the hash of
+// records. ARGV from 2: the start, the retention, whether to include lapsed
+// leases, the limit for rows, the prefixes of wishes and of entities. Replies
+// with the time, the last name read, and the number of deleted records.
 constexpr std::string_view sweep_lua = R"(
 local keys = redis.call('ZRANGEBYLEX', KEYS[1], '(' .. ARGV[2], '+', 'LIMIT', 0,
   ARGV[5])
@@ -570,9 +574,10 @@ end
 return {at, keys[#keys] or '', deleted}
 )";
 
-// One step of the search for foreign keys. KEYS: the last token. ARGV from 2:
-// the cursor, the prefix of all leases, that of the wanted ones. Replies with
-// the time, the next cursor, and a key and its type if it found one.
+// One step of the search for keys of other programs that have the name of one
+// of ours. KEYS: the last token. ARGV from 2: the cursor, the prefix of all
+// leases, that of the wanted ones. Replies with the time, the next cursor, and
+// a key and its type if it found one.
 constexpr std::string_view scan_lua = R"(
 local found = wrong_type(KEYS[1], 'string')
 if found then return {at, ARGV[2], KEYS[1], found} end

@@ -26,8 +26,9 @@ local function refusal(key)
 end
 )";
 
-// Takes the spare key off KEYS. That key never exists, and a cluster refuses a
-// script with a missing key while its slot is being migrated.
+// Takes the spare key off KEYS. That key never exists outside a script. Passing
+// it makes a cluster refuse the script while the slot is being migrated, when
+// some of our keys may already be on another node.
 constexpr std::string_view take_spare = R"(
 local spare, KEYS = KEYS[#KEYS], {unpack(KEYS, 1, #KEYS - 1)}
 )";
@@ -125,9 +126,9 @@ redis_session::redis_session(const redis_group_ptr& group,
   : peer(find_primary(group, only, stop)),
     asks_first(peer.info.lets_scripts_write()), replicas(peer.info) {
   auto& settings = group->settings;
-  // Only later changes of the believed primary end a session with a cluster
-  // node, which has just confirmed its role and may be known to others under
-  // another address. What Sentinels say always counts.
+  // The session ends when the group names another primary. On a cluster, only
+  // changes from now on count: this node has just confirmed its role, and
+  // others may know it under another address. What Sentinels say always counts.
   auto outdated = settings.sentinel.empty() ? group->believed().changes : 0;
   peer.wait_limit = settings.timeout;
   if (settings.database != 0)

@@ -97,9 +97,9 @@ public:
     auto result = mirror_.list(
       query, [&] { return read_rows(query); },
       [this](auto& x) { return list_changes(x); });
-    // The scan for keys of other programs is costly. It is skipped for probes,
-    // single leases, later pages, the fleet's records, and the overview that
-    // status pages read repeatedly.
+    // The scan for keys of other programs is costly. It is skipped for queries
+    // with a limit of 1, single leases, later pages, the fleet's records, and
+    // the overview that status pages read repeatedly.
     if (result.code == ec::none && result.detail.empty() && query.limit != 1
         && query.work_id.empty() && query.after.empty()
         && !query.only_small_states
@@ -173,7 +173,7 @@ private:
           return ops[i].kind == op_kind::renew;
         }))
       return false;
-    // Sorts by ttl, because of two renewals of one lease the longer must be
+    // Sorts by ttl: if a lease is renewed twice, the longer renewal must be
     // written last.
     auto ttl_of = [&](std::size_t i) { return ops[i].ttl.count(); };
     if (!std::ranges::is_sorted(chunk, {}, ttl_of))
@@ -440,7 +440,8 @@ listing redis_store::read_rows(const list_query& query) {
         if (result.detail.empty())
           result.detail = why.detail;
       }
-      // A row without an owner only reports a problem, and is not listed.
+      // A row without a token and holder only reports a problem, and is not
+      // listed.
       if (!view[r][9].text().empty())
         result.rows.push_back(
           to_row(view[r], std::move(work_id), query, result.now_us));

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Export and import for Redis. The seal, which stops all grants, is stored in
-// the key of the last token. A frozen record has the exit "expired" instead of
-// an empty one.
+// Export and import for Redis. The seal, a word that stops all grants, is
+// stored in the key of the last token. To freeze a lapsed record, so that no
+// checkpoint revives it, its empty exit is changed to "expired".
 #include "leasehold/redis/redis_store.hpp"
 #include "leasehold/sql/details.hpp"
 
@@ -10,9 +10,10 @@ namespace leasehold::internal {
 
 namespace {
 
-// KEYS: the last token, the names, the records. ARGV from 2: a verb, its words,
-// and the expected seal. A verb for a page takes its start and size, and
-// replies with the time and the last name.
+// KEYS: the last token, the sorted set of lease keys, the hash of records. ARGV
+// from 2: a verb, its arguments, and the seal (the word that stops grants) that
+// the store must still have for a change. A verb for a page takes its start and
+// size, and replies with the time and the last name.
 constexpr std::string_view transfer_lua = R"(
 local verb, out = ARGV[2], {at}
 local counter = redis.call('GET', KEYS[1]) or '0'
@@ -109,8 +110,8 @@ public:
   record_page read(const std::string& after, std::size_t limit) override {
     record_page result;
     auto names = keys();
-    // Reads on until a page has a record, because the set of names may have
-    // names without one.
+    // Reads on until a page has a record, because the sorted set of lease keys
+    // may list keys that have none.
     for (auto cursor = names(after);
          !cursor.empty() && result.records.empty();) {
       auto got = run(reading, {"read", cursor,

@@ -105,8 +105,8 @@ std::shared_ptr<void> watch_primary(const redis_group_ptr& group) try {
 
 } catch (const std::system_error&) {
 
-  // No thread could be started. Calls then leave a frozen primary only when
-  // they time out.
+  // No thread could be started. Without the watch, calls give up on a frozen
+  // primary only when they time out.
   return nullptr;
 }
 

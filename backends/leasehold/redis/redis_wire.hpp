@@ -72,7 +72,7 @@ struct redis_answer : server_reply {
   std::string code;
 
   /// Set if a permanent error prevents any session. It holds that error's
-  /// second code, and `message` already includes the advice.
+  /// `failure::also`, and `message` already includes the advice.
   std::optional<ec> no_session;
 
   /// Whether the connection was lost over a certificate. With TLS 1.3, a server

@@ -39,10 +39,12 @@ struct source_parts {
   /// Reads how full the store is. It blocks, but returns once the given
   /// descriptor is readable. Null for a store without a quota.
   std::function<store_space(int)> read_space = {};
-  /// Reads the seal through a node, which has no `open_transfer`.
+  /// Reads the store's seal, the word that stops all grants during an export or
+  /// import. Set only for a node, which has no `open_transfer`.
   std::function<std::string()> read_seal = {};
 
-  /// The store's seal (see `table_transfer`); empty if it has none. Blocks.
+  /// The store's seal, a word that stops all grants during an export or import
+  /// (see `table_transfer`); empty if it has none. Blocks.
   /// @throws session_error
   std::string seal() const {
     return read_seal       ? read_seal()

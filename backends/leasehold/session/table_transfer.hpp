@@ -14,11 +14,12 @@
 
 namespace leasehold::internal {
 
-/// The seal of a store whose records have been moved elsewhere. Any other seal
-/// belongs to an import.
+/// The seal (the word that stops all grants) of a store whose records have been
+/// moved elsewhere. Any other seal belongs to an import.
 inline constexpr std::string_view moved_seal = "moved";
 
-/// What a sealed store answers in place of a grant.
+/// The error for an acquire on a store that an export or import has sealed
+/// against grants.
 inline constexpr const char* sealed_text
   = "the store is sealed for a move, so it grants no leases; `leasehold schema "
     "check` names the next step";
@@ -46,8 +47,8 @@ class table_transfer {
 public:
   virtual ~table_transfer() = default;
 
-  /// Reads the seal: a word of up to 32 lower-case letters, digits and
-  /// underscores, or an empty one if the store has none.
+  /// Reads the seal that stops the store's grants: a word of up to 32
+  /// lower-case letters, digits and underscores. Empty if the store has none.
   std::string seal() {
     return known_seal_ = read_seal();
   }
@@ -60,11 +61,12 @@ public:
     known_seal_ = word;
   }
 
-  /// Keeps checkpoints from reviving lapsed leases. Call it under `moved_seal`,
-  /// once no lease is held.
+  /// Keeps checkpoints from reviving lapsed leases. Call it after
+  /// `put_seal(moved_seal)` has stopped the grants, once no lease is held.
   virtual void freeze() = 0;
 
-  /// Undoes `put_seal` and `freeze`. The store must have a seal.
+  /// Undoes `put_seal` and `freeze`, so that the store grants leases again. The
+  /// store must have a seal.
   virtual void remove_seal() = 0;
 
   /// The value of the token counter. No deleted record had a higher token.
@@ -75,11 +77,12 @@ public:
   /// `external_state_bytes`.
   virtual record_page read(const std::string& after, std::size_t limit) = 0;
 
-  /// Makes all later tokens higher than `token`. The store must have no seal,
-  /// or that of an import.
+  /// Makes all later tokens higher than `token`. The store must not be sealed
+  /// with `moved_seal`.
   virtual void raise_tokens(std::int64_t token) = 0;
 
-  /// Whether the store's tokens can overtake its clock by themselves.
+  /// Whether the store's tokens can exceed its time in microseconds in normal
+  /// use, as on Redis; see `jump_after_restore`.
   virtual bool runs_ahead() const {
     return false;
   }
@@ -106,14 +109,15 @@ protected:
   std::string known_seal_;
 };
 
-/// The largest state that `read` returns.
+/// The largest state that `table_transfer::read` returns for a page of `limit`
+/// records.
 inline std::int64_t state_limit_for(std::size_t limit) noexcept {
   return limit == 1 ? INT32_MAX : transfer_state_bytes;
 }
 
-/// A token counter together with the store's seal, for stores that keep both as
-/// one text: "N", or "sealed WORD N". Earlier versions cannot parse the second
-/// form, so they grant nothing.
+/// A token counter together with the store's seal (the word that stops all
+/// grants), for stores that keep both as one text: "N", or "sealed WORD N".
+/// Earlier versions cannot parse the second form, so they grant nothing.
 struct sealable_counter {
   std::string seal;
   std::int64_t number = 0;

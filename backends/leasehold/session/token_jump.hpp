@@ -37,7 +37,8 @@ constexpr bool is_ahead_of(std::int64_t token, std::int64_t clock_us) noexcept {
 
 /// The new value of a counter that a restore has set back to `last`. It depends
 /// on the time, so that each restore jumps further than the one before.
-/// `runs_ahead` says that the store's tokens can overtake its clock.
+/// `runs_ahead` says that the store's tokens can exceed its time in
+/// microseconds.
 constexpr std::int64_t jump_after_restore(std::int64_t last,
                                           std::int64_t now_us,
                                           bool runs_ahead) noexcept {
@@ -45,8 +46,8 @@ constexpr std::int64_t jump_after_restore(std::int64_t last,
     return last + now_us / 1000;
   auto clock_us
     = now_us + (runs_ahead || is_ahead_of(last, now_us) ? long_lead_us : 0);
-  // A counter within one margin of the clock is ignored, so that repeated jumps
-  // do not add up their margins.
+  // A counter that is less than one margin ahead of the clock is ignored, so
+  // that repeated jumps do not add up their margins.
   return jump_past(last < clock_us + jump_margin ? 0 : last, clock_us);
 }
 

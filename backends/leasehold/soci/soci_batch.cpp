@@ -58,7 +58,8 @@ private:
   }
 
   /// Locks the counter for a grant. A checkpoint that revives a lapsed lease
-  /// locks it too, because the counter's row holds the seal.
+  /// locks it too, because the counter's row also says whether an export or
+  /// import has sealed the store, which forbids both.
   void lock_counter(const std::vector<operation>& ops,
                     const std::vector<std::string>& missing) {
     auto grants = draws_token(ops.front()) && busy_.size() < ops.size();
@@ -101,7 +102,8 @@ private:
       table_.touch(op.work_id);
     else
       table_.put(op.work_id, std::move(rec), !before.exists());
-    // The counter must not follow an implausible token.
+    // The counter must not jump to a token that is so high that it was set by
+    // accident.
     if (draws_token(op)
         && (before.number < implausible_token
             || before.number <= counter_.number))
@@ -124,8 +126,9 @@ private:
 
   soci_table& table_;
   const bool writes_;
-  /// This is read before the counter. In the other order, a concurrent grant
-  /// could make the counter seem to be behind.
+  /// The highest token that this process has seen. It is read before the
+  /// counter. In the other order, a concurrent grant could make the counter
+  /// seem to be behind.
   const std::int64_t issued_ = table_.options.issued.get();
   soci_table::records rows_;
   std::set<std::string> busy_;

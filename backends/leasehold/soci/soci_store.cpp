@@ -68,8 +68,8 @@ public:
   }
 
   void freeze() override {
-    // Nothing to do: a checkpoint that would revive a lease checks the seal
-    // itself.
+    // Nothing to do: a checkpoint that would revive a lapsed lease is already
+    // refused while an export has sealed the store (see soci_batch.cpp).
   }
 
   void remove_seal() override {

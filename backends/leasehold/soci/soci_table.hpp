@@ -31,7 +31,9 @@ public:
   /// Reads the token counter; throws if the table has none.
   sealable_counter counter(bool locks);
 
-  /// Locks the counter. Returns false if that would have to wait.
+  /// Locks the counter without waiting, and returns false if another
+  /// transaction has it. On a server that cannot do that, it locks nothing and
+  /// returns true.
   bool try_to_lock_counter();
 
   void put_counter(const sealable_counter& x);

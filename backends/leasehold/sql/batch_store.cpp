@@ -339,7 +339,8 @@ sweep_result batch_store::sweep(const sweep_query& query) try {
   sweep_progress progress;
   auto why = prepare_counter();
   while (why.ok() && !progress.is_done) {
-    // A page that times out may delete records that are never counted.
+    // No page is begun shortly before the deadline, because a page that times
+    // out may delete records that are never counted.
     if (deadline_.has_more_than(timeout_ / 5))
       why = sweep_page(query, progress);
     else

@@ -87,7 +87,8 @@ protected:
   /// The error for an acquire with a due rule on a table of format version 1.
   virtual failure outdated() const = 0;
 
-  /// Calls `decide_due` for each operation, with or without a record.
+  /// Reads the times of past runs, and calls `decide_due` for each operation,
+  /// also for one whose record does not exist.
   virtual statement_fault read_past_runs(const indexes& chunk) = 0;
 
   /// May refuse the acquires of held leases by a cheap read. Returns the
@@ -189,8 +190,9 @@ protected:
   /// acquire.
   bool is_acquired_next(const operation& op) const;
 
-  /// Refuses acquire `i`, or notes the version of the record that it may claim.
-  /// `row` is from the statement `past_runs`.
+  /// Applies the conditions of acquire `i`, such as its due rule. Refuses it,
+  /// or notes the version of the record that it may claim. `row` is from the
+  /// statement `past_runs`.
   template <class Row>
   void decide_due(std::size_t i, const Row& row) {
     auto& result = results_[i];

@@ -117,7 +117,8 @@ sql_text lease_sql(dialect kind, const table_options& options,
     return runs > 0 && runs >= newest ? std::to_string(runs - newest) : "";
   };
   // The row itself shows the newest run, and an acquire adds one more line, so
-  // the statements need the limit less one and less two.
+  // the statements also need the number of runs to keep minus one, and minus
+  // two.
   sql.set("runs", runs_without(0));
   sql.set("past_run_count", runs_without(1));
   sql.set("older_runs", runs_without(2));

@@ -23,8 +23,8 @@ std::vector<expected_column> detail_columns(dialect kind);
 
 std::vector<expected_column> history_columns(dialect kind);
 
-/// The columns that a listing adds: none (0), the details (1), or those and the
-/// history (2).
+/// Which further columns a listing needs: none (0), the details such as contact
+/// and release reason (1), or those and the history (2).
 inline std::size_t extras_of(const list_query& query) noexcept {
   return query.with_history ? 2 : query.with_details ? 1 : 0;
 }

@@ -42,8 +42,8 @@ public:
                const found_columns& found);
 
   /// Notes which columns of later format versions the lease table lacks. That
-  /// is not an error: the result only gets `schema_outdated` as its second
-  /// code.
+  /// is not an error: the result only gets `schema_outdated` in
+  /// `failure::also`.
   void compare_details(dialect kind, const found_columns& found,
                        bool is_shared = false);
 
@@ -53,9 +53,9 @@ public:
     return additions_;
   }
 
-  /// The result when the `additions` could not be made. With `is_denied` it is
-  /// only a warning, because that user could apply the schema of version 1, and
-  /// must still be able to.
+  /// The result when the `additions` could not be made. `is_denied` says that
+  /// the user may not alter the table. That is only a warning: such a user
+  /// could run `schema apply` with format version 1, and must still be able to.
   failure not_upgraded(const failure& why, bool is_denied) const;
 
   /// Adds a problem. `heals` says that the store works anyway, and repairs the

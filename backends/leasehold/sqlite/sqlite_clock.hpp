@@ -25,7 +25,8 @@ public:
   /// transaction.
   std::int64_t now();
 
-  /// Calls `rebase` in a new transaction if the wall clock was set. If that
+  /// Calls `rebase` in a new transaction if the stored boot time is missing or
+  /// out of date, as after a reboot or a change of the wall clock. If that
   /// fails, time simply continues as before.
   void synchronize(sqlite_connection& connection,
                    limit_clock::time_point end) noexcept;
@@ -47,7 +48,7 @@ private:
 
   sqlite_statement select_base(soci::session& session, time_base& out) const;
 
-  /// Reads the stored time base. Returns whether it still agrees with the wall
+  /// Reads the stored boot time. Returns whether it still agrees with the wall
   /// clock.
   bool read_base(soci::session& session);
 

@@ -191,8 +191,8 @@ sqlite_api::sqlite3* sqlite_connection::handle() {
     ->conn_;
 }
 
-// Changing the mode needs an exclusive lock, and does not always call the busy
-// handler.
+// Changing the journal mode needs an exclusive lock, and does not always call
+// the busy handler.
 void sqlite_connection::use_wal() {
   for (int count = 0;; ++count) {
     try {
@@ -201,7 +201,7 @@ void sqlite_connection::use_wal() {
       return;
     } catch (const soci::sqlite3_soci_error& e) {
       if ((e.result() & 0xFF) == SQLITE_READONLY)
-        return; // reading works without
+        return; // a reader does not need WAL
       if ((e.result() & 0xFF) != SQLITE_BUSY || on_busy(this, count) == 0)
         throw;
     }

@@ -176,8 +176,8 @@ private:
         results[i] = answer_while_locked(ops[i], began);
         extended += results[i].ok() ? 1u : 0u;
       }
-      // If only some are answered, the rest may wait for the lock for half of
-      // the timeout.
+      // If only some operations could be answered without the lock, the others
+      // wait for it until half of the timeout has passed, and then fail.
       if (extended == chunk.size()
           || (extended > 0 && end_ - until < options_.timeout / 2))
         return false;
@@ -336,8 +336,9 @@ private:
                           + apply_command(options_.display)};
   }
 
-  /// The outcome when no token can be drawn. It is not thrown, so that the
-  /// operations that need no token continue.
+  /// The outcome when no token can be drawn, because an export or import has
+  /// sealed the store or the counter is at its maximum. It is not thrown, so
+  /// that the operations that need no token continue.
   outcome exhausted() {
     if (sql_->prepare("has_seal").run() && sql_->row.count != 0)
       return result_of({ec::store_failed, ec::none, sealed_text});
@@ -495,7 +496,8 @@ listing sqlite_store::list(const list_query& query) {
   detects_format_ = extras_of(query) > 0 && format_.should_detect(true);
   listing result;
   auto why = guarded([&] {
-    // One transaction, so that the rows and the time base belong together.
+    // One transaction, so that the rows and the stored boot time, on which
+    // their times depend, belong together.
     sql_->begin.run();
     read_rows(query, result);
     sql_->commit.run();

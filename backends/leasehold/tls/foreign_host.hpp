@@ -9,7 +9,7 @@
 namespace leasehold::internal {
 
 /// Prepares TLS and the stores for a process that may fork or exit at any time.
-/// The caller uses stores only on threads that block signals.
+/// The caller must use stores only on threads that block signals.
 inline void prepare_for_foreign_host() {
   stores_block_signals = true;
   no_fork::enforce();

@@ -209,7 +209,7 @@ corrected_url strip_typos(std::string_view url) {
   for (std::size_t i = 0; i < name.size(); ++i)
     if (name[i] != '\\')
       result += name[i];
-    else if (name.substr(i + 1, 1) != " ") // as a shell has it
+    else if (name.substr(i + 1, 1) != " ") // "\ " is an escaped space
       result += '/';
   result += query;
   auto is_certain = result == certain && text.size() == url.size()
