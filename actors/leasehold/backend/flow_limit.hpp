@@ -14,10 +14,10 @@ namespace leasehold::internal {
 inline constexpr std::size_t statement_rows = 256;
 
 /// Limits the load that an actor has in flight to what the store has recently
-/// answered within an eighth of its timeout. The rest of a burst queues in the
-/// actor, where no timeout runs. After a failure, the limit drops to a quarter
-/// of the load that was in flight. One operation always passes, whatever its
-/// size.
+/// answered within an eighth of its timeout, or within 1 s if that is shorter.
+/// The rest of a burst queues in the actor, where no timeout runs. After a
+/// failure, the limit drops to a quarter of the load that was in flight, but
+/// not below a floor. One operation always passes, whatever its size.
 class flow_limit {
 public:
   /// The lower and upper bound of the limit. Only failures take the limit below
@@ -105,7 +105,8 @@ private:
   std::size_t used_ = 0;
 };
 
-/// Whether an operation carries a state that smaller calls may overtake.
+/// Whether an operation carries so large a state that smaller calls may
+/// overtake it.
 inline bool has_large_state(const backend::operation& op) noexcept {
   return op.state && op.state->size() > backend::small_state_bytes;
 }

@@ -196,7 +196,8 @@ private:
   void fail_call(const std::string& why, ec also = ec::none);
 
   /// Answers a request. If the request has set an alarm or was itself an alarm,
-  /// the alarm's record is updated first.
+  /// the alarm's record is updated too, and the answer waits for that unless it
+  /// already reports a failure.
   void finish_call(answered_call call);
 
   /// Whether the worker has asked for an alarm that is not confirmed yet.
@@ -259,8 +260,8 @@ private:
   /// When the time limit or the pause of the current phase is over.
   host_time due_;
   host_time dispatched_at_;
-  /// When the alarm_keeper may release the alarm's record, which has not
-  /// changed for a while by then.
+  /// When the alarm will have been left alone for long enough that the
+  /// alarm_keeper may release the alarm's record.
   host_time quiet_at_ = host_time::max();
   entity_roster::entry rostered_;
   /// Set from the grant until the worker starts and takes the assignment.

@@ -77,7 +77,8 @@ void activation::dispatch(host_time now) {
   dispatched_at_ = now;
   control_->link->has_written.store(false, std::memory_order_relaxed);
   due_ = now + shared_.host.options.timeout;
-  // A singleton has no timeout of its own, so the caller's deadline applies.
+  // A singleton may take until the caller's deadline, even if that is later
+  // than `timeout`.
   if (state_.is_singleton && !x.is_one_way)
     due_ = std::max(due_, x.deadline);
   if (gate_ != nullptr)
@@ -107,14 +108,16 @@ void activation::on_reply(caf::message content, host_time now) {
   auto& link = *control_->link;
   if (auto why = error_in(call.content)) {
     auto closed = is_promised() ? gate_->why_closed() : caf::error{};
-    // store_then has failed and closed the gate. So the run ends with that
-    // error, whatever result the worker has reported.
+    // If store_then has failed, it has closed the worker's gate, so that no
+    // further handler begins. The run then ends with that error, whatever
+    // result the worker has reported.
     if (closed) {
       end().reported = result_of_exit(closed, true);
       step(entity_events::leaving{});
     }
-    // The entity has passed on not_delivered from a request of its own. The
-    // caller's request was delivered, so the caller must get another error.
+    // If the entity answers with not_delivered, that error comes from a request
+    // of its own. The caller's request was delivered, so the caller must get
+    // another error.
     if (matches(why, ec::not_delivered))
       why = perhaps_handled(name(), "it failed because " + detail_of(why));
     else if (why == caf::sec::runtime_error)

@@ -98,8 +98,8 @@ void activation::conclude(const entity_state& before) {
   if (x.has_failed)
     shared_.host.options.observer->on_entity_failed(tok_.work_id(), code,
                                                     detail);
-  // The worker has ended before it took any request. It would do so again for
-  // each waiting request, so all of them fail now.
+  // If the worker has ended by itself before it took any request, it would do
+  // so again for each waiting request. So all of them fail now.
   if (!link.has_served && before.stops == 0 && lost == ec::none) {
     why += ", before it took a request";
     if (head() == queue_head::ready && queue_.front().marker)
@@ -152,8 +152,9 @@ void activation::inspect() {
     = x.state ? *x.state == 0
               : link.last_write == write::cleared
                   || (link.last_write == write::none && found_state_ == 0);
-  // Read the state from the store, since the worker may have stored it in a
-  // transaction of its own.
+  // If the entity seems to have no state, or seems to be retired still, read
+  // its state from the store. The worker may have stored one in a transaction
+  // of its own.
   x.awaits_state = !x.state && !is_for_good
                    && (seems_empty || (was_retired && !is_written()));
   if (x.awaits_state)

@@ -75,7 +75,8 @@ void alarm_keeper::check(const due_marker_ptr& marker) {
   plan_.drop_slack();
   if (!is_loaded_ && !is_busy_ && marker->is_of_backlog && how_.follows_success)
     peek(marker->tok);
-  // The worker may have moved the alarm between requests.
+  // Confirm any new time first, since the worker may have moved the alarm
+  // between requests.
   confirm();
 }
 
@@ -145,8 +146,8 @@ void alarm_keeper::cancel() {
 
 void alarm_keeper::let_go() {
   take_new_time();
-  // The record says that the handler has begun, but its marker was handed back
-  // before the handler was called.
+  // If `has_begun` is still set, the alarm's marker was handed back before the
+  // handler was called. Clear the flag, or the next run would count a crash.
   if (plan_.exact().has_begun) {
     plan_.set_begun(false);
     checked_.reset();
@@ -218,8 +219,9 @@ void alarm_keeper::peek(const token& marker) {
   store_.submit(
     backend::operation::read(tok),
     [this, self = shared_from_this(), tok](const backend::outcome& got) {
-      // The record is final, so any change needs a new token. That would fence
-      // the later deletion with this token.
+      // Use the result only if the record is final: its last holder writes
+      // nothing more. Any change then needs a new token, and so makes the later
+      // deletion with this token fail.
       if (auto found = fleet::decode_alarm(got.previous.state);
           got.ok() && found.is_final && !found.has_begun && found.failures == 0
           && found.times.size() == 1 && found.times.front() <= got.now_us

@@ -42,7 +42,8 @@ public:
     /// Called for each failed attempt of the alarm's handler.
     std::function<void(const std::string& detail)> on_failure;
 
-    /// Called when the keeper may have stored everything, or has given up.
+    /// Called after the keeper has dealt with an answer of the store, and when
+    /// it gives up.
     std::function<void()> on_change;
   };
 

@@ -26,7 +26,7 @@ constexpr std::size_t max_alarm_times = 16;
 constexpr std::size_t max_alarm_error_bytes = 400;
 
 // This many moves of an alarm in a row are stored exactly. Further ones get
-// slack.
+// slack: a later time is stored, so that the next moves need no write.
 constexpr int exact_moves = 2;
 
 // The slack is chosen to cover this many moves of the same size as the last

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The limits and errors that a REGION and a HOST have in common.
+// The limits and errors that an ENTITY_ROUTER and a HOST have in common.
 #pragma once
 
 #include "leasehold/backend/catalogue.hpp"
@@ -23,8 +23,8 @@ inline std::string overload(std::size_t of_shard, std::size_t of_entity,
          + " are unanswered; send fewer at once, or raise max_pending";
 }
 
-/// The second code for not_delivered or unknown_outcome. It must be neither of
-/// these two, or one error would match both.
+/// Filters the code that accompanies not_delivered or unknown_outcome in an
+/// error. It must be neither of these two, or one error would match both.
 inline ec as_second_code(ec code) {
   return code == ec::not_delivered || code == ec::unknown_outcome ? ec::none
                                                                   : code;

@@ -317,8 +317,9 @@ void entity_router::on_found(const host_found& what) {
   auto host = caf::actor_cast<caf::actor>(current_sender());
   if (!host && what.session != 0)
     return;
-  // Adopt the holder's number of shards only while no HOST is known. Otherwise
-  // the processes of this type disagree about that number.
+  // Adopt the holder's number of shards only while no HOST is known. If one is
+  // known, a different number means that the processes of this type disagree,
+  // which `routes` reports.
   if (learns_shards_ && what.session != 0 && what.shards != routes_->size()
       && links_.empty())
     return change_shards(std::clamp(what.shards, 1u, max_shards));

@@ -178,11 +178,11 @@ private:
   /// Asks a HOST that owes replies for a sign of life, or routes around it.
   void probe(link& to);
 
-  /// Takes no more requests, and ends once those in flight are answered. With
-  /// stop_mode::now, it ends at once.
+  /// Takes no more requests, fails those that were not sent yet, and ends once
+  /// those in flight are answered. With stop_mode::now, it ends at once.
   void close(stop_mode how);
 
-  /// Any thread may read the constants.
+  /// Any thread may read the const members, here and below.
   const caf::actor_addr lease_;
   const duration timeout_;
   /// The length of the prefix that an entity's work ID has before the entity's
@@ -201,8 +201,9 @@ private:
   watches watches_;
   batch_queue<std::unique_ptr<call>> arrivals_;
   call_map calls_;
-  /// The deadlines and serial numbers of the calls up to `last_ticked_`. Most
-  /// calls are answered before the next tick, and never get here.
+  /// The deadlines and serial numbers of the calls that had arrived by the last
+  /// tick, which are those up to the serial number `last_ticked_`. Most calls
+  /// are answered before the next tick, and never get here.
   std::set<std::pair<fleet::moment, std::uint64_t>> deadlines_;
   std::uint64_t last_ticked_ = 0;
   std::uint64_t last_serial_ = 0;

@@ -120,7 +120,8 @@ struct entity_rules {
   effect while_busy(const circumstances& now) {
     if (!now.is_due && !now.is_hurried)
       return effect::none;
-    // While its state waits for the store, the delay is not the entity's fault.
+    // While store_then waits for the store, the delay is not the entity's
+    // fault, so the request gets more time.
     if (now.is_promised && !now.is_hurried)
       return effect::extend;
     x.has_call = false;

@@ -142,13 +142,15 @@ enum class entity_effect : std::uint8_t {
   start_worker,
   /// Give the current request more time.
   extend,
-  /// Fail the current request, and stop the worker if the phase says so.
+  /// Fail the current request. Unless the entity is a singleton, also stop its
+  /// worker.
   time_out,
   stop_worker,
   kill_worker,
   /// Leave the worker behind, and let the lease lapse.
   abandon_worker,
-  /// Find the result of the run, and ask the store what the release needs.
+  /// Work out the result of the run, and read from the store what the release
+  /// depends on.
   conclude,
   return_grant,
   release,

@@ -71,8 +71,9 @@ private:
 
   void advance(std::uint64_t serial);
 
-  /// Queues `x` for room under max_active, and stops an idle entity if
-  /// necessary. Returns false if no entity is ending or idle.
+  /// Queues `x` for room under max_active. If the entities that are ending will
+  /// not free enough room, it stops an idle entity, or returns false if none is
+  /// idle.
   bool reserve_room(entry& x);
 
   void refuse_for_room(entry& x);

@@ -32,8 +32,9 @@ constexpr duration drain_limit = 250ms;
 // last replies, and for each answer of the store.
 constexpr duration end_wait_limit = 1s;
 
-// The most alarms of one marker list that are handled at the same time. A
-// backlog of alarms then leaves room for requests and renewals.
+// Unless max_alarms is set, each marker_scan has at most this many alarms in
+// progress, not counting those whose handlers are waiting. A backlog of alarms
+// then leaves room for requests and renewals.
 constexpr std::uint32_t alarm_window = 1024;
 
 } // namespace
@@ -78,8 +79,8 @@ struct entity_host::parts {
       auto& other = scans.at(list == fleet::marker_list::wake ? 1 : 0);
       return most == 0 ? 0 : other.claim_against(at_us);
     };
-    // Alarms get only a part of max_active, since requests need active entities
-    // too.
+    // Unless max_alarms is set, alarms get only a part of max_active, since
+    // requests need active entities too.
     auto room = host.options.max_active / 4;
     return {store,
             {list, most != 0 ? most : std::clamp(room, 1u, alarm_window),
@@ -194,8 +195,9 @@ void entity_host::end_turn() {
     auto& scans = parts_->scans;
     if (is_ending_ || std::ranges::none_of(scans, &marker_scan::has_returns))
       break;
-    // Both scans take their returned markers before either ticks, since they
-    // may share one limit on the alarms in progress.
+    // Both marker scans first free the room of their finished alarms, and only
+    // then start new ones, since they may share one limit on the alarms in
+    // progress.
     for (auto& x : scans)
       x.take_returns();
     for (auto& x : scans)
@@ -240,8 +242,8 @@ void entity_host::start_pool() {
 
 void entity_host::handle(shard_granted& x) {
   auto& shard = *parts_->shards.of_work(x.offer->job.tok.work_id());
-  // A SLOT that has failed leaves its SHARD behind, so end that old session
-  // first.
+  // If the shard's previous SLOT has failed, the session of that SLOT's grant
+  // is still here. End it first.
   if (shard.session) {
     parts_->shards.end_session(shard, {});
     parts_->entities.advance_all(&shard);

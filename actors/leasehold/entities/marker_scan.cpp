@@ -29,13 +29,14 @@ constexpr std::size_t max_kept_markers = 65'536;
 constexpr duration marker_pause = 1s;
 
 // A handler that has not answered after this time is assumed to be waiting for
-// something, and may be set aside.
+// something, and need not count against the limit on the alarms in progress.
 constexpr duration handler_patience = 100ms;
 
-// So many alarms at once are a backlog.
+// More alarms in progress than this are a backlog.
 constexpr std::size_t backlog_size = 64;
 
-// Spent markers wait at most this long for a backlog to end.
+// The deletion of markers that are not needed any more waits at most this long
+// for a backlog to end.
 constexpr duration max_deletion_delay = 30s;
 constexpr std::size_t max_deleting = 512;
 
@@ -226,10 +227,11 @@ bool marker_scan::set_waiting_aside() {
 }
 
 fleet::moment marker_scan::next_pass() const {
-  // A new pass is needed only for markers that another process has stored, for
-  // an entity that has outlived its shard there. So passes get rarer the longer
-  // this process has had its shards. They also do if many markers are overdue,
-  // as in a paused shard, which makes each pass expensive.
+  // A further pass over the list is needed only for markers that another
+  // process has stored since. Those come from an entity that still runs on the
+  // shard's previous holder, so the pause grows with the time since this
+  // process last gained a shard. It also grows with the number of overdue
+  // markers, as in a paused shard, since they make each pass expensive.
   auto pause = std::max<duration>((pass_began_ - gained_at_) / 2,
                                   overdue_rows_ * pass_pause_per_row);
   return pass_began_

@@ -17,7 +17,7 @@ namespace leasehold::internal {
 
 /// The marker of an alarm whose time has come, on its way through the queue of
 /// its entity. If it is destroyed before `is_spent` is set, the marker_scan
-/// hands it over again.
+/// delivers it again after a pause.
 struct due_marker {
   token tok;
   bool is_spent = false;
@@ -30,23 +30,26 @@ struct due_marker {
 using due_marker_ptr = std::shared_ptr<due_marker>;
 
 /// Finds the alarms that are due. Each alarm has a marker: a record whose work
-/// ID sorts by time. This class reads one list of markers in order, and hands
-/// over those of this process's shards when they are due. It keeps only the
-/// next few seconds in memory.
+/// ID sorts by time. This class reads one list of markers in order, and
+/// delivers those of this process's shards to their entities when they are due.
+/// It keeps only the next few seconds in memory. A HOST has two scans: one for
+/// the list `wake`, and one for the list `retry` of alarms that keep failing.
 class marker_scan {
 public:
   struct settings {
     fleet::marker_list list = fleet::marker_list::wake;
 
-    /// How many markers may be handed over at the same time.
+    /// The limit on the alarms in progress: how many markers may be with their
+    /// entities at the same time. It has nothing to do with a lease's window.
     std::size_t window = 1;
 
-    /// How many further markers may be handed over while their handlers are
+    /// How many markers may exceed that limit because their handlers are
     /// waiting: see `is_waiting`.
     std::size_t waiting_room = 0;
 
-    /// Calls `claim_against` of the other scan, if the two scans share
-    /// `window`.
+    /// How much of the limit `window` is taken by the HOST's scan of the other
+    /// marker list: see `claim_against`. It returns 0 if each of the two scans
+    /// has a limit of its own.
     std::function<std::size_t(std::int64_t at_us)> taken_by_others;
 
     /// Whether the handler of an entity has been busy with one request for
@@ -69,8 +72,8 @@ public:
   /// needed to find it.
   void add(const token& marker);
 
-  /// Hands these markers over before their time, if they belong to this list,
-  /// as soon as this process serves their shards. Replaces the markers of an
+  /// Delivers these markers before their time, if they belong to this list, as
+  /// soon as this process serves their shards. Replaces the markers of an
   /// earlier call.
   void trigger(std::vector<token> markers);
 
@@ -84,24 +87,28 @@ public:
     return !returned_->empty();
   }
 
-  /// How much of a shared `window` the other scan must leave to this one, for
-  /// its marker that was due at `at_us`. That is what this scan uses now, and
-  /// at least 1 if it has an older marker waiting.
+  /// For the HOST's two scans, if they share one limit on the alarms in
+  /// progress. The scan of the other list asks this before it delivers a marker
+  /// that was due at `at_us`. Returns how much of the limit it must leave to
+  /// this scan: what this scan uses now, and at least 1 if an older marker
+  /// waits here.
   std::size_t claim_against(std::int64_t at_us) const;
 
-  /// Frees the room of the due_markers that have been destroyed. `tick` does so
-  /// too.
+  /// Stops counting the due_markers that have been destroyed as alarms in
+  /// progress. `tick` does so too.
   void take_returns();
 
   void tick();
 
-  /// Deletes the spent markers now, since no further tick will come.
+  /// Deletes the markers that `remove` has put off, since no further tick will
+  /// come.
   void close();
 
 private:
   void hand_over();
 
-  /// Whether a marker that is due at this time may be handed over.
+  /// Whether the limit on the alarms in progress admits a marker that is due at
+  /// this time.
   bool has_room_for(std::int64_t at_us);
 
   void hand_on(const token& marker, bool is_triggered);
@@ -109,8 +116,8 @@ private:
   /// Moves the markers of this process from `triggered_` to `own_triggered_`.
   void sort_triggered();
 
-  /// If `window` is full, stops counting the markers whose handlers are
-  /// waiting. Returns whether that has made room.
+  /// Stops counting the markers whose handlers are waiting as alarms in
+  /// progress, up to `waiting_room`. Returns whether that has made room.
   bool set_waiting_aside();
 
   void delete_spent();
@@ -130,14 +137,16 @@ private:
 
   store_calls& store_;
   settings how_;
-  /// The markers that are not handed over yet, by work ID, which sorts them by
+  /// The markers that are not delivered yet, by work ID, which sorts them by
   /// time.
   std::map<std::string, token> upcoming_;
   std::vector<token> triggered_;
   std::vector<token> own_triggered_;
-  /// The markers that are handed over, or that pause before they come again.
+  /// The markers that are with their entities, or that pause before they are
+  /// delivered again.
   std::unordered_set<std::string> taken_;
-  /// The markers that are handed over and count against `window`.
+  /// The markers that are with their entities and count against the limit
+  /// `settings::window`.
   std::set<std::string> in_window_;
   std::size_t set_aside_ = 0;
   fleet::moment check_waiting_at_ = fleet::long_ago;

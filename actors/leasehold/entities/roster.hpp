@@ -47,7 +47,7 @@ private:
     /// 0. It is also a part of the page's work ID.
     std::int64_t request = 0;
     std::int64_t sequence = 0;
-    /// When it is written, renewed or deleted next.
+    /// When the page is next written, renewed or deleted.
     fleet::moment due = fleet::not_planned;
     bool is_dirty = false;
     bool is_busy = false;

@@ -27,7 +27,8 @@ struct shard_offer {
   }
 };
 
-/// A grant of a shard, from the start of its SHARD to the end.
+/// One grant of a shard. It lasts as long as the SHARD, the stand-in worker
+/// that the shard's SLOT watches.
 struct shard_session {
   assignment job;
   caf::strong_actor_ptr worker;

@@ -19,8 +19,8 @@ caf::error not_stored(const token& tok, const caf::error& why) {
     "the store did not confirm its state: " + render(why), code);
 }
 
-/// Kills a worker. If it has a gate, closing that keeps any further handler
-/// from beginning.
+/// Kills a worker. If it has a gate, the check that precedes each of its
+/// handlers, that gate is closed first so that no further handler begins.
 void end_worker(const caf::actor& worker, const caf::error& why) {
   if (auto* own = detail::gate::of(worker))
     own->close(why);

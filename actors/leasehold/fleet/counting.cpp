@@ -40,8 +40,8 @@ bool is_long_run(const unit_standing& x, const run_record& run) {
          && time_alive(run) >= std::max(long_run, run.note.rerun);
 }
 
-/// Clears the failures before a run that has lasted far longer than they did,
-/// since that shows that their cause is gone.
+/// If `run` has lasted far longer than the earlier failed runs, this clears
+/// their failures, since the cause of those is evidently gone.
 void clear_after_healthy_run(unit_standing& x, const run_record& run) {
   if (x.is_quarantined || run.note.is_overdue)
     return;
@@ -123,8 +123,9 @@ void reopen(unit_standing& x, const run_note& note) {
 
 bool count_run(unit_standing& x, const run_record& run) {
   auto& note = run.note;
-  // Single runs and earlier versions note no counts (`standing`), and a crashed
-  // run has only the counts from its start.
+  // Runs outside a pool and runs of earlier versions may have no counts
+  // (`standing`) in their notes. A crashed run has only the counts from its
+  // start. In these cases the run is counted here.
   if (!note.standing && note.next_us != 0) {
     set_tried_time(x, note.due_us);
     x.owed_us = note.due_us;

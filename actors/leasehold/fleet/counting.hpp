@@ -9,8 +9,8 @@
 
 namespace leasehold::fleet {
 
-/// Work without a schedule that has run for this long counts as healthy,
-/// however it ends.
+/// A run without a schedule that lasts this long shows that the work is
+/// healthy: the failures before it are forgotten, even if it fails in the end.
 inline constexpr duration long_run = std::chrono::hours{24};
 
 /// Whether the note is that of a run for a time that an operator has named,
@@ -43,12 +43,12 @@ inline bool awaits_attempt(const unit_standing& x) {
 }
 
 /// Applies the policy after `failure`, which `x` has already counted. Returns
-/// whether the unit is given up or quarantined, and then adds the reason to the
-/// failure's detail.
+/// whether that newly gives the unit up or quarantines it. If a limit of the
+/// policy is the reason, it is added to the failure's detail.
 bool judge_failure(unit_standing& x, run_note& failure,
                    const failure_policy& policy);
 
-/// Whether one more failure would give the unit up.
+/// Whether one more failure would give the unit up, or quarantine it.
 bool is_last_attempt(const unit_standing& x, const failure_policy& policy);
 
 /// The backoff after so many `failures` in a row: `first`, doubled for each

@@ -48,8 +48,8 @@ due_time due_time_of(const unit_report& x, const run_note& expected) {
             slack(expected.next_us - expected.due_us)};
   }
   if (success.success_ended_us == 0) {
-    // The unit has never succeeded, so it has been due since its first run
-    // began.
+    // The unit has never succeeded, so it counts as due since the oldest run in
+    // its history began.
     auto limit = expected.late_after.count() != 0 ? expected.late_after
                                                   : expected.period;
     if (limit.count() == 0 || x.runs.empty())
@@ -77,8 +77,8 @@ std::int64_t waiting_since(const unit_report& x, const run_note& expected,
   if (x.runs.empty() || is_success(x.runs[0].ending))
     return 0;
   auto& last = x.runs[0];
-  // If the newest history entry is a mark and not a run, the unit waits only if
-  // it has `rerun` and no due time.
+  // If the newest history entry is a mark (an entry without a run), the unit
+  // waits only if it has `rerun` and no due time, or was triggered.
   auto is_wanted = is_mark(last.ending)
                      ? expected.rerun.count() != 0 && x.due_us == 0
                      : expected.rerun.count() != 0 || expected.next_us != 0

@@ -74,7 +74,7 @@ public:
   }
 
   /// The pool holds a unit back: it is not due, backs off, or is quarantined.
-  /// Called after each read of its record.
+  /// Called when a wait begins, and when its planned end changes.
   virtual void on_waiting(std::string_view /*work_id*/,
                           bool /*is_quarantined*/) {
   }
@@ -129,10 +129,12 @@ struct options {
   /// The name of the semaphore that has those places; empty = `name`.
   std::string semaphore{};
   /// A unit is late if it has not succeeded this long after it was due. With 0,
-  /// it is late if it has not begun after a tenth of its interval, or an hour.
+  /// it is late if it has not begun after a tenth of its interval, but after at
+  /// least 10 s and at most an hour.
   duration late_after{0};
   /// No run begins or is retried for a due time once this much time has passed
-  /// since; 0 = no limit.
+  /// since, except after a trigger. A run that was just stopped or handed over
+  /// is still resumed. 0 = no limit.
   duration deadline{0};
   /// Replaces `rerun`: a unit runs only after a trigger, with one attempt
   /// unless the failure_policy allows more.

@@ -128,8 +128,8 @@ public:
   /// Judges a unit that has no record.
   unit_report judge_absent(const std::string& work_id) const;
 
-  /// The units that members name in their rosters, each with a member that runs
-  /// it.
+  /// The units that members name in their rosters (their published lists of
+  /// work IDs), each with a member that lists it.
   const std::map<std::string, const member*>& named() const noexcept {
     return named_;
   }
@@ -165,8 +165,8 @@ private:
   /// units of that pool.
   std::map<std::string, std::pair<const member*, bool>> pools_;
   std::map<std::string, std::uint32_t, std::less<>> semaphores_;
-  /// The problems about two pools that list the same unit, each with the pool
-  /// that its field `pool` does not name.
+  /// One problem for each two pools that list the same unit. The problem's
+  /// `pool` names one of the two, and the string names the other.
   std::vector<std::pair<member_problem, std::string>> overlaps_;
 };
 
@@ -224,7 +224,8 @@ struct overview {
 /// pool without members counts under "", except for its units in trouble.
 condition_counts count_by_pool(const overview& all);
 
-/// Selects the first page of records for `to_overview`: one statement.
+/// The query for the first page of records for `to_overview`. It costs the
+/// store one statement.
 backend::list_query overview_query(std::string prefix = {});
 
 /// Judges the rows of `records`, and adds the units with `prefix` that have no

@@ -127,7 +127,8 @@ private:
     });
   }
 
-  /// Whether the record belongs to no pool, or was taken off its pool's list.
+  /// Whether no member names the record in its roster, and it either belongs to
+  /// no pool or was taken off its pool's list.
   bool is_unclaimed(const backend::row& x, std::int64_t now_us) const {
     auto lines = lines_of(x, now_us);
     // Keep shards, and records that have a state but no history. Without a
@@ -226,8 +227,9 @@ private:
           ends.push_back(backend::operation::forget(token_of_row(x)));
         else if (got.ok())
           ends.push_back(end_grant(x, x.holder_id, got, std::nullopt));
-        // Other refusals are ignored, so that a database user who may only
-        // delete can still do what the store's own sweep does.
+        // Only an outage, or a refusal for a record under `all_under`, fails
+        // the sweep. So a database user who may only delete can still do what
+        // the store's own sweep does.
         else if (is_outage(got.code)
                  || (got.code == ec::store_failed && is_under_prefix(x)))
           failure = got;

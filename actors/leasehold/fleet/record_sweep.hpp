@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The part of a sweep that must know what a record is (ADR 91). It lists the
-// records, and the store deletes each only if it is still as it was listed.
+// The part of a sweep that depends on the kind and the history of each record
+// (ADR 91). It lists the records, and the store deletes each only if it is
+// still as it was listed.
 #pragma once
 
 #include "leasehold/backend/catalogue.hpp"

@@ -149,7 +149,7 @@ std::optional<member> decode_member(const backend::row& record) {
   x.id = record.work_id;
   x.holder_id = record.holder_id;
   x.weight = std::clamp(x.weight, 1u, max_weight);
-  // Reject times that would overflow in arithmetic.
+  // Cap the times, so that arithmetic on them cannot overflow.
   for (auto* time_us : {&x.due_us, &x.next_us})
     *time_us = std::min<std::int64_t>(*time_us, 80 * max_duration.count());
   x.joined_us = record.acquired_us;
@@ -185,8 +185,8 @@ std::optional<wish> decode_wish(const backend::row& record) {
 std::string group_lines(const member& x, const std::string& group,
                         bool has_direct_peers) {
   line_writer out{std::string{group_line_start} + group + '\n'};
-  // Clear the client's roster. A member that uses the store directly then keeps
-  // publishing its own, by which nodes recognize that pool.
+  // With direct peers, clear the client's roster. A member that uses the store
+  // directly then keeps publishing its own, by which nodes recognize that pool.
   if (has_direct_peers)
     out("roster", std::string{});
   else

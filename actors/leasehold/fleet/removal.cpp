@@ -69,7 +69,8 @@ backend::operation acquire_listed(const backend::row& record,
                                   const std::string& holder_id, duration ttl) {
   auto op = backend::operation::acquire(
     record.work_id, holder_id, ends_in_lapse(record) ? lapsing_ttl : ttl);
-  // The acquire need not return the state, and must fail for a retired record.
+  // With `repeat`, the store need not return the state (see `may_defer_state`).
+  // With `exit`, the acquire fails for a retired record.
   op.repeat = true;
   op.exit = exit_mode::retired;
   return op;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Requests to a fleet, and their replies. They serve as messages to a
-// fleet_actor, and as arguments of blocking calls.
+// Requests to a fleet, and their replies. They are the arguments of the
+// blocking calls in control.hpp, and most also serve as messages to a
+// fleet_actor.
 #pragma once
 
 #include "leasehold/fleet/view.hpp"
@@ -271,8 +272,9 @@ struct correction_report {
   bool is_spent = false;
 };
 
-/// Records that units were taken off their list, where no member has done so.
-/// Viewers then expect no more runs of them, until a member lists them again.
+/// Records that units were taken off their pool's list, where no member has
+/// done so. The commands that show the fleet then expect no more runs of them,
+/// until a member lists them again.
 struct removal_request {
   /// The units to declare removed: these work IDs and, if `prefix` or `pool` is
   /// set, all units that match both. That match leaves out units that a member

@@ -10,8 +10,9 @@ namespace leasehold::fleet {
 
 namespace {
 
-/// Describes `run` as the predecessor of the next run. `kept` is the record's
-/// exit mode, which marks preserve if a holder has declared it.
+/// Describes `run` as the predecessor of the next run, when history marks
+/// (entries without a run) lie between the two. `kept` is the exit mode in the
+/// record. Marks preserve it unless the run's lease has lapsed.
 prior predecessor(const run_record& run, exit_mode kept) {
   auto has_lapsed = run.ended_us > run.seen_us
                     || run.ending == run_ending::crashed
@@ -89,8 +90,9 @@ void note_end_of_round(unit_past& past, const run_record& line) {
   // not expire with the round that was given up.
   if (line.ending == run_ending::corrected && past.spent_us <= line.seen_us)
     past.spent_us = 0;
-  // The checkpoint is spent `rerun` after the unit was given up. A quarantined
-  // unit with a short `rerun` keeps it, since its next run is still a retry.
+  // Once `rerun` has passed after the unit was given up, its checkpoint belongs
+  // to an earlier round of work. That does not apply to a quarantined unit with
+  // attempts left and a short `rerun`, whose next run is still a retry.
   if (past.failed_us != 0 && rerun.count() != 0 && x.has_given_up
       && (x.attempts == 0
           || (x.is_quarantined && rerun >= std::chrono::minutes{1})))

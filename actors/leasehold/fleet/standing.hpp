@@ -69,8 +69,9 @@ struct unit_past {
 /// Evaluates a row that was listed with its details and history.
 unit_past past_of(const backend::row& record, std::int64_t now_us);
 
-/// For a single run, which knows no schedule: if a due time has come since the
-/// last attempt, makes it the time that is tried. Returns whether one has come.
+/// For a run outside a pool, which knows no schedule: if a due time has come
+/// since the last attempt, makes it the time that is tried. Returns whether one
+/// has come.
 bool catch_up_due_time(unit_past& past, std::int64_t now_us);
 
 /// The run in the unit's history that has succeeded for this due time, if any.

@@ -144,7 +144,8 @@ std::vector<member_problem> unit_judge::problems(
   auto concerns = [&is_wanted](const std::string& pool) {
     return !is_wanted || (!pool.empty() && is_wanted(pool));
   };
-  // The holders of each problem. All pools of a process publish the same ones.
+  // The holders that have published each problem. A set is needed, because all
+  // pools of a process publish that process's problems.
   std::map<std::tuple<std::string, std::string, std::string>,
            std::set<std::string_view>>
     found;

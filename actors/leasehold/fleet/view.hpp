@@ -129,7 +129,8 @@ bool from_string(std::string_view name, wish_kind& x);
 
 bool from_integer(std::uint8_t raw, wish_kind& x);
 
-/// A grant that is to be handed over.
+/// The grant of one unit that a wish refers to. A handover moves that grant,
+/// and a trigger asks for a run with a higher token than `number`.
 struct transfer {
   std::string from{};
   std::int64_t number = 0;

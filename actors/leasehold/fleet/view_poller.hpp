@@ -16,7 +16,8 @@ class view_poller {
 public:
   struct news {
     const snapshot& got;
-    /// Members were read too, not only wishes.
+    /// The read was a poll, and not just for `check`. A poll includes the
+    /// members, unless the poller's prefix is that of the wishes.
     bool is_poll;
     /// The previous wishes, if the wishes have changed; else null.
     const std::vector<wish>* former;

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An operator's call to give a run up. The call has the unit handed over to
-// itself, and then records the cancellation in the unit's history. So members
-// need to understand only handovers. If the caller dies before it has recorded
-// the cancellation, the run just resumes.
+// An operator's call to give a run up. The call writes a handover that names
+// the operator as the successor, and then records the cancellation in the
+// unit's history. So members need to understand only handovers. If the caller
+// dies before it has recorded the cancellation, the run just resumes.
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/standing.hpp"

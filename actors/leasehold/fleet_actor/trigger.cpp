@@ -227,8 +227,9 @@ private:
         report.note.detail = "it was cancelled by " + printable(run.note.by);
         x.has_ended = true;
       }
-      // Skip marks, and grants that may only be a pool's check of the unit. A
-      // real run for a named time always notes its start.
+      // Skip history entries without a run, and grants that may only be a
+      // pool's check of the unit. A real run for a named time always notes its
+      // start.
       if (is_mark(run.ending)
           || (run.ended_us == 0 && !run.note.standing
               && (call.due_us != 0

@@ -17,10 +17,10 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Times, counted in polls of the fleet. `gather`: how long the first member
-// waits for others. `settle`: how long the members must stay the same before
-// work moves. `takeover`: how long a free unit is left to others. `record`: the
-// bounds of how long a member's record outlives the member.
+// These times are counted in polls of the fleet. `gather`: how long the first
+// member waits for others. `settle`: how long the members must stay the same
+// before work moves. `takeover`: how long a free unit is left to others.
+// `record`: the bounds of the ttl of a member's record.
 constexpr int gather_polls = 3;
 constexpr int settle_polls = 5;
 constexpr int takeover_polls = 10;
@@ -32,8 +32,9 @@ constexpr int most_record_polls = 10;
 constexpr duration greedy_gather = 250ms;
 constexpr std::uint32_t greedy_first_units = 8;
 
-// A unit that has failed here counts against this member's free room for this
-// long. So other members interrupt no work to hand it to a broken machine.
+// For this long, a unit that has failed here lowers `member::room`, the number
+// of further units that this member would take. So other members interrupt no
+// work to hand it to a broken machine.
 constexpr duration failure_memory = 5min;
 
 // A member that keeps failing takes work last. This long after its last
@@ -384,7 +385,8 @@ void agent::on_failure(const backend::listing& got) {
       warn("members and wishes cannot be read", got.code, got.detail);
     set_limit(std::nullopt);
   } else if (!polled_us_) {
-    // Let the slots try, so that they report the outage.
+    // The store has been unreachable since the start. Let slots try their
+    // leases all the same, so that they report the outage.
     set_limit(is_greedy() ? std::nullopt : std::optional{1u});
   } else {
     // The outage hit the other members too, so do not take over their units
@@ -470,9 +472,9 @@ void agent::replan() {
     if (x.state.has_ended() || x.state.stop)
       continue;
     ++self_.units;
-    // A stuck or interrupted unit does not count as held. The other members
-    // scan for free units only if the members' counts show that some are not
-    // held.
+    // A stuck or interrupted unit does not count as held. That lets the other
+    // members see the gap: they scan for free units more often if the members'
+    // counts show that some units are not held.
     auto is_stuck = x.state.is_stuck();
     self_.held
       += x.state.has_grant() && x.state.veto == ec::none && !is_stuck ? 1u : 0u;
@@ -666,8 +668,9 @@ void agent::follow_handovers() {
 void agent::follow_trigger(const std::string& work_id) {
   if (kind_of(work_id) == record_kind::marker)
     return;
-  // An operator may have declared the unit removed, because the roster was too
-  // short to name it. Such a declaration must be taken back.
+  // If this member's roster (its published list of work IDs) is incomplete, an
+  // operator may have declared the unit removed by mistake. Such a declaration
+  // must be taken back.
   if (!is_whole_roster(self_.roster))
     removals_.recheck(work_id);
   if (auto* x = permits_.find(work_id))

@@ -46,10 +46,10 @@ public:
   /// still obeys wishes.
   void stop();
 
-  /// Leaves the fleet, and returns whether that is done or not worth a further
-  /// wait. Unless `is_hurried`, it waits through an outage for history entries
-  /// that are being written. `has_unreleased` means that the wait for some
-  /// release was given up.
+  /// Leaves the fleet. Returns true once that is done, or is not worth a
+  /// further wait. Unless `is_hurried`, the agent waits for history entries
+  /// that are being written, even during an outage. `has_unreleased` means that
+  /// the pool has given up waiting for the release of some lease.
   bool finish(bool is_hurried, bool has_unreleased);
 
   bool has_finished() const {
@@ -82,7 +82,8 @@ public:
 
   // -- its slots --------------------------------------------------------------
 
-  /// Queues a unit for a permit, unless a wish or the planner holds it back.
+  /// Queues a unit for a permit, unless a wish or the planner holds it back, or
+  /// its work ID is that of the first place of the pool's semaphore.
   void admit(unit& x);
 
   /// The due rule to send with an acquire of this unit that begins now.
@@ -176,7 +177,7 @@ private:
   removals removals_;
   std::vector<orders::any> orders_;
   share_plan plan_;
-  /// The digest of the units in `self_.roster`.
+  /// The `member::digest` of the units that `self_.roster` was encoded from.
   std::optional<std::uint64_t> roster_of_;
   /// The store's time at the last poll; absent before the first.
   std::optional<std::int64_t> polled_us_;

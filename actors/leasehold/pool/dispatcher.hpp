@@ -78,8 +78,8 @@ public:
   std::unordered_map<std::string, std::uint32_t> index_of;
 
   /// The number of permits that the pool's share allows; absent = no limit.
-  /// Unlike max_held, it also counts units that have yielded their permit, and
-  /// urgent units may exceed it.
+  /// Unlike max_held, this limit also counts running units that have yielded
+  /// (given their permit back), and urgent units may exceed it.
   std::optional<std::uint32_t> limit;
 
   /// The unit with this work ID; null unless it has a SLOT.

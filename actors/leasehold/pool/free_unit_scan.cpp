@@ -12,8 +12,9 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Scans that find no free unit back off, until the whole fleet reads one row in
-// this interval. The pause between scans is at most half the takeover delay.
+// While the pool has room, scans that find no free unit back off, until all
+// members together read one row in this interval. That pause is at most half
+// the takeover delay, but never shorter than `settings::idle`.
 constexpr duration per_row = 50us;
 
 // The members' counts of held units can hide a free unit, so scan at this
@@ -104,7 +105,9 @@ void free_unit_scan::classify(unit& x, const backend::row* record,
       return;
     }
     free_since = std::max(free_since, expiry);
-    // A member on which a unit keeps failing must not keep it from the others.
+    // If another member has abandoned the unit twice in a row, count the
+    // takeover delay from when this member began to wait. Otherwise that
+    // member's retries would keep the unit from all others.
     auto keeps_failing = record->exit == exit_mode::abandoned
                          && record->previous_exit == exit_mode::abandoned
                          && record->previous_holder_id == record->holder_id

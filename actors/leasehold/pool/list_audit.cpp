@@ -75,8 +75,9 @@ void list_audit::take_own(const backend::row& record, std::int64_t now_us) {
 bool list_audit::is_replaced(const dropped_unit& x) const {
   if (x.holder_id == self_.holder_id || x.list == self_.list)
     return true;
-  // On the same machine, the unit's list is replaced if it had the unit after
-  // this list's last run. That covers a rollback to an earlier list too.
+  // If the unit last ran on this machine, its list counts as replaced if that
+  // list got the unit after the last run under this member's list. That also
+  // covers a rollback to an earlier list.
   if (internal::machine_of(x.holder_id)
       == internal::machine_of(self_.holder_id))
     return x.since_us > known_us_;

@@ -39,8 +39,9 @@ void membership::update(const member& self, const snapshot& got, bool tidies) {
     join(stale.empty() ? "" : stale[random_->next() % stale.size()].work_id());
     return;
   }
-  // The store's clock has gone back, so this record would stay valid long after
-  // a crash. Give it up, and join again.
+  // If the record lasts clearly longer than its ttl, the store's clock has gone
+  // back. The record would then stay valid long after a crash, so give it up
+  // and join again.
   if (left > ttl_ + clock_tolerance)
     return leave();
   // Writing the record renews it, even if it has lapsed. A member whose own

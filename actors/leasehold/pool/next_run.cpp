@@ -12,7 +12,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// With `missed: skip`, a run may begin this late, or half an interval.
+// With `missed: skip`, a run may begin this long after its due time, but at
+// most half an interval after it.
 constexpr duration start_tolerance = 1min;
 // When the store's clock goes back, due times that were passed over become due
 // again, but only within this distance. A clock that is far behind for a moment
@@ -89,9 +90,10 @@ private:
       return false;
     if (auto& last = facts_.past.last; last && facts_.past.failed_us != 0) {
       auto failure = last_note();
-      // Once the next due time has come, failures in a row use up the attempts
-      // too. Otherwise a unit whose backoff outlasts its interval would never
-      // be given up.
+      // Once the next due time has come, give the unit up if it has as many
+      // failures in a row as the policy allows attempts. Attempts are counted
+      // anew for each due time, so a unit whose backoff outlasts its interval
+      // would otherwise never be given up.
       auto policy = rules_.policy;
       if (failure.next_us != 0 && x_.failures >= policy.attempts
           && facts_.now_us - x_.offset.count() >= failure.next_us)
@@ -176,7 +178,8 @@ private:
   }
 
   void start_or_back_off() {
-    // Our clock and the store's round to the microsecond in their own ways.
+    // The extra microsecond allows for our clock and the store's being rounded
+    // differently.
     if (auto until_us = retry_us();
         until_us > facts_.now_us + 1 && !is_forced()) {
       wait(until_us, true);
@@ -225,8 +228,8 @@ private:
 
   bool follow_rerun() {
     has_ended_round_ = x_.has_given_up && x_.attempts == 0;
-    // The schedule was removed after a run for one of its due times had begun.
-    // That run goes on, as if an operator had named its time.
+    // If the schedule was removed after a run for one of its due times had
+    // begun, that run goes on as if an operator had named its time.
     if (x_.owed_us != 0 && x_.tried_us == x_.owed_us && x_.covered_us == 0) {
       x_.is_named = true;
       x_.is_triggered = x_.is_triggered || x_.attempts == 0;
@@ -290,8 +293,8 @@ private:
     }
     auto is_changed = former != 0 ? former != times.id()
                                   : times.latest(x_.owed_us) != x_.owed_us;
-    // The unit was put on the schedule while the store's clock was ahead. Move
-    // its starting point back to the present.
+    // If the unit was put on the schedule while the store's clock was ahead,
+    // move its starting point back to the present.
     if (x_.tried_us == 0 && x_.settled.size() == 1
         && x_.settled[0].first > next_us_)
       x_.settled[0] = {due_us_, due_us_};
@@ -457,8 +460,11 @@ private:
                                      : " instead of " + rfc3339(before)));
   }
 
-  /// Moves the pending due time to a changed schedule. If the new schedule
-  /// would move the coming run into the past, that run keeps its time.
+  /// Moves the pending due time to the next due time of a changed schedule. But
+  /// if a new due time has passed since the unit's last history entry, the unit
+  /// runs for that time, provided that the pool had the unit by then. If it had
+  /// not, the old pending time stays when it is nearer to the passed time than
+  /// to the next.
   bool change(const schedule& times) {
     auto has_passed = due_us_ > facts_.past.seen_us;
     auto time_us = has_passed && was_known() ? due_us_

@@ -43,7 +43,8 @@ struct unit_facts {
   std::uint32_t state = 0;
   /// Since when the pool has had the unit.
   std::int64_t known_us = 0;
-  /// The last due time that the store has refused as done or missed.
+  /// The last due time for which the store has refused an acquire, because that
+  /// time was already done or missed.
   std::int64_t refused_us = 0;
   /// The unit was found due in time, and has only waited for a permit since.
   bool is_queued = false;
@@ -52,8 +53,8 @@ struct unit_facts {
   /// The options of that trigger: see transfer::discards and transfer::due_us.
   bool discards = false;
   std::int64_t named_us = 0;
-  /// The due time for which other units that share the pool's queue have begun
-  /// to run.
+  /// The latest due time for which some unit of the pool has begun to run. It
+  /// is 0 unless the pool has max_held, so that units queue for permits.
   std::int64_t batch_us = 0;
   /// Since when this member has reached the store without an outage.
   std::int64_t reachable_since_us = 0;

@@ -38,10 +38,11 @@ class other_lists {
 public:
   struct news {
     bool has_changed = false;
-    /// A member has recorded removals.
+    /// A member with a different list has recorded removals since the last
+    /// poll.
     bool has_removals = false;
-    /// The lists that are gone because their members have ended, and not
-    /// because those have changed their units.
+    /// The lists that are gone because their members have ended. A list that is
+    /// gone because its members have changed their units is not among them.
     std::vector<other_list> gone = {};
   };
 

@@ -21,7 +21,7 @@ void add_unit_problems(std::vector<member_problem>& to, const view& all,
                        const member& self, const dispatcher& permits);
 
 /// Limits the number of problems and the length of their texts, since every
-/// member reads them each second.
+/// member reads them with each poll.
 void limit_problems(std::vector<member_problem>& all);
 
 } // namespace leasehold::fleet

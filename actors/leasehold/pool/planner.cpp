@@ -13,7 +13,9 @@ namespace {
 
 // Up to so many records are read one by one, and more in pages.
 constexpr std::size_t few_records = 8;
-// The polls of waiting units read at most one row in this interval.
+// The pause between two polls of the waiting units is this long for each row
+// that was read, up to `longest_watch_pause`. It is never shorter than the
+// pool's `poll`.
 constexpr duration per_watched_row = 2ms;
 constexpr duration longest_watch_pause = 30s;
 // If the store's clock seems to go back by less than this, the cause may be a
@@ -23,9 +25,10 @@ constexpr duration least_clock_step = 10s;
 constexpr duration least_report_time = 5s;
 constexpr duration most_report_time = 30s;
 
-/// Whether the quarantine is noted only with the record's current grant, and
-/// not yet in its stored history. A grant to a process that keeps no history
-/// would then lose it. An unused grant from this process saves it.
+/// Whether the quarantine is noted only with the record's latest grant, and not
+/// yet in its stored history. A grant to a process that keeps no history would
+/// then erase it. So this process acquires the lease once without a run, which
+/// moves the note into the history.
 bool has_unsaved_quarantine(const backend::row& record, std::int64_t now_us) {
   auto lines = lines_of(record, now_us);
   return !lines.empty() && lines[0].number == record.number

@@ -20,7 +20,9 @@ class row_finder;
 /// Holds back the units of a pool that are not due, are backing off or are
 /// quarantined. It reads a unit's record to learn when to try the lease. It
 /// reads the record again under the lease, where no other member can interfere.
-/// A unit that has no schedule and whose last run succeeded costs no read.
+/// A unit whose last run succeeded costs no read, unless the pool has a
+/// schedule, runs only on triggers, or takes work last because it keeps
+/// failing.
 class planner {
 public:
   struct settings {
@@ -99,9 +101,10 @@ public:
   duration head_start{0};
 
   /// Executes `ops`, and repeats them during an outage up to the time `until`.
-  /// History marks need this, because they hold a lease without the LEASE actor
-  /// and its retries. With `not_planned`, the repeats begin only after an
-  /// unknown outcome.
+  /// History marks need this, because the planner holds their leases without
+  /// the LEASE actor and its retries. If `until` is `not_planned`, the
+  /// operations are repeated only after an unknown outcome, and for a limited
+  /// time.
   void execute_with_retries(std::vector<backend::operation> ops, moment until,
                             const port::on_outcomes& then);
 
@@ -134,8 +137,8 @@ private:
     /// The `until_us` of the last wait that was reported to the observer.
     std::int64_t told_us = 0;
     std::int64_t refused_us = 0;
-    /// `digest` is that of the checkpoint which the run with the token
-    /// `digest_of` has left.
+    /// The digest of the unit's checkpoint, and the token of the run that has
+    /// left that checkpoint.
     std::uint32_t digest = 0;
     std::int64_t digest_of = 0;
     /// For a store without history: the token of the last run on this member,
@@ -182,9 +185,10 @@ private:
 
   // -- history_marks.cpp ------------------------------------------------------
 
-  /// Finds out with a scratch record whether the store would keep a history
-  /// mark. If the store dropped the mark, its due rule would take the mark's
-  /// grant for an attempt.
+  /// Finds out with a scratch record whether the store keeps history marks. A
+  /// store that drops a mark sees only the grant under which it was written,
+  /// and would count that as an attempt when it decides whether the unit is
+  /// due.
   void probe_history();
   void end_probe();
   void acquire_for_history_marks();

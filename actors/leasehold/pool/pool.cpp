@@ -44,7 +44,9 @@ pool::pool(caf::actor_config& cfg, pool_options options)
   shared_ = share(std::move(each));
   auto* facts = fleet::facts_of(shared_->lease);
   if (auto& x = options.fleet; x.places != 0 && facts != nullptr)
-    // A place must outlast the lease of its unit, which ends the work.
+    // A place of the semaphore gets twice the ttl, so that it outlasts the
+    // lease of its unit. When that lease is lost, the work then ends before
+    // another holder can take the place.
     place_request_ = {.work_id = x.semaphore,
                       .wait = true,
                       .poll = shared_->timing.idle,

@@ -20,12 +20,14 @@ using pool_impl = pool_actor::extend_with<
                      caf::result<void>(slot_asks),
                      // From BACKEND.
                      caf::result<void>(freed),
-                     // To itself: a pause is over.
+                     // To itself: a timer is due, such as the end of a slot's
+                     // pause.
                      caf::result<void>(wake)>>;
 
-/// See pool_actor. Hands out permits (max_held), keeps the pauses of all slots
-/// behind one timer, and counts how slots end. If it is killed before them,
-/// they are stopped as by stop_pool and end by themselves.
+/// The POOL: see pool_actor. It gives its slots the permits to try their leases
+/// (max_held), times all their pauses with one timer, and counts how they end.
+/// If it is killed while slots are running, they are stopped as by stop_pool
+/// and end by themselves.
 class pool : public pool_impl::base {
 public:
   pool(caf::actor_config& cfg, pool_options options);

@@ -17,8 +17,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// How long the other members get to drop a unit too: after a reload of the
-// list, and after a restart.
+// How long this member waits for the others to drop a unit too: after a reload
+// of its list, and after a restart with a changed list.
 constexpr duration longest_reload = 1min;
 constexpr duration longest_deploy = 1h;
 
@@ -104,8 +104,11 @@ void removals::finish() {
   audit_at_ = not_planned;
   gone_.clear();
   queue_.clear();
-  // Units that only members with an older list still have are recorded as
-  // removed now, since those members may be ending at this moment too.
+  // Forget the units whose removal must not be recorded; all others are
+  // recorded now. A unit that this member has dropped itself (`x.list == 0`) is
+  // recorded even if members with an older version of the list still have it,
+  // since they may be ending too. A unit that the audit has found is recorded
+  // only if no member can have it.
   std::erase_if(dropped_, [this](auto& entry) {
     auto& x = entry.second;
     return is_list_in_doubt || x.claimed == claim::foreign
@@ -145,8 +148,11 @@ void removals::note_losses(const std::vector<other_list>& gone) {
   for (const auto& other : gone)
     std::erase_if(dropped_, [&](auto& entry) {
       auto& x = entry.second;
-      // If a restart has changed the list, only an orderly exit of the former
-      // members shows a deploy. Otherwise their units are lost, not removed.
+      // The unit counts as lost, and no removal is recorded, unless this
+      // member's list has replaced that of the vanished members. For a unit
+      // that the audit has found, only their orderly exit shows such a deploy.
+      // Members that last wrote their records before this one started count as
+      // replaced in any case.
       auto is_replaced
         = (is_former_list(other, x) && (x.list == 0 || other.has_left_in_order))
           || other.updated_us < how_.self.started_us;
@@ -168,8 +174,9 @@ void removals::queue_unclaimed(bool have_lists_changed) {
       pos = dropped_.erase(pos);
       continue;
     }
-    // The wait for a possible claim is limited. A member that does list the
-    // unit takes the recorded removal back.
+    // If this member has dropped the unit itself, it waits only for
+    // `longest_reload` for members that merely may list the unit. A member that
+    // does list the unit takes the recorded removal back.
     auto has_waited
       = x.list == 0 && x.claimed == claim::possible && age > longest_reload;
     if ((x.claimed == claim::none || has_waited) && now >= x.read_at
@@ -190,9 +197,9 @@ void removals::plan_audit(const view& all) {
     if (x.pool != self.pool || x.digest != self.digest || x.list == 0
         || x.started_us >= self.started_us)
       continue;
-    // Adopt the list ID of an older member with the same units, since reloads
-    // may have changed the units behind that ID. One member's audit serves all
-    // of them.
+    // Adopt the list ID of an older member with the same units. After reloads,
+    // that ID differs from the one computed here. That member's audit serves
+    // this one too, unless it is stopping or has this member's holder ID.
     list_ = x.list;
     is_needed = is_needed && (x.stopping || x.holder_id == self.holder_id);
   }

@@ -67,8 +67,8 @@ private:
   /// later value takes precedence over an earlier one.
   enum class claim : std::uint8_t {
     none,
-    /// They may list it: they have an older version of this list, and their
-    /// roster is too short to name all units.
+    /// They may list it: their roster is too short to name all units, and their
+    /// list is an older version of this one, or the one that had the unit.
     possible,
     /// They list it in an older version of this list, so they are likely to
     /// drop it too.
@@ -96,8 +96,9 @@ private:
 
   bool is_former_list(const other_list& other, const dropped& x) const;
 
-  /// Records no removal for the units that these vanished members still listed,
-  /// since those units are lost and not removed.
+  /// Takes the units that these vanished members may still have listed out of
+  /// `dropped_`, since such units are lost and not removed. It makes an
+  /// exception for members whose list this member's list has replaced.
   void note_losses(const std::vector<other_list>& gone);
 
   void queue_unclaimed(bool have_lists_changed);

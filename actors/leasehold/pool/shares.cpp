@@ -10,10 +10,12 @@ namespace leasehold::fleet {
 
 namespace {
 
-// Members that start together leave each other room for this long.
+// For this long after its start, a member counts as having no units, so that
+// greedy members which start together leave each other some.
 constexpr duration startup_grace = std::chrono::seconds{2};
 
-// A round moves half of the surplus, but at least this many units.
+// One round of handovers moves half of the surplus or this many units,
+// whichever is more, as far as the surplus and the receivers' room allow.
 constexpr std::uint32_t least_batch = 4;
 
 std::size_t position(const member_list& members, const member& self) {
@@ -27,8 +29,9 @@ greedy_limit(member_list members, const member& self, std::int64_t now_us) {
     return (x->held == 0 && x->room > 0)
            || now_us - x->started_us < startup_grace.count();
   };
-  // Members without units split the units that become free, even if their
-  // holder has died and still counts as a member.
+  // Divide only among the members that list the same units. If this member
+  // holds none, also leave out the members that do hold some: one of them may
+  // have died, and its units then go to the members that have none.
   std::erase_if(members, [&](const member* x) {
     return x != &self
            && (x->digest != self.digest || (self.held == 0 && !has_none(x)));
@@ -70,7 +73,8 @@ std::uint32_t surplus_of(const member& self, const member_list& members,
 } // namespace
 
 std::vector<portion> divide(std::uint32_t units, const member_list& members) {
-  // Units that have yielded do not count toward max_held.
+  // A member may hold more than its max_held, because units that have yielded
+  // (given their permit back) do not count toward that limit.
   auto cap = [&](std::size_t i) -> std::uint64_t {
     auto& x = *members[i];
     return x.max_held == 0 ? units : std::max(x.max_held, x.held);

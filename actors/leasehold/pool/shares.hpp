@@ -46,9 +46,10 @@ struct share_plan {
   std::uint64_t epoch = 0;
 };
 
-/// Computes the share of `self`, which replaces its own record in `all`.
-/// Surplus units go only to members that have updated their records since
-/// `gave_us`, the time of this member's last handover.
+/// Computes the share of the member `self`. It uses `self` in place of that
+/// member's entry in `all`, which may be older. Surplus units go only to
+/// members that have updated their records since `gave_us`, the time of this
+/// member's last handover.
 share_plan plan_share(const view& all, const member& self, share_mode mode,
                       std::int64_t gave_us);
 

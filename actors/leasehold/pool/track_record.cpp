@@ -78,8 +78,9 @@ void track_record::review_peers(const view& all, const member& self,
       equal_peers_.erase(x.holder_id);
     } else if (x.digest == self.digest
                || (!x.roster.empty() && !is_whole_roster(x.roster))) {
-      // A record that was last written before this member started may be that
-      // of its own previous process, so it expires at the next review.
+      // A record that was last written before this member started may belong to
+      // this member's previous process. So its entry is dropped at the next
+      // review.
       equal_peers_[x.holder_id]
         = {x.updated_us >= self.started_us ? duration{0} : longest_restart,
            x.is_succeeding};
@@ -115,8 +116,8 @@ void track_record::review(const view& all, const member& self, moment now) {
     = !equal_peers_.empty() || std::ranges::any_of(all.members, [&](auto& x) {
         return x.holder_id != self.holder_id && are_peers(x, self);
       });
-  // Units that have failed only here count too, since the other members may be
-  // too busy to prove in time that those units can succeed.
+  // If enough units have failed only here, they count too, since the other
+  // members may be too busy to prove in time that those units can succeed.
   auto failed = is_succeeding() ? 0 : failed_only_here();
   auto count = static_cast<std::uint32_t>(
     streak_.succeeded_elsewhere

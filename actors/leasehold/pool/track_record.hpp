@@ -22,8 +22,9 @@ public:
     streak_ = {};
   }
 
-  /// Call it for a run that is still going on. One that has lasted far longer
-  /// than the failed runs counts as a success.
+  /// Call it for a run that is still going on. The run counts as a success if
+  /// it began after the last failure, and has lasted far longer than the failed
+  /// runs.
   void on_running(moment began, moment now);
 
   /// See member::is_succeeding.
@@ -101,7 +102,8 @@ private:
   /// more units than their roster can name.
   std::map<std::string, equal_peer, std::less<>> equal_peers_;
   moment reviewed_at_{0};
-  /// The work IDs of the remaining healthy members, by `member::digest`.
+  /// The units of the healthy members that are not in `equal_peers_`, by
+  /// `member::digest`.
   std::map<std::uint64_t, std::set<std::string>> rosters_;
 };
 
