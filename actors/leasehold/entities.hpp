@@ -37,19 +37,20 @@ struct entity_options {
   /// The name of the type: at most 200 bytes, without `:` and `#`.
   std::string type{};
 
-  /// Gives the store, the holder and the way to other processes: see
-  /// lease_options::peers.
+  /// The LEASE that supplies the store, the holder ID and the connections to
+  /// other processes: see lease_options::peers.
   lease_actor lease{};
 
   /// Starts an entity; `job.found.state` is what it stored last. Leave it out
   /// in a process that only sends.
   worker_factory make{};
 
-  /// The number of shards, up to max_shards. Equal in all processes.
+  /// The number of shards, up to max_shards. It must be the same in all
+  /// processes.
   std::uint32_t shards = 64;
 
   /// Each request is answered within this time. An entity that takes this long
-  /// for one is ended.
+  /// for one request is ended.
   duration timeout = default_entity_timeout;
 
   /// An entity ends after this time without a request.
@@ -82,13 +83,15 @@ struct entity_options {
   bool reads_alarms = false;
 };
 
-/// Spawns the REGION of a type, and starts to take shards if there is a `make`.
+/// Spawns the REGION of a type: the actor through which this process reaches
+/// and runs its entities. It competes for shards if `options.make` is set.
 /// Fails with config_invalid.
 spawned<region_actor> spawn_entities(caf::actor_system& sys,
                                      entity_options options);
 
 /// The rest of a `main`: waits until one of `regions` ends, or for TERM, INT or
-/// QUIT, and stops them all. A second signal does not wait for requests.
+/// QUIT, and stops them all. After a second signal, the stop does not wait for
+/// open requests.
 ///
 /// Returns 0 after a single signal or a stop. Otherwise it returns 1, and
 /// writes any error to standard error.
@@ -124,7 +127,8 @@ caf::actor store_then_receiver(caf::local_actor* self, const assignment& job,
 
 void mark_deleted(const assignment& job);
 
-/// Converts without an overflow, since `max()` often stands for "never".
+/// Converts `x` to a `duration`, and clamps it instead of overflowing, since
+/// `max()` often stands for "never".
 template <class Rep, class Period>
 duration saturated(std::chrono::duration<Rep, Period> x) {
   auto seconds = std::chrono::duration<double>{x}.count();
@@ -142,9 +146,9 @@ concept response_promise = requires(T x) {
 
 } // namespace detail
 
-/// A handle to the entity `id`, valid wherever and whenever that runs. It is
-/// cheap to make, and keeps the REGION alive. Send other processes the ID, not
-/// the handle.
+/// A handle to the entity `id`, valid wherever and whenever the entity runs. It
+/// is cheap to make, and keeps the REGION alive. Send other processes the ID,
+/// not the handle.
 ///
 /// Requests to the handle are answered within `timeout`; zero means the timeout
 /// of the REGION. If an entity sends one, it is answered before that entity's

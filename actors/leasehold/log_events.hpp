@@ -11,7 +11,8 @@ namespace leasehold {
 
 /// The options of log_events.
 struct event_log_options {
-  /// Also log what goes well: the start and end of each run, and shares.
+  /// Also log what goes well: the start and end of each run, and a pool's share
+  /// of the units.
   bool verbose = false;
 
   /// Gets one line at a time, without its newline. Must return quickly and must

@@ -50,9 +50,10 @@ inline spawned<lease_actor> open_planned(caf::actor_system& sys,
 
 } // namespace internal
 
-/// Checks the store and spawns a BACKEND on it, or a ROUTER for a server.
-/// Without a `schema` policy it creates a missing SQLite table, but only checks
-/// that of a server. Errors: config_invalid, and what the check failed with.
+/// Checks the store and spawns a BACKEND on it. For a database server, it
+/// spawns a ROUTER in front of several BACKENDs. Without a `schema` policy it
+/// creates a missing SQLite table, but only checks that of a server. Errors:
+/// config_invalid, and what the check failed with.
 inline spawned<backend_actor>
 open_backend(caf::actor_system& sys, const backend::store_source& source,
              std::optional<backend::schema_policy> schema = {}) {

@@ -23,8 +23,9 @@ public:
   virtual caf::expected<std::string>
   contact(const std::string& wanted) const = 0;
 
-  /// Returns at once. Calls `then` once, on any thread, with the directory of
-  /// the process that published `contact`.
+  /// Returns at once. Calls `then` once, on any thread, with the directory
+  /// actor (see `make_directory`) of the process that published `contact`, or
+  /// with an error.
   virtual void connect(const std::string& contact, on_connect then) = 0;
 
 protected:

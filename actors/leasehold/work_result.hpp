@@ -30,7 +30,8 @@ struct work_result {
   /// Why the work ended early, if its SLOT did not ask it to.
   release_reason reason = release_reason::none;
 
-  /// For the history. The slot adds `detail`, and when the unit is due again.
+  /// The note about this run for the unit's history. The SLOT adds `detail` to
+  /// it, and the time at which the unit is due again.
   run_note note = {};
 
   /// The exit to record in place of the one that follows from `code`. It states
@@ -74,7 +75,8 @@ namespace work_results {
 /// The run is complete. Absent state keeps the last checkpoint.
 work_result succeeded(std::optional<std::string> state = std::nullopt);
 
-/// As `succeeded`, even if the work was asked to stop: it is not run again.
+/// Like `succeeded`, but the run counts as a success even if the work was asked
+/// to stop, so it is not repeated for that reason.
 work_result completed(std::optional<std::string> state = std::nullopt);
 
 /// The work ID is done for good. A later holder finds exit_mode::retired.

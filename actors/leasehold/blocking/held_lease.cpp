@@ -314,8 +314,8 @@ result<held_lease> client::acquire(std::string_view work_id,
   request.ticket = owner->new_ticket();
   auto ticket = request.ticket;
   caf_scope scope;
-  // No timeout: a LEASE answers each call, also when it ends, and one that
-  // waits for a lease may wait for days.
+  // No timeout: a LEASE answers each call, even when the LEASE ends, and a call
+  // that waits for a lease may wait for days.
   auto answer = owner->begin_call<grant>(std::move(request));
   // Register the callback after the request, or a stop might find nothing to
   // cancel.

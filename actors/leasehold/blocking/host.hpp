@@ -72,7 +72,7 @@ public:
   /// child.
   static void destroy(host* whom);
 
-  /// The host whose scheduler this thread is, or null.
+  /// The host whose scheduler runs on the calling thread, or null.
   static const host* running() noexcept;
 
   /// Begins the shutdown: held leases are left to lapse, and all calls are

@@ -23,7 +23,7 @@ using open_call_ptr = std::shared_ptr<open_call>;
 /// go on.
 class open_call {
 public:
-  /// Only the answer to a read has a content.
+  /// The `prior` is empty unless the call is a read.
   using answer = result<prior>;
 
   static constexpr duration step = std::chrono::milliseconds{20};

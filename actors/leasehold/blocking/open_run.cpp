@@ -298,8 +298,8 @@ open_call_ptr open_run::finish(work_result outcome) {
     // Work that has stopped by its own choice has not failed.
     if (outcome.code == ec::cancelled)
       x.signals->control->request_stop(release_reason::stop);
-    // Drop the declared exit of overdue work, or the SLOT would accept it as a
-    // success.
+    // Drop the exit mode that the work declares after its time limit, or the
+    // SLOT would accept the run as a success.
     if (is_overdue())
       outcome.exit = exit_mode::none;
     std::lock_guard guard{x.order};

@@ -12,7 +12,8 @@
 namespace leasehold::blocking {
 
 /// A run whose work is whatever the caller does between `begin` and `finish`.
-/// With `wait` it also waits out outages. Thread-safe.
+/// With `options.wait`, the wait for the lease goes on through outages.
+/// Thread-safe.
 class open_run {
 public:
   /// Is told of each pause and outage through which the run keeps waiting.
@@ -24,7 +25,8 @@ public:
   open_run(client& leases, std::string_view work_id, const run_options& options,
            wait_observer on_wait = {});
 
-  /// Withdraws the request. A grant without `finish` goes back as unused.
+  /// Withdraws the request for the lease. If the lease was granted and `finish`
+  /// was not called, it is released as unused.
   ~open_run();
 
   /// Triggered once `begin` would not block. Callbacks on this token and the
@@ -62,9 +64,9 @@ public:
   open_call_ptr renew();
   open_call_ptr checkpoint(std::string state);
 
-  /// Ends the wait, or releases as `outcome` says, after the checkpoints that
-  /// have begun. Fails if the lease was lost, or its release is not recorded.
-  /// Call it once.
+  /// Ends the wait for the lease if it has not been granted. Otherwise releases
+  /// it as `outcome` says, after the checkpoints that have begun. The call
+  /// fails if the lease was lost, or its release is not recorded. Call it once.
   open_call_ptr finish(work_result outcome);
 
 private:

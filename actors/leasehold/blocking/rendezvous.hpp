@@ -19,7 +19,7 @@ namespace leasehold::blocking {
 class rendezvous : public std::enable_shared_from_this<rendezvous> {
 public:
   /// Spawns the RUNNER, which the caller must end. `on_start` runs in the SLOT,
-  /// before the job is offered. `options.stop` is left to the caller.
+  /// before the job is offered. The caller must act on `options.stop` itself.
   runner_actor start(host& owner, std::string_view work_id,
                      const run_options& options, run_policy policy = {},
                      std::function<void(const assignment&)> on_start = {},
@@ -78,7 +78,8 @@ struct run_stopper {
 /// The result that preserves the previous exit mode of an unused lease.
 work_result unused_result(const prior& found);
 
-/// Describes only the loss; the work may have reported another error.
+/// The loss of the lease in `got` as a failure. The work may have reported
+/// another error, which is ignored here.
 failure loss_of(const run_report& got);
 
 result<run_outcome> to_result(run_report got);

@@ -18,7 +18,7 @@ struct failure {
   /// `none` if nothing failed.
   ec code = ec::none;
 
-  /// A second code that says more, or `none`: lease_expired beside
+  /// A second code that says more, or `none`. Examples are lease_expired beside
   /// lease_window_exhausted, schema_missing beside store_failed.
   ec also = ec::none;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The actor that CAF would spawn for a function, as a class that a gate can
-// stand before.
+// The actor that CAF would spawn for a function, as a class from which `gated`
+// (see gate.hpp) can derive.
 #pragma once
 
 #include "leasehold/compat/messaging.hpp"

@@ -76,7 +76,7 @@ public:
     return has_dropped_mail_.load();
   }
 
-  /// Whether a handler is running.
+  /// Whether the worker's constructor or one of its handlers is running.
   bool is_busy() const noexcept {
     return busy_->load(std::memory_order_relaxed);
   }
@@ -118,8 +118,8 @@ public:
     return last_tracked_.load(std::memory_order_acquire);
   }
 
-  /// Records that another actor will answer this request, even if the worker
-  /// ends first.
+  /// Records that another actor will answer `request`, even if the worker ends
+  /// first. Does nothing unless the request has the bit `tracked`.
   void promise(caf::message_id request) noexcept {
     if (auto id = request.integer_value(); (id & tracked) != 0)
       last_promised_.store(id & caf::message_id::request_id_mask,

@@ -29,8 +29,8 @@ inline std::uint64_t answered_request(caf::message_id id) {
 }
 
 /// Enqueues a message, unless `to` is null. If `from` is the context of the
-/// calling actor, the receiver runs on the same thread, so that no other thread
-/// has to wake up.
+/// calling actor, CAF can schedule the receiver on the same thread, so that no
+/// other thread has to wake up.
 inline void deliver(const caf::strong_actor_ptr& to, envelope what,
                     executor* from = nullptr) {
   if (!to)

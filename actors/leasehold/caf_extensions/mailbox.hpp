@@ -22,7 +22,8 @@ caf::mailbox_element_ptr anonymous_mail(T what,
 #endif
 }
 
-/// Sends a kill ahead of the mailbox, unless the actor is gone.
+/// Sends a kill message that overtakes the messages in the actor's mailbox,
+/// unless the actor is gone.
 inline void kill_urgently(const caf::actor_addr& whom) {
   if (auto alive = caf::actor_cast<caf::strong_actor_ptr>(whom))
     alive->enqueue(anonymous_mail(caf::exit_msg{{}, caf::exit_reason::kill},
@@ -30,7 +31,8 @@ inline void kill_urgently(const caf::actor_addr& whom) {
                    nullptr);
 }
 
-/// False for an actor that only stands for another, such as an inbox.
+/// Whether `whom` is a local actor with a mailbox. False for a proxy, such as
+/// an `inbox` or the handle of a remote actor.
 inline bool has_mailbox(const caf::actor& whom) {
   return internal::object_of<caf::local_actor>(whom) != nullptr;
 }

@@ -99,8 +99,9 @@ public:
   }
 #endif
 
-  /// Whether `whom` has more than one monitor or attached function, dead or
-  /// alive. True for an actor of another class, whose monitors are unknown.
+  /// Whether `whom` has more than one monitor or attached function. Monitors
+  /// that have ended count too. True for an actor of another class, whose
+  /// monitors are unknown.
   template <class Handle>
   static bool has_many_monitors(const Handle& whom) {
     auto* x = dynamic_cast<passive_actor*>(

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Passes users' messages of any type on, for actors whose own are typed.
+// Lets typed actors forward users' messages, which may have any type.
 #pragma once
 
 #include "leasehold/caf_extensions/callbacks.hpp"
@@ -116,7 +116,7 @@ public:
     return gate.last_tracked() == number_of(key);
   }
 
-  /// Whether store_then has taken this request over.
+  /// Whether the worker has left the answer to this request to `store_then`.
   static bool is_promised(const detail::gate& gate, relay_key key) {
     return gate.last_promised() == number_of(key);
   }

@@ -54,9 +54,10 @@ public:
 
     ~turn();
 
-    /// Call it before waiting for the reply. Runs actors until they are idle,
-    /// or until the reply has arrived and `more` further messages are handled.
-    /// Other threads do the rest.
+    /// Runs the collected actors until they are idle, or until `self` has a
+    /// reply and `more` further messages are handled. Actors that still have
+    /// messages then go to other threads. Call it after sending a request, and
+    /// before waiting for the reply.
     void run(int more = 0);
 
   private:

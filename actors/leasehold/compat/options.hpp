@@ -18,8 +18,8 @@ caf::config_option text_option(const std::string& group,
                                const std::string& name,
                                const std::string& about);
 
-/// The options that are set in a group, each with its value as text. The value
-/// is absent for a list or a dictionary.
+/// The options that are set in the section `group` of the configuration, each
+/// with its value as text. The value is absent for a list or a dictionary.
 std::map<std::string, std::optional<std::string>>
 texts_in(const caf::actor_system_config& cfg, const std::string& group);
 

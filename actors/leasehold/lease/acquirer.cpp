@@ -22,10 +22,12 @@ constexpr duration default_poll = 2s;
 // grant. Then the LEASE gives the grant back.
 constexpr duration caller_retry_time = 2s;
 
-// Polls at an expiry are rounded up to this, so that they share a statement.
+// The time of a poll for an expiring lease is rounded up to a multiple of this,
+// so that such polls share one statement of the store.
 constexpr caf::actor_clock::duration_type expiry_granularity = 4ms;
 
-// How long a process may pass a lease on within itself while others wait.
+// How long a process may pass a lease directly from one of its callers to the
+// next, before other processes get a chance.
 constexpr caf::actor_clock::duration_type local_turn = 10ms;
 
 std::string describe_holder(const std::string& work_id,
@@ -159,8 +161,8 @@ void acquirer::submit(std::uint64_t id, const std::string& work_id,
   op.due = attempted.due;
   if (attempted.skips_retired)
     op.exit = exit_mode::retired;
-  // On an acquire, `repeat` lets the store leave out a large state. Only the
-  // first acquire in flight gets its state at once, which bounds the bytes in
+  // On an acquire, `repeat` lets the store leave a large state out of its
+  // reply. It is set if another acquire is in flight, which bounds the bytes in
   // transit.
   op.repeat = in_flight_++ > 0;
   auto conclude = [this, id, attempted, resolves_doubt](
@@ -383,7 +385,8 @@ void acquirer::refuse(std::uint64_t id, caf::error why) {
   auto call = take(id);
   states_.conclude(call.fetch);
   call.promise.deliver(std::move(why));
-  // Pass the notification on to the next waiter.
+  // This call will not use the news that the lease is free, so let the next
+  // waiter try.
   if (call.freed_meanwhile)
     on_free(call.request.work_id);
 }
@@ -436,8 +439,9 @@ void acquirer::on_free(const std::string& work_id) {
 }
 
 void acquirer::on_notification(const freed& what) {
-  // Only a notification from the store shows that other processes get them too.
-  // A POOL sends the same message, but only within this process.
+  // Only a notification from the store shows that other processes are notified
+  // of releases too. A POOL sends the same message, but only within this
+  // process.
   if (auto from = self_->current_sender(); !from || from == outbox_.store())
     store_notifies_ = true;
   for (auto& work_id : what.work_ids)
@@ -485,8 +489,9 @@ acquirer::time_point acquirer::next_poll_time(const acquire_request& request,
     auto past = expiry.time_since_epoch() % expiry_granularity;
     return expiry + (expiry_granularity - past);
   }
-  // Join the latest shared poll in range, so that groups stay together and
-  // gradually merge.
+  // Use the latest time at which other waiters poll already, if one is within
+  // `spread` of `poll`. Waiters that poll together then stay together, and ever
+  // more of them share a store request.
   auto spread = std::min(request.spread, max_duration);
   shared_polls_.erase(shared_polls_.begin(), shared_polls_.lower_bound(now));
   auto pos = shared_polls_.lower_bound(poll + spread);

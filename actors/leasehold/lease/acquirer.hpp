@@ -61,7 +61,7 @@ public:
   /// in doubt is being given back, or is no longer worth waiting for.
   void after_attempts(std::function<void()> then);
 
-  /// The number of operations that are remembered for a retry.
+  /// The number of unanswered attempts whose request ID is kept for a retry.
   std::size_t unresolved() const;
 
   /// Forgets the unanswered attempts whose grant, if there was one, has lapsed.
@@ -91,8 +91,8 @@ private:
     /// The caller has cancelled. It still gets the grant if the attempt in
     /// flight succeeds and includes the state.
     bool cancelled = false;
-    /// The attempt shares a request with the release, so no other process
-    /// competes.
+    /// The attempt goes to the store together with this process's release of
+    /// the same lease; see `hand_off`.
     bool local_handoff = false;
     /// Why the attempt leaves out the request's optional due rule, or `none`.
     ec due_ignored = ec::none;
@@ -106,7 +106,8 @@ private:
     time_point turn_began = time_point::min();
   };
 
-  /// The request ID of an attempt, and when its possible grant lapses.
+  /// An attempt that the store has not answered. `request` is its request ID,
+  /// and `until` is when its grant, if there was one, lapses.
   struct unanswered {
     std::int64_t request = 0;
     time_point until{};

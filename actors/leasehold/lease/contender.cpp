@@ -234,11 +234,13 @@ private:
   token waiter_token_;
   fleet::moment renew_at_ = fleet::long_ago;
   fleet::moment deadline_ = fleet::not_planned;
-  /// How many notifications of releases to ignore before the next list. It is
-  /// positive for a waiter far back in the queue.
+  /// How many notifications of releases to ignore before the semaphore's
+  /// records are listed again. It is positive for a waiter far back in the
+  /// queue.
   std::ptrdiff_t releases_to_skip_ = 0;
   bool is_busy_ = false;
-  /// Something has happened since the list in flight was asked for.
+  /// An event came while a request was in flight, so the semaphore's records
+  /// must be listed again.
   bool is_list_stale_ = false;
   bool is_cancelled_ = false;
   bool store_notifies_ = false;

@@ -188,7 +188,8 @@ private:
   /// Handles a loss: marks the window as lost, and has RENEWAL end the HOLD.
   void lose(held& x, ec cause, ec also, const std::string& detail);
 
-  /// Applies what an answer says about the lease, then answers the caller.
+  /// Extends the lease's window or handles its loss, as the store's answer
+  /// `got` says, and then answers the caller. Does nothing if a retry follows.
   void settle(const token& tok, std::string_view operation,
               const backend::outcome& got, const attempt& how,
               const promise_ptr& promise);

@@ -228,8 +228,8 @@ void outbox::send(std::vector<backend::operation> ops,
     tickets.at(id) = lanes_.at(id).flow.begin(all.at(id));
   send_time sent;
   sent.actor = self_->clock().now();
-  // Read this clock last, but before sending: a window counts from a time
-  // before its request leaves.
+  // Read the window's clock just before sending. A window must count from a
+  // time before its request has left, and should be as long as possible.
   sent.window = clock_->now();
   requests_.send(
     self_, lease_impl{self_}, std::move(ops),

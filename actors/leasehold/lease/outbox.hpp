@@ -33,8 +33,9 @@ struct send_time {
 
 /// Collects the store operations of a LEASE. All that the LEASE submits during
 /// one pass over its mailbox go to the store as one request for each session,
-/// so that no session's answers wait for another's. Calls with a token leave as
-/// soon as they fill a statement, so that the store works while more arrive.
+/// so that no session's answers wait for another's. Calls with a token are sent
+/// as soon as there are `statement_rows` of them, so that the store works while
+/// more arrive.
 ///
 /// Operations beyond the flow_limit queue here, for as long as the store
 /// answers. Calls with a token may overtake acquires, and the large states of
@@ -82,7 +83,7 @@ public:
     return !lanes_[states].queue.empty();
   }
 
-  /// An outcome as observers see it.
+  /// Converts an outcome to the form that observers get.
   result_info info_of(const backend::outcome& got, const send_time& sent) const;
 
 private:
@@ -112,7 +113,9 @@ private:
 
   void enqueue_operation(backend::operation op, on_outcome then);
 
-  /// The lane whose first operation may join a request, or `lane_count`.
+  /// The lane whose first operation may join the request that is being built,
+  /// or `lane_count` if there is none. The request has the load `taken` so far,
+  /// with `token_calls` for its calls with a token.
   lane_id next_lane(const loads& taken, std::size_t token_calls) const;
 
   /// Sends the next batch of queued operations. Returns false if none may be

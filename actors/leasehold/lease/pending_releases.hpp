@@ -93,8 +93,8 @@ private:
 
   void review_in(duration pause);
 
-  /// Logs which releases are being waited for, unless `example` has been
-  /// announced already.
+  /// Tells `on_release_wait`, or else the log, which releases are being waited
+  /// for, unless `example` has been announced already.
   void announce(const lease_window_ptr& example);
 
   lease_impl::base* self_;

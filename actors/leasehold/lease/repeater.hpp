@@ -13,10 +13,10 @@ namespace leasehold::internal {
 /// survives any outage that its lease survives. It sends a call again,
 /// unchanged, for as long as the window lasts.
 ///
-/// All calls share one timer. Each round retries only a few, and the first
-/// answer from the store triggers the rest. A large state may have to wait for
-/// its turn after the renewals of its run have ended, so the repeater renews
-/// its lease meanwhile.
+/// All calls share one timer. Each time that it fires (a "round"), only a few
+/// calls are retried, and the first answer from the store triggers the rest. A
+/// large state may have to wait for its turn after the renewals of its run have
+/// ended, so the repeater renews its lease meanwhile.
 class repeater {
 public:
   struct attempt {
@@ -120,8 +120,8 @@ private:
   /// The releases and forgets that have failed, by work ID.
   std::unordered_map<std::string, serial> failed_ends_;
   serial last_serial_ = 0;
-  /// The ID at which the next round begins, so that rounds take the paused
-  /// calls in turn.
+  /// The ID of the call with which the next round of retries begins, so that
+  /// all paused calls get their turn.
   serial next_turn_ = 0;
   bool has_backlog_ = false;
   int rounds_ = 0;

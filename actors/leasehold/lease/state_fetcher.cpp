@@ -37,8 +37,9 @@ void state_fetcher::conclude(serial id) {
 }
 
 void state_fetcher::send_reads() {
-  // Waiting checkpoints have priority. But one read may always be in flight,
-  // because the leases that wait here are held as well.
+  // Large checkpoints that wait in the outbox have priority. But one read may
+  // always be in flight, because the leases whose states wait here are already
+  // granted, and must not wait for ever.
   while (!unread_.empty()
          && (flow_.is_idle() || !outbox_.has_waiting_states())) {
     auto id = *unread_.begin();
@@ -71,7 +72,8 @@ void state_fetcher::on_read(serial id, backend::outcome& read) {
   } else if (!std::exchange(x.has_failed, true)) {
     unread_.insert(id);
   } else {
-    // This read has failed twice, so the cause is an outage and not the load.
+    // This read has failed twice, so assume an outage and not an overload, and
+    // fail all waiting fetches.
     fail_all(read);
   }
 }

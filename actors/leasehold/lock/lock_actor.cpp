@@ -335,8 +335,9 @@ private:
   lock_view_ptr view_;
   std::uint64_t times_taken_ = 0;
 
-  /// The number of the release in flight, and its deadline. store_requests
-  /// explains why a timeout of CAF's is not used.
+  /// The serial number of the latest release, which is the key of its timeout
+  /// in `deadlines_`. store_requests explains why a timeout of CAF's is not
+  /// used.
   std::uint64_t release_ = 0;
   alarms<std::uint64_t> deadlines_;
   /// Shared with the LEASE, which goes on with a release after its deadline.

@@ -212,8 +212,9 @@ bool client::exchange(deadline end) {
   // The longer the timeout of a call, the longer a node may be silent.
   auto max_silence = std::clamp<duration>(
     nodes_->options.timeout, 3 * heartbeat_interval, longest_silence);
-  // Only the listener for notifications has `stop_`. It waits longer, because
-  // notifications are not worth a new handshake with an overloaded node.
+  // Only the client that listens for notifications has `stop_`. If there is no
+  // other address to try, it waits longer, because notifications are not worth
+  // a new handshake with an overloaded node.
   if (stop_ >= 0 && has_one_address())
     max_silence = longest_silence;
   auto now = limit_clock::now();

@@ -65,12 +65,14 @@ public:
   /// session has had to change to another node.
   std::size_t choose();
 
-  /// Notes that this node and its database work.
+  /// Notes that the connected node and its database work, so that all sessions
+  /// prefer this node.
   void recommend();
 
-  /// Connects to the next address of endpoint `which`, and returns the end of
-  /// that address's share of the time. If the handshake takes a third of the
-  /// timeout, it restores the previous link if it can.
+  /// Connects to the next address of endpoint `which`, and returns the deadline
+  /// for that address: the time until `end` is divided among the untried
+  /// addresses. If the handshake takes a third of the timeout, it restores the
+  /// previous link if it can.
   deadline connect(std::size_t which, deadline end);
 
   /// Leaves the connection, and makes all sessions prefer the next node.
@@ -86,7 +88,8 @@ public:
     return limit_clock::now() - since_;
   }
 
-  /// Whether it is time for a connection to a random node.
+  /// Whether the connection is old enough to be replaced by one to a random
+  /// node; see connect_options::spread.
   bool should_spread() const {
     return link_ && nodes_->options.spread > duration::zero()
            && age() >= lifetime_;
@@ -129,7 +132,7 @@ private:
     std::size_t index = 0;
     dialer addresses{};
     bool owes_answer = false;
-    /// The client has left this link because the node sent no heartbeats.
+    /// The node's heartbeats were overdue when the client left this link.
     bool was_silent = false;
   };
 
@@ -147,7 +150,8 @@ private:
 
   void reset_link_state();
 
-  /// One round of I/O. Returns false when the time is up.
+  /// Sends what is queued, waits for the socket, and reads from it once.
+  /// Returns false at `end`, or when `stop_` is readable.
   bool exchange(deadline end);
 
   std::shared_ptr<node_list> nodes_;

@@ -22,8 +22,9 @@ public:
     return name_;
   }
 
-  /// Connects to the next address that accepts, and shortens `end` to that
-  /// address's share of the time. Resolves the name first unless `has_more`.
+  /// Connects to the next address that accepts, and shortens `end` to the
+  /// deadline for that address: the time is divided among the untried
+  /// addresses. Resolves the name first unless `has_more`.
   descriptor dial(deadline& end, int stop);
 
   bool has_more() const noexcept {

@@ -16,8 +16,8 @@ namespace leasehold::network {
 
 namespace {
 
-/// A member's record must be small, because every pool of every group reads it
-/// once a second.
+/// A member's record must be small, because every pool of the store reads it
+/// once a second, also those behind other nodes.
 constexpr std::size_t max_member_bytes = std::size_t{32} * 1024;
 constexpr std::size_t max_wish_bytes = mebibyte;
 
@@ -127,7 +127,8 @@ fleet_screen::show(backend::listing source, const backend::list_query& wanted) {
     if (!selects(wanted, x.work_id)
         || !(fleet::is_member_record(x.work_id) || screen_wish(x)))
       continue;
-    // Hide the record's past, because records are reused, also by other groups.
+    // Hide the record's previous holder and history, because records are
+    // reused, also by clients with other work prefixes.
     x.previous_holder_id.clear();
     if (x.history)
       x.history->clear();
@@ -155,8 +156,9 @@ void fleet_screen::screen_members(backend::listing& source) {
     if (!x)
       continue;
     auto& key = family_of[record.work_id] = {group, x->pool, x->digest};
-    // Only one member of a family publishes the roster (the list of its units),
-    // and none does while that role moves. So a known family stays known.
+    // Of the members with the same units (a `family`), only one publishes the
+    // roster that lists those units, and none does while that role moves. So a
+    // family that was visible in the last list stays visible.
     if (group == group_ || before.contains(key)
         || (!x->roster.empty() && names_only_own_work(*x)
             && (fleet::is_whole_roster(x->roster)
@@ -171,7 +173,7 @@ void fleet_screen::screen_members(backend::listing& source) {
     if (pos != family_of.end() && families_.contains(pos->second))
       holders_.insert(record.holder_id);
     else if (rules_.owns_holder(record.holder_id))
-      record.state.reset(); // It can still be reused or deleted.
+      record.state.reset(); // A client may reuse or delete the record.
     else
       record = {};
   }

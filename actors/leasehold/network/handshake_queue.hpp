@@ -29,7 +29,8 @@ public:
     return waiting_.empty();
   }
 
-  /// Records that an established connection has had work in this round.
+  /// Records that an established connection has had work in this round of the
+  /// event loop.
   void note_other_work() noexcept {
     has_other_work_ = true;
   }
@@ -52,7 +53,8 @@ public:
   }
 
 private:
-  /// Handshakes go on for this long before others get a turn.
+  /// Handshakes go on for this long before the event loop serves the
+  /// established connections again.
   static constexpr std::chrono::milliseconds turn_time{1};
 
   /// While established connections have work, they get this many times the time

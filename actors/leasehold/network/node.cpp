@@ -64,7 +64,7 @@ struct peer {
   deadline last_request;
   /// The client has made a call with a token, so it probably holds a lease.
   bool is_holder = false;
-  /// Its handshake waits for its turn.
+  /// The connection waits in the handshake_queue, and is not read meanwhile.
   bool awaits_handshake = false;
   bool is_closed = false;
   std::set<caf::actor_id> sinks;
@@ -227,8 +227,8 @@ private:
     reap();
     if (pending_.size() < max_pending_)
       return;
-    // A real client is silent for a moment too, so prefer silent connections
-    // only if they are the majority.
+    // A real client also sends nothing for a moment after it connects. So drop
+    // a silent connection first only if most pending connections are silent.
     auto& group = silent_.size() > pending_.size() / 2 ? silent_ : pending_;
     close(*group.begin(), "it sent no request while others were waiting");
   }
@@ -273,7 +273,7 @@ private:
       return read_from(id);
     auto has_begun = !silent_.contains(id);
     // Skip the handshake of a client that has hung up. After a stall of the
-    // node, most waiting clients have.
+    // node, most waiting clients have given up.
     if (!has_begun && tls_ && (events & EPOLLRDHUP) != 0)
       return close(id, {});
     handshakes_.add(id, has_begun);
@@ -350,7 +350,8 @@ private:
     if (request.content.match_elements<watch_freed>())
       return has_room ? subscribe(id, x, request.sender)
                       : close(id, connection_limit_text(), node_refusal::full);
-    // Until it is answered, each operation takes more memory than on the wire.
+    // Estimate the memory that the request takes until it is answered. Each
+    // operation takes more than its bytes on the wire.
     auto weight
       = request.bytes + 512 * (batch != nullptr ? batch->ops.size() + 1 : 128);
     std::vector<std::size_t> states;

@@ -28,8 +28,10 @@ class store_source;
 namespace leasehold {
 
 /// What the clients of a node may do. If both fields are empty, they may do
-/// everything. Otherwise they cannot sweep, and of the fleet's records they can
-/// read all but write only their own memberships.
+/// everything. Otherwise they cannot sweep, pause work or hand it over, and of
+/// the fleet's records they write only their own memberships. With work
+/// prefixes, they may also trigger or cancel their work, and they see only the
+/// members and wishes that concern their work or holders.
 struct node_rights {
   /// Clients act only as holders whose ID starts with this.
   std::string holder_prefix = {};
@@ -106,8 +108,9 @@ struct node_options {
   std::function<void(const std::string& peer, const std::string& why)>
     on_refused = {};
 
-  /// Told after each call whether the store failed; the code is `none` if not.
-  /// Called on the node's thread; must not block or throw.
+  /// Told after each answer of the store, except to a sweep, whether the store
+  /// failed; the code is `none` if not. Called on the node's thread; must not
+  /// block or throw.
   std::function<void(ec code, const std::string& detail)> on_store = {};
 
   /// Told that the client at `peer` has ended a lease by a fence. `note` has
@@ -120,16 +123,17 @@ struct node_options {
   /// May be null.
   std::shared_ptr<node_observer> observer = {};
 
-  /// The source from which the node's store was opened. With it, the node also
-  /// tells clients of the store's seal, quota and schema. May be null.
+  /// The `store_source` from which the node's store was opened. With it, the
+  /// node can also tell clients about the store's schema, settings and quota,
+  /// and whether the store is sealed (grants no leases). May be null.
   std::shared_ptr<const backend::store_source> source = {};
 };
 
 struct connect_options {
   tls_files tls = {};
 
-  /// The name that the node's certificate must have. Empty: the endpoint's
-  /// host.
+  /// The name that the node's certificate must have. If it is empty, the
+  /// endpoint's host name is used.
   std::string server_name = {};
 
   /// Each call ends within this time, including any attempts to connect. From
@@ -155,8 +159,8 @@ struct peer_options {
   /// and with `listen` also as a server certificate.
   tls_files tls = {};
 
-  /// The name that the certificates of other processes must have. Empty: the
-  /// host in their contact.
+  /// The name that the certificates of other processes must have. If it is
+  /// empty, the host name in their contact is used.
   std::string server_name = {};
 
   /// Allows `listen` without TLS. Anyone who can reach that address then

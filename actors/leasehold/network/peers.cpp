@@ -110,7 +110,8 @@ private:
     dialer addresses;
     /// Why the earlier attempts have failed.
     std::string problems;
-    /// The peer's directory actor; null until the connection is made.
+    /// The peer's directory: the actor that finds its entities and singletons.
+    /// Null until the connection is made.
     caf::actor directory;
     std::vector<peers::on_connect> callers;
     event_loop::timer limit;

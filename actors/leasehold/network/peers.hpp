@@ -17,8 +17,8 @@ namespace leasehold {
 /// Connects this process with others through the middleman of `sys`, which
 /// trusts its peers: they can send anything to any actor that they know of.
 /// Returns at once, and connects on demand. Fails with config_invalid, also if
-/// it cannot listen; the second code is `unavailable` if that may pass. The
-/// result must not outlive `sys`.
+/// it cannot listen; the second code is `unavailable` if that failure may be
+/// temporary. The result must not outlive `sys`.
 spawned<peers_ptr> open_peers(caf::actor_system& sys,
                               peer_options options = {});
 

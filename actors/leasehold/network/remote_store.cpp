@@ -23,8 +23,8 @@ namespace {
 using backend::failure;
 using internal::result_of;
 
-/// If the only address answers that its store fails, a session reconnects at
-/// most this often.
+/// If there is only one node address and a call through it fails, the call is
+/// tried on a new connection, but only if the old one has reached this age.
 constexpr std::chrono::seconds reconnect_pause{1};
 
 /// The parts of a reply that have a code and a detail.
@@ -169,8 +169,8 @@ private:
     return to_changes(std::move(got));
   }
 
-  /// Sends a request, and tries each node once for as long as the request
-  /// cannot have had an effect.
+  /// Sends a request. After a failure it tries the other nodes, once each,
+  /// unless the request may have taken effect.
   template <class Request, class Reply>
   failure call(Request request, Reply& reply, deadline end) {
     constexpr auto writes = !std::is_same_v<Request, list_request>;
@@ -282,7 +282,8 @@ private:
     return std::move(got->content);
   }
 
-  /// Changes to a random node, if that works within a third of the time.
+  /// Changes to a random node, if that node answers within a third of the time
+  /// until `end`.
   void spread(deadline end) {
     auto now = limit_clock::now();
     auto until = now + (end - now) / 3;

@@ -42,8 +42,9 @@ listing unless_stale(listing answer) {
   return answer;
 }
 
-/// Keeps a small state in the reply and subtracts it from `room`. A state that
-/// does not fit is left for a later read, unless it is under 1 KiB.
+/// Keeps the state of `got` in the reply if it is small and fits into `room`,
+/// and then subtracts its size from `room`. Any other state of 1 KiB or more is
+/// left out, for the client to read later.
 void defer_beyond(std::size_t& room, backend::outcome& got) {
   auto bytes = got.ok() && got.previous.state ? got.previous.state->size() : 0;
   if (bytes <= std::min<std::size_t>(room, backend::small_state_bytes))
@@ -54,11 +55,12 @@ void defer_beyond(std::size_t& room, backend::outcome& got) {
 
 } // namespace
 
-/// A list that is put together from the prefixes that the client may see, and
-/// then from the fleet's records.
+/// The answer to a client's list request while it is being put together. The
+/// store is asked for each prefix that the client may see, and then for the
+/// fleet's records.
 struct request_filter::partial_list {
   list_request request;
-  /// The parts that are still to be read.
+  /// The prefixes that are still to be listed.
   std::vector<std::string> prefixes;
   std::optional<backend::list_query> fleet;
   on_reply reply;
@@ -83,8 +85,8 @@ struct request_filter::partial_list {
     else
       cursor = rules.cursor_after(page.back().work_id);
     // Filter the rows again: a work prefix such as "l" also matches records
-    // under "leasehold", which belong to the fleet or to other groups'
-    // entities.
+    // under "leasehold", which belong to the fleet or to entities that the
+    // client may not see.
     for (auto& x : page)
       if (!rules.hides_work()
           || (!fleet::is_fleet_record(x.work_id) && rules.may_see(x.work_id)))
@@ -264,7 +266,8 @@ void request_filter::list(list_request request, const on_reply& reply) {
     query = probe_query();
     prefixes = {""};
   }
-  // One more row shows whether the answer would be incomplete.
+  // Ask for one row more than a reply may have, to learn whether the reply
+  // would be incomplete.
   if (query.limit == 0 || query.limit > max_batch)
     query.limit = max_batch + 1;
   request.not_after = relative_only(request.not_after);

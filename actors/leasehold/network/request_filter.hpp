@@ -64,7 +64,8 @@ private:
 
   void list_next(const std::shared_ptr<partial_list>& job);
 
-  /// Reports faults of the store, and marks them as such for the client.
+  /// Tells `on_store_` whether the store has failed. Also prefixes the detail
+  /// of each fault of the store, so that the client does not blame the node.
   template <class Answer>
   void note_health(std::span<Answer> answers);
 

@@ -35,11 +35,12 @@ inline bool may_return_state(const backend::operation& op) noexcept {
          || op.kind == backend::op_kind::read;
 }
 
-/// How many bytes of small states a reply includes if it may leave them out.
-/// States under 1 KiB are always included.
+/// The most bytes of states in one reply, for operations that let the node
+/// leave a state out for a later read. States under 1 KiB are always included.
 inline constexpr std::size_t inline_state_bytes = mebibyte / 4;
 
-/// The second code of a `store_failed` that comes from the node's rights.
+/// The second error code (`also`) of a `store_failed` with which the node
+/// refuses a request beyond its `node_rights`.
 inline constexpr auto not_allowed = ec::invalid_argument;
 
 /// Whether an answer blames the node or its database, and not the request.
@@ -78,7 +79,8 @@ public:
   /// counts as "TYPE:ID". `fleet_screen` decides about the fleet's records.
   bool may_see(std::string_view work_id) const;
 
-  /// Disjoint prefixes, in byte order, that cover what is visible of `prefix`.
+  /// Returns disjoint prefixes, in byte order, that cover the work IDs under
+  /// `prefix` which clients may see.
   std::vector<std::string> visible_parts(const std::string& prefix) const;
 
   /// Where a list goes on after `work_id`, passing over hidden entities.

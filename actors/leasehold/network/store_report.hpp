@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What a node tells its clients about its store itself. A question travels as
-// the list of a work ID that no record has, so an older node answers that it
-// has found nothing. The answer comes back in the detail of the listing.
+// How a client asks a node about the condition of its store. The question is
+// the work ID of a list request. No record has that ID, so an older node
+// answers with an empty list. A newer node answers in the `detail` of the
+// listing.
 #pragma once
 
 #include "leasehold/backend/open.hpp"
@@ -17,9 +18,9 @@
 
 namespace leasehold::network {
 
-/// Makes a `leasehold://` source ask its node about the schema, the settings,
-/// the seal and the space of the store. `parts.open` and `parts.check_briefly`
-/// must be set.
+/// Sets the functions with which the `store_source` of a `leasehold://` URL
+/// asks its node about the store's schema, settings, seal and used space.
+/// `parts.open` and `parts.check_briefly` must be set.
 void ask_node_about_store(internal::source_parts& parts);
 
 /// Answers the questions of `ask_node_about_store` at the node, one at a time
@@ -28,8 +29,9 @@ class store_reporter {
 public:
   using on_answer = std::function<void(backend::listing)>;
 
-  /// Without a `source`, the reporter answers nothing. `thread` must be closed
-  /// before the reporter is destroyed.
+  /// `source` is the store to report on; if it is null, the reporter answers
+  /// nothing. The mailbox `thread` must be closed before the reporter is
+  /// destroyed.
   store_reporter(std::shared_ptr<const backend::store_source> source,
                  std::shared_ptr<internal::mailbox> thread);
 

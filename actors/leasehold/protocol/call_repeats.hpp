@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How the calls of a run ask their LEASE to outlast an outage of the store.
+// How the calls of a run ask their LEASE to retry them during an outage of the
+// store.
 #pragma once
 
 #include "leasehold/duration.hpp"

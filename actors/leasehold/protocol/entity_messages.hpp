@@ -28,8 +28,8 @@ struct host_found {
   std::string work_id;
   std::int64_t number = 0;
 
-  /// Identifies the grant in later requests. 0 means that no HOST serves the
-  /// grant, or not yet.
+  /// The number by which later requests refer to this grant. 0 means that no
+  /// HOST serves the grant, or not yet.
   std::uint64_t session = 0;
 
   /// How many shards the type has at the HOST; 0 for a singleton.
@@ -60,8 +60,9 @@ struct entity_requests {
 struct entity_reply {
   std::uint64_t id = 0;
 
-  /// The session is over and the request was not delivered. All later requests
-  /// of that session are returned too.
+  /// The HOST has not delivered the request, because it has stopped serving the
+  /// grant that `entity_request::session` names. It returns all later requests
+  /// for that grant too.
   bool is_returned = false;
 
   parcel body;

@@ -128,8 +128,9 @@ void event_sender::on_event(const event_view& x) {
   auto receiver = caf::actor_cast<caf::actor>(receiver_.lock());
   if (!receiver)
     return;
-  // Skip a `slot_gave_up` for a unit that still has attempts. Such a unit has
-  // failed permanently, which the event `dead` reports.
+  // Skip a `slot_gave_up` that is due to a permanent failure, which the event
+  // `dead` reports. The other causes reset the count of attempts, or quarantine
+  // the unit.
   if (x.note != nullptr && x.note->standing && x.note->standing->attempts != 0
       && !x.note->standing->is_quarantined)
     return;

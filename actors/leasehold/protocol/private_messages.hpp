@@ -28,7 +28,8 @@ struct wake {};
 /// See slot/semaphore_place.hpp.
 class semaphore_place;
 
-/// POOL to SLOT: the permit to acquire.
+/// POOL to SLOT: the permit to acquire the unit's lease. A pool limits how many
+/// units it holds by the number of its permits.
 struct slot_go {
   /// Whether the acquire waits in the LEASE, which polls the store for all of
   /// its callers at once. False if permits are scarce, because a waiting SLOT
@@ -50,8 +51,10 @@ struct slot_asks {
   std::uint32_t index = 0;
   std::int64_t number = 0;
   ec due_ignored = ec::none;
-  /// A digest of the stored state, if the last run was no success or its state
-  /// must be cleared. Otherwise 0, which means that the unit has no failures.
+  /// A digest of the stored state, if the unit's history must be read before
+  /// the start: the last run was no success, its state may have to be cleared,
+  /// or the call names a due time. Otherwise 0, and also if failures are not
+  /// counted.
   std::uint32_t state = 0;
   /// The unit has never had a holder.
   bool is_new = false;
@@ -66,8 +69,8 @@ struct slot_start {
   /// The previous real run, if later entries in the history are only marks:
   /// grants under which no work was done. Its `state` is not set.
   std::optional<prior> found{};
-  /// The stored state is left from a success or from another due time, so
-  /// `afresh` clears it.
+  /// The stored state is left from a success or from another due time, so it is
+  /// cleared if the option `afresh` is set.
   bool has_spent_state = false;
   /// Clear the stored state even without `afresh`.
   bool discards_state = false;

@@ -30,8 +30,9 @@ exit_mode judge_work(const run_facts& x, run_verdict& out) {
   }
   if (out.reason == release_reason::none)
     out.reason = x.stop;
-  // If the HOLD ended without a loss, a function was stopped and an actor ended
-  // normally. Neither counts as a success.
+  // A HOLD that ends without a loss fires the stop token of a worker function,
+  // and makes a worker actor quit normally. In both cases the work was cut
+  // short, so the run must not count as a success.
   if (x.is_dropped && out.work == ec::none) {
     if (out.reason == release_reason::none)
       out.reason = release_reason::stop;
@@ -48,8 +49,9 @@ void judge_held(const run_facts& x, exit_mode declared, run_verdict& out) {
     out.release = x.releases_thrower ? exit_mode::abandoned : exit_mode::none;
     return;
   }
-  // Some stores keep no reasons, and the successor of an `afresh` run would
-  // take `finished` for a success.
+  // With `afresh`, a run that was stopped early is not released as `finished`.
+  // Some stores keep no release reasons, so the successor would take that exit
+  // for a success, and clear the state.
   auto is_finished
     = out.work == ec::none && !(x.afresh && out.reason != release_reason::none);
   out.release = declared != exit_mode::none ? declared

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the end of a run means. Decisions only: plain values in, plain values
-// out, so that every row can be tested without an actor.
+// What the end of a run means. These are pure functions, so that every case can
+// be tested without an actor.
 #pragma once
 
 #include "leasehold/backend/store.hpp"
@@ -44,12 +44,13 @@ struct run_facts {
   release_reason stop = release_reason::none;
   /// The work was asked to stop because of its time limit.
   bool is_overdue = false;
-  /// The work was asked to stop for lack of progress. The run then fails,
-  /// whatever its result.
+  /// The work was asked to stop for lack of progress. The run then fails, even
+  /// if the work reports a success.
   bool is_stalled = false;
   /// The HOLD ended before the run did, without a loss.
   bool is_dropped = false;
-  /// fenced, lease_window_exhausted, or cancelled if the LEASE has ended.
+  /// Why the lease was lost: `fenced`, `lease_window_exhausted`, or `cancelled`
+  /// if the LEASE has ended. `none` if it was not lost.
   ec lost = ec::none;
 
   // -- the rules of this run --------------------------------------------------
@@ -82,7 +83,8 @@ struct run_verdict {
   exit_mode release = exit_mode::none;
   release_reason reason = release_reason::none;
 
-  /// What the caller is told; none = the work did not fail, and all is stored.
+  /// The code that the caller gets. `none` means that the work did not fail,
+  /// and that its state and its release are stored.
   ec result = ec::none;
   /// The exit that the store has confirmed.
   exit_mode recorded = exit_mode::none;
@@ -119,8 +121,9 @@ exit_mode unused_exit(exit_mode found);
 /// before, there is none after it.
 backend::operation undo(const token& tok, exit_mode found);
 
-/// Whether a release that was answered with `got` is over. If not, it may still
-/// be on its way and end the lease at any time.
+/// Whether the answer `got` to a release shows that this holder's lease has
+/// ended. If not, the release may still be on its way and end the lease at any
+/// time.
 bool is_released(ec got);
 
 /// Whether the record in `found`, which has a newer grant, shows that `release`

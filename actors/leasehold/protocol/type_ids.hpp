@@ -8,7 +8,8 @@
 #include "leasehold/messages.hpp"
 #include "leasehold/protocol/private_messages.hpp"
 
-// These carry windows or code, and never leave the process.
+// These messages never leave the process. Most of them carry a pointer, such as
+// that to a lease's window, or a function.
 LEASEHOLD_LOCAL_MESSAGE(leasehold::lock_grant)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::grant)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::keep)

@@ -22,7 +22,8 @@ namespace internal {
 
 namespace {
 
-/// Turns the events of attempts into those of elections.
+/// Passes the events of a LEADER's SLOTs on to its leader_observer, as events
+/// of the election.
 class elected_event : public pool_observer {
 public:
   explicit elected_event(leader_observer_ptr to) : to_(std::move(to)) {

@@ -128,7 +128,8 @@ private:
     call_stage stage = call_stage::resting;
     /// The call's SLOT. Set in the stages `attempting` and `admitting`.
     slot_impl actor{};
-    /// The fencing token of the SLOT's grant once its work may start; else 0.
+    /// The fencing token of the SLOT's grant, once the wishes have been read
+    /// for that grant; else 0.
     std::int64_t number = 0;
     time_point deadline{};
     time_point began{};
@@ -290,8 +291,9 @@ private:
   }
 
   /// Whether the next attempt is a probe: one that does not wait, so that
-  /// on_wait learns who the holder is. Foreign work never probes, because it
-  /// often serves as a lock and must keep its position among the waiters.
+  /// on_wait learns who the holder is. Work behind the C interface (`foreign`)
+  /// never probes, because it often serves as a lock and must keep its position
+  /// among the waiters.
   bool is_probe(const call& x) const {
     return x.request.wait && policy_.on_wait && !x.awaits_holder
            && !options_->foreign;
@@ -320,7 +322,7 @@ private:
     x.actor = nullptr;
     auto code = got.tok.empty() ? got.code : ec::none;
     // Report a failure of the store. `deadline_exceeded` at the call's own
-    // deadline is none, but only the end of the wait.
+    // deadline is not such a failure, but only the end of the wait.
     if ((is_outage(code) || code == ec::store_failed) && !x.is_stopped
         && (code != ec::deadline_exceeded || clock().now() < x.deadline))
       options_->observer->on_slot_backoff(x.request.work_id, {}, code,
@@ -463,8 +465,8 @@ private:
     auto& run = x.report;
     auto lapses = !run.tok.empty() && run.recorded == exit_mode::none
                   && (run.lost != ec::none || run.code == ec::lease_expired);
-    // For foreign work that passed its time limit, the SLOT has already noted
-    // why the lease was left to lapse.
+    // For work behind the C interface (`foreign`) that passed its time limit,
+    // the SLOT has already noted why the lease was left to lapse.
     auto was_overdue = options_->foreign && run.code == ec::work_failed
                        && run.also == ec::deadline_exceeded;
     if (!policy_.explains_losses || !lapses || was_overdue)

@@ -66,8 +66,8 @@ start_plan plan_start(const run_work& call, const slot_asks& grant, bool afresh,
     start.has_spent_state
       = afresh
         && (fleet::catch_up_due_time(past, got.now_us) || past.has_spent_state);
-    // A run without a due time that resumes the state of a named due time
-    // counts for that due time.
+    // If this run has no due time, but resumes the state of a run whose caller
+    // named one, it counts as a run for that due time.
     if (afresh && standing.is_named && !start.has_spent_state)
       start.note.due_us = past.due_of_state();
   }

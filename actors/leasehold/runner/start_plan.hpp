@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a single run starts, by the past of its unit. A pure function.
+// A pure function that decides from a unit's history how a RUNNER's run starts.
 #pragma once
 
 #include "leasehold/fleet/wishes.hpp"

@@ -65,9 +65,9 @@ std::string read_config_file(const std::string& path) {
   return internal::join(lines, "\n") + '\n';
 }
 
-/// Exits unless the group `leasehold` is well-formed. CAF 0.17 silently skips a
-/// group that is not closed or is repeated, and the process would then use
-/// another store.
+/// Exits unless the group `leasehold { ... }` in the configuration file is
+/// well-formed. CAF 0.17 silently skips a group that is not closed or is
+/// repeated, and the process would then use another store.
 void check_our_group(const std::string& path, const std::string& text) {
   std::istringstream in{text};
   auto groups = caf::actor_system_config::parse_config(in);

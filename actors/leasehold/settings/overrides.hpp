@@ -11,7 +11,8 @@
 
 namespace leasehold::internal {
 
-/// An option of the group `leasehold`, and the field that it overrides.
+/// An option of the configuration group `leasehold`, and the field that it
+/// overrides.
 struct override_of {
   const char* name;
   std::variant<std::string*, duration*, std::optional<duration>*, bool*> field;
@@ -22,7 +23,8 @@ struct override_of {
 caf::error apply_overrides(const caf::actor_system& sys,
                            std::initializer_list<override_of> fields);
 
-/// The first mistake in the group; empty if there is none.
+/// Describes the first invalid option in the configuration group `leasehold`;
+/// empty if there is none.
 std::string settings_problem(const caf::actor_system_config& cfg);
 
 /// Why CAF has refused `--leasehold.NAME`.

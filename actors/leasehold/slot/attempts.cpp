@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a SLOT hands the standing of its unit on: from the start of a run to the
-// note of its end.
+// How a SLOT counts the failures of its unit. The count and the due times (a
+// `unit_standing`) go from the note at the start of a run to the note at its
+// end.
 #include "leasehold/slot/slot.hpp"
 #include "leasehold/worker/entity_link.hpp"
 
@@ -81,9 +82,10 @@ void slot::note_start(run_note start, bool follows_spent_state) {
     return on_start();
   }
   auto request = note_request(x.held.tok, note);
-  // In these cases the work starts only once the store has the note. Without
-  // it, a crash would not count as an attempt, and the new state would seem to
-  // belong to the previous due time.
+  // If attempts are limited, or the state belongs to a new due time, the work
+  // starts only once the store has the note. Without the note, a crash would
+  // not count as an attempt, and the new state would seem to belong to the
+  // previous due time.
   if (x.policy.attempts != 0 || (follows_spent_state && !single_)
       || fleet::is_for_named_time(note))
     return ask_before_start<prior>(std::move(request), [this] { on_start(); });
@@ -204,8 +206,9 @@ slot::failure_count slot::count_failure(std::uint32_t state) const {
     standing.crashed_attempts.clear();
     out.gives_up = fleet::judge_failure(standing, note, policy);
   } else if (state != 0 && !fleet::includes_crashes(standing)) {
-    // Without the state, or if the count includes crashes, the pool's planner
-    // decides instead. It sees the state and the notes about losses.
+    // Decide here whether to give the unit up. If the state is unknown or the
+    // count includes crashes, the pool's planner decides instead, since it sees
+    // the state and the notes about losses.
     out.gives_up = fleet::judge_failure(standing, note, policy);
   }
   note.standing = std::move(standing);

@@ -277,7 +277,7 @@ void slot::on_hold_down(const caf::error& reason) {
   run_->control->request_stop();
   auto code = code_of(reason);
   if (code == ec::none)
-    return; // The verdict asks the HOLD, whose message may come too late.
+    return; // Not a loss. `end_attempt` checks whether the HOLD has ended.
   // Any reason other than a loss means that the LEASE itself has ended.
   run_->lost = is_loss(code) ? code : ec::cancelled;
   run_->lost_also = also_of(reason);
@@ -289,8 +289,8 @@ void slot::on_worker_down(const caf::error& reason) {
   if (!run_)
     return;
   auto& family = run_->control->family();
-  // start_work makes the worker's thread tell the family too, but the down
-  // message may come first.
+  // The function that `start_work` attaches to the worker also tells the family
+  // of the worker's end, but this down message may come first.
   if (run_->result && !did_not_fail(run_->result->code))
     family.end_children(reason);
   else
@@ -539,8 +539,8 @@ void slot::acquire() {
     request.poll = options_->timing.idle;
     request.spread = request.poll / 5;
   }
-  // No timeout: a LEASE answers each call, also when it ends, and one that
-  // waits for a lease may wait for days.
+  // No timeout: a LEASE answers each call, even when the LEASE ends, and a call
+  // that waits for a lease may wait for days.
   post(this, std::move(request))
     .request(options_->lease, caf::infinite)
     .then([this](grant& won) { on_grant(won); },
@@ -667,15 +667,16 @@ void slot::wake_at(time_point when) {
 }
 
 void slot::rest(std::optional<duration> time) {
-  // With a due time, the POOL computes the real pause. It also handles a store
-  // whose clock has gone back.
+  // With a due time, sleep for a second at most, because the POOL computes the
+  // real pause. The POOL also handles a store whose clock has gone back.
   if (due_.at_us != 0)
     return time ? sleep(std::clamp<duration>(*time, 1ms, 1s))
                 : sleep(0s, ec::not_due);
   auto pause = std::clamp<duration>(time.value_or(options_->timing.idle), 1ms,
                                     max_duration);
-  // Jitter only the last seconds of the pause. All pools then wake at nearly
-  // the same time, and each can take over from the one that gets the unit.
+  // If the SLOT obeys wishes, jitter only the last seconds of the pause. All
+  // pools then wake at nearly the same time, and each can take over from the
+  // one that gets the unit.
   auto base
     = admission_ ? std::min<duration>(options_->pace().rerun, 5s) : pause;
   sleep(pause - base + jittered(base, options_->random->fraction()));

@@ -38,8 +38,9 @@ struct slot_options {
 
   /// The name of the pool, for the history. Empty under a RUNNER.
   std::string pool = {};
-  /// Do not read this field, `late_after`, or `rerun` and `backoff` of `timing`
-  /// directly. Use `pace`, which prefers `current_timetable`.
+  /// See slot_pace::has_schedule. Do not read this field, `late_after`, or
+  /// `rerun` and `backoff` of `timing` directly. Use `pace`, which prefers
+  /// `current_timetable`.
   bool has_schedule = false;
   bool needs_place = false;
   /// Null if failures are not counted.
@@ -101,9 +102,9 @@ inline bool follows_success(const prior& found) {
 void answer_grant(const slot_impl& whom, slot_start start, fleet::veto why);
 
 /// Runs one unit: turns messages into the events of unit_state.hpp, and carries
-/// out the effects. A SLOT ends normally, and only after its worker. The
-/// exception is a worker function that ignores its stop token beyond the grace
-/// period of a shutdown.
+/// out the effects. Unless it fails, a SLOT ends normally, and only after its
+/// worker. The exception is a worker function that ignores its stop token
+/// beyond the grace period of a shutdown.
 class slot : public slot_impl::base {
 public:
   slot(caf::actor_config& cfg, std::string work_id, std::uint32_t index,
@@ -146,7 +147,7 @@ private:
     std::optional<work_result> result;
     /// The text of the slot_interrupt that has stopped the work, if any.
     std::string interruption;
-    /// Why the HOLD ended before the worker did.
+    /// Why the lease was lost while the work ran, or `none`.
     ec lost = ec::none;
     ec lost_also = ec::none;
     std::string lost_detail;
@@ -159,8 +160,8 @@ private:
     /// A copy of `facts` with the answers of the store. `close_run` writes it
     /// before it sends its report.
     std::shared_ptr<run_facts> answered;
-    /// The count of a failed run, in two versions: one for when its final state
-    /// gets stored, and one for when it does not.
+    /// The unit's failure count after this run has failed, in two versions: one
+    /// for when its final state gets stored, and one for when it does not.
     std::optional<failure_count> count;
     std::optional<failure_count> count_without_state;
     /// A human-readable reason for the result.
@@ -233,8 +234,9 @@ private:
 
   bool has_result() const;
 
-  /// Returns whether the work is ending already. If so, it makes sure that the
-  /// wait for that end has a deadline.
+  /// Returns whether the work is ending already. If so, and the worker has had
+  /// children, it also sets a deadline for their end, unless the grace period
+  /// is endless.
   bool hurry_if_ending();
 
   void on_grace_over();
@@ -267,7 +269,9 @@ private:
   /// How long a stop waits for a call that is in flight.
   duration answer_limit() const;
 
-  /// Pauses until the unit is due again: after `time`, or else by its schedule.
+  /// Hands the unit back to the POOL until it is due again. That is after
+  /// `time`, or after `idle` if `time` is absent. If the permit came with a due
+  /// time, the POOL decides instead.
   void rest(std::optional<duration> time);
 
   void sleep(duration pause, ec cause = ec::none);
@@ -281,7 +285,8 @@ private:
   /// if the stored state has just been read and compared.
   void check_progress(bool has_read = false);
 
-  /// Stops overdue work. `why` is a value of run::overdue.
+  /// Stops work that has passed its time limit (`why` is `deadline_exceeded`)
+  /// or has made no progress (`work_failed`).
   void on_overdue(ec why);
 
   /// Says in `result` which limit the run has passed.
@@ -331,8 +336,8 @@ private:
 
   void release();
 
-  /// Stops waiting for the release after `cleanup`, if anybody waits for this
-  /// SLOT.
+  /// Limits the wait for the release to `cleanup` at most. With
+  /// `waits_for_release`, there is no limit until the SLOT is asked to stop.
   void watch_release();
 
   /// `detail` is the last error of the store, if there was one.

@@ -29,7 +29,8 @@ enum class unit_phase : std::uint8_t {
   blocked,
   /// Another holder has the unit, and this pool does not poll it.
   parked,
-  /// The unit is in the queue for a permit.
+  /// The unit is in the queue for a permit: the POOL's permission to acquire
+  /// its lease.
   ready,
 
   // Active phases, in which the unit has a permit and its SLOT moves it.
@@ -64,7 +65,8 @@ struct unit_state {
   /// The unit belongs to a RUNNER, and stops where a pool's unit would rest.
   bool once = false;
 
-  /// The pool may take the unit even beyond its share.
+  /// The pool may acquire the unit even if it already holds its share of the
+  /// fleet's units.
   bool urgent = false;
 
   /// The acquire waits in the LEASE instead of failing with lease_held.
@@ -86,7 +88,7 @@ struct unit_state {
     return phase <= unit_phase::ready;
   }
 
-  /// Whether the pool would acquire the unit if it were free and had a permit.
+  /// Whether the unit waits only for its lease to be free, or for a permit.
   bool is_wanted() const {
     return phase == unit_phase::parked || phase == unit_phase::ready;
   }

@@ -40,7 +40,8 @@ constexpr auto answer_slack = std::chrono::seconds{1};
 } // namespace
 
 using vacuum_impl = typed_actor<caf::result<swept>(sweep_now),
-                                // To itself: the pause is over.
+                                // From the VACUUM itself: the next sweep is
+                                // due.
                                 caf::result<void>(wake)>;
 
 /// See vacuum_actor.

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Stores the final state of a run and then releases its lease, for a SLOT and
-// for the HOST of an entity. Nothing renews the lease between the two, so the
-// release must not wait for the scheduler.
+// for the HOST of an entity. Nothing renews the lease between the two. So the
+// release is sent from the callback of the checkpoint, and does not wait until
+// the SLOT or HOST is scheduled.
 #pragma once
 
 #include "leasehold/messages.hpp"

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// After a success, the children of a worker handle what was sent to them. Each
-// round puts a marker behind the messages of every child, and is over when all
-// markers have passed. A message that children pass on needs a round for each
-// hop.
+// After a success, the children of a worker handle what was sent to them. This
+// "drain" goes in rounds. Each round puts a marker message at the end of every
+// child's mailbox, and is over when all children have reached their markers. A
+// message that children pass on needs a round for each hop.
 #include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/caf_extensions/mailbox.hpp"
 #include "leasehold/protocol/invariant.hpp"
@@ -17,8 +17,8 @@ namespace {
 
 constexpr std::size_t max_drain_rounds = 16;
 
-// In this many rounds of a drain, a child also handles the messages that it
-// sends to itself. Later rounds drop them.
+// In the first rounds of a drain, up to this number, a child also handles the
+// messages that it sends to itself. Later rounds drop them.
 constexpr std::size_t self_message_rounds = 2;
 
 // If no handler begins during a drain for this long (or up to twice as long),
@@ -73,8 +73,8 @@ void worker_family::add_filter(child& x) {
     return;
   x.own->set_filter([weak = weak_from_this(), is_past = x.is_past_marker,
                      id = x.address.id()](const auto& what) {
-    // Drop what a child sends to itself, or a child that keeps itself busy
-    // would hold up every round.
+    // After the first `self_message_rounds`, drop what a child sends to itself.
+    // Otherwise a child that keeps itself busy would hold up the drain.
     if (*is_past && is_plain_message_from(id, what))
       return false;
     if (auto self = weak.lock())

@@ -197,7 +197,8 @@ bool worker_family::takes_result(const caf::actor_addr& caller,
   auto* own
     = has_children() ? gate::of(caf::actor_cast<caf::actor>(caller)) : nullptr;
   std::unique_lock guard{mtx_};
-  // A child may run before its address is known here.
+  // A child may call `finish` before `add_child` has stored its address. So it
+  // is recognized by its gate, or else by its missing address.
   auto is_caller = [&](const child& x) {
     return own != nullptr ? x.own.get() == own
                           : !x.own && (!x.address || x.address == caller);

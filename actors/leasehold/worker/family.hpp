@@ -32,7 +32,7 @@ public:
     bool child_may_have_thrown = false;
   };
 
-  /// `stop` is the stop token of the run.
+  /// `stop` fires the stop token of the run.
   explicit worker_family(std::stop_source stop);
 
   /// Call it before the work starts. After a success, the children have `grace`
@@ -91,8 +91,8 @@ private:
     std::shared_ptr<gate> own;
     /// Null while the child is being spawned.
     caf::actor_addr address;
-    /// Null before a drain. Becomes true once the drain drops the messages that
-    /// the child sends to itself.
+    /// Null before a drain. Becomes true after `self_message_rounds`; from then
+    /// on, the child's gate drops the messages that the child sends to itself.
     std::shared_ptr<std::atomic<bool>> is_past_marker = {};
     /// The failure that the child has reported during the drain.
     std::optional<std::string> failure = {};
@@ -135,8 +135,9 @@ private:
 
   void end_drain();
 
-  /// Restarts the timer that calls `stop_busy_children`. It is called whenever
-  /// a handler begins during the drain.
+  /// Restarts the timer that calls `stop_busy_children`, unless that timer was
+  /// set only recently. It is called whenever a handler begins during the
+  /// drain.
   void watch_handlers();
 
   /// Fires the stop token if a child is still in a handler, although no handler

@@ -39,8 +39,8 @@ constexpr std::size_t max_control_bytes = 4096;
 // bytes before them name the format, which depends on the version of CAF.
 constexpr std::size_t node_id_value_bytes = 24;
 
-// A node that knows notes and histories lists this text among the signatures of
-// its actor, where older clients ignore it.
+// A node that understands run notes and queries for histories lists this text
+// among the signatures of its actor, where older clients ignore it.
 constexpr const char* history_signature = "leasehold history";
 
 std::string text_of(const wire_buffer& x) {
@@ -54,7 +54,8 @@ std::string text_of(const wire_buffer& x) {
 struct wire_config : config_base<caf::id_block::leasehold> {
   wire_config() {
     load_middleman(*this);
-    // Without workers, the engine delivers a message before it returns.
+    // Without worker threads for deserialization, CAF's protocol engine
+    // delivers each message before the call that reads it returns.
     if (auto err = apply(
           {"caf.middleman.workers=0", "caf.middleman.heartbeat-interval=0s",
            "caf.scheduler.max-threads=1", "caf.scheduler.policy=sharing"}))
@@ -62,8 +63,8 @@ struct wire_config : config_base<caf::id_block::leasehold> {
   }
 };
 
-/// The actor system that engines belong to. It has none of the application's
-/// actors and no port, and its threads stay idle.
+/// The actor system that the protocol engines of all sessions belong to. It has
+/// none of the application's actors and no port, and its threads stay idle.
 struct wire_system {
   wire_config cfg;
   caf::actor_system sys{cfg};
@@ -196,8 +197,8 @@ public:
     if (std::none_of(known.begin(), known.end(),
                      [&](auto& x) { return payload.starts_with(x); }))
       violation("it sent a message of an unknown type");
-    // Give all messages the same sender. CAF would keep a proxy for each
-    // sender, and CAF 1.1 crashes if there is none.
+    // Give all messages the same sender, because CAF would keep a proxy for
+    // each sender. The sender cannot be null, since CAF 1.1 then crashes.
     hdr.source_actor = 1;
     run(hdr, payload);
     result.content = std::exchange(delivered_, {});

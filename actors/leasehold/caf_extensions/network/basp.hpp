@@ -65,7 +65,8 @@ public:
   /// Whether the handshake is complete. Nothing can be sent before.
   bool is_ready() const noexcept;
 
-  /// For a client: whether the node can read notes and queries for histories.
+  /// For a client: whether the node understands run notes and queries for
+  /// histories.
   bool knows_history() const noexcept;
 
   /// For a client: sends request number `id` to the published actor.

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Gives connected sockets to the middleman of an application. It then neither
-// listens nor connects by itself, which would block it on a dead host.
+// Gives connected sockets to the middleman of an application. The middleman
+// then neither listens nor connects by itself; connecting to a dead host would
+// block it.
 #pragma once
 
 #include "leasehold/caf_extensions/inbox.hpp"
