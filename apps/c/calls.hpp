@@ -72,7 +72,8 @@ int guarded(F body) noexcept {
   } catch (const blocking::error& x) {
     return report(x.why().code, x.why().detail.c_str());
   } catch (const std::exception& x) {
-    // The machine is short of memory, threads or descriptors.
+    // Any other exception is taken for a shortage of memory, threads or
+    // descriptors.
     return report(ec::unavailable, x.what());
   } catch (...) {
     return report(ec::unavailable, "an exception of unknown type");

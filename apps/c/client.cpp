@@ -80,7 +80,8 @@ call_state begin_close(leasehold_client* client) {
   result.after_step = [entry](auto& got) {
     if (got) {
       closings::remove(entry);
-      // The client is closed, even if some of its releases have failed.
+      // Report success: the client is closed, even if some of its releases have
+      // failed.
       got = prior{};
     }
   };

@@ -16,8 +16,8 @@ namespace leasehold::c {
 
 /// The table of the objects behind one type of handle. A handle is a number
 /// that is never reused or dereferenced, so a caller can safely pass any value.
-/// Handles are odd, so none is the address of an object, and their low bits are
-/// `T::tag`.
+/// Handles are odd, so none is the address of an object, and their low three
+/// bits are `T::tag`, which tells the types apart.
 template <class Handle, class T>
 class handles {
 public:

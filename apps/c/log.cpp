@@ -24,7 +24,8 @@ int log_writer = -1;
 /// its parent's socket nor close it.
 pid_t log_process = 0;
 
-/// Never waits, since the thread that renews the leases calls it.
+/// Sends a line to the log socket, and returns whether that has worked. It
+/// never blocks, since the thread that renews the leases calls it.
 bool send_line(const std::string& line) {
   internal::no_fork scope;
   std::lock_guard guard{log_mutex};

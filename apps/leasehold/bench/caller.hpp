@@ -41,14 +41,15 @@ struct caller_plan {
   bool repeats = false;
 };
 
-/// Empty figures for each of the plan's calls.
+/// Returns one empty set of figures for each of the plan's calls.
 std::vector<load_figures> no_figures(const caller_plan& plan);
 
 /// Records `err` in the report, which keeps the first outage, or the first
 /// other failure if there was no outage.
 void take_failure(load_report& to, const caf::error& err);
 
-/// Divides `units` among so many actors, and waits for their end.
+/// Divides `units` among `callers` actors, waits until all have finished, and
+/// returns the sum of their reports.
 load_report run_callers(caf::actor_system& sys, const caller_plan& plan,
                         std::span<bench_unit> units, std::size_t callers);
 

@@ -115,7 +115,7 @@ private:
   lease_actor lease_;
 };
 
-/// Returns how many records are left.
+/// Deletes the records of the units. Returns how many could not be deleted.
 std::size_t delete_records(caf::actor_system& sys, const lease_actor& lease,
                            std::vector<bench_unit> units) {
   auto is_gone = [](const bench_unit& x) { return x.tok.empty(); };
@@ -162,7 +162,8 @@ load_report run_calls(caf::actor_system& sys,
       units, 1);
   }
   report.figures = no_figures(plan);
-  // The first round does not count: it may have had to connect.
+  // Run one round as a warm-up and discard its times, since it may have had to
+  // connect.
   end = {};
   if (!has_failed && !stop)
     report = run_callers(sys, plan, units, actors);

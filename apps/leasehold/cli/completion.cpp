@@ -105,9 +105,9 @@ void add_work_ids(candidates& to, const parsed_words& at,
   query.prefix = typed;
   query.limit = most_work_ids;
   auto got = ask_store(at, query);
-  // The shell completes the prefix that all candidates share. A full page may
-  // share a prefix that later work IDs lack, so add the page that follows that
-  // prefix.
+  // The shell inserts the prefix that all candidates share. The work IDs of a
+  // full page may share a prefix that later ones lack, so also list the page
+  // that starts after all IDs with that prefix.
   if (got.rows.size() == most_work_ids) {
     auto& first = got.rows.front().work_id;
     auto shared = std::ranges::mismatch(first, got.rows.back().work_id).in1;

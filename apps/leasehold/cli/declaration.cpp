@@ -31,7 +31,9 @@ CLI::Option* add_choice(CLI::App& app, const std::string& names,
     ->type_name("TEXT:" + set);
 }
 
-/// What a value adds to the count of a flag; nothing if it is invalid.
+/// Returns what the value in `--flag=VALUE` adds to the flag's count: 1 for a
+/// word such as "yes", -1 for one such as "no", or the given number. Returns
+/// nothing if the value is invalid.
 std::optional<long> weight_of_flag(const std::string& text) {
   auto word = internal::to_upper(text);
   if (internal::is_one_of(word, {"TRUE", "ON", "YES", "ENABLE", "T", "Y", "+"}))

@@ -45,8 +45,9 @@ constexpr std::pair<const char*, std::string_view> placeholders[] = {
   {"WHEN", "color"},
 };
 
-/// CLI11 keeps sets and ranges only in the type name, as in "TEXT:{a,b}" and
-/// "INT:INT in [0 - 255]".
+/// Returns the part of the option's type name between `open` and `close`. CLI11
+/// keeps sets and ranges only there, as in "TEXT:{a,b}" and "INT:INT in [0 -
+/// 255]".
 std::string enclosed_in_type(const CLI::Option& option, char open, char close) {
   auto type = option.get_type_name();
   auto start = type.find(open);
@@ -63,7 +64,8 @@ std::string names_in_help(const std::set<CLI::Option*>& options) {
   return fmt::format("{}", fmt::join(names, " or "));
 }
 
-/// A name that is too long for its column gets a line of its own.
+/// Formats a name and its description in two columns. A name that is too long
+/// for its column gets a line of its own.
 std::string help_entry(const std::string& name, const std::string& text) {
   const std::string margin(26, ' ');
   auto head = fmt::format("  {:<22}  ", name);

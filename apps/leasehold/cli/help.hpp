@@ -25,13 +25,14 @@ std::string flags_of(const CLI::Option& option);
 /// The placeholder for the value, such as "DURATION"; empty if there is none.
 std::string placeholder_of(const CLI::Option& option);
 
-/// The description, with valid values, default, conflicts and variable.
+/// The description of an option, with its valid values, its default, the
+/// options that it excludes and its environment variable.
 std::string description_of(const CLI::Option& option);
 
 /// The valid values, if the option has a fixed set.
 std::vector<std::string> choices_of(const CLI::Option& option);
 
-/// The examples of a command, or of the one that it belongs to.
+/// The examples of a command, or those of its parent command if it has none.
 std::string examples_of(const CLI::App& cmd);
 
 /// The footer without the examples.

@@ -71,7 +71,8 @@ std::string escaped(std::string_view text) {
   return result;
 }
 
-// A blank line separates paragraphs; indented lines stay as they are.
+// Converts text to troff. A blank line separates paragraphs, and indented lines
+// are not refilled.
 std::string paragraphs(std::string_view text) {
   std::string result;
   auto literal = false;

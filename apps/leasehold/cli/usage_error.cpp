@@ -45,7 +45,7 @@ struct synonym {
   std::array<std::string_view, 4> typed;
 };
 
-// The names of our commands in other tools.
+// What other tools call our commands, for suggestions after an unknown command.
 constexpr synonym synonyms[] = {
   {"", "list", {"ls", "ps", "get", "leases"}},
   {"", "watch", {"tail", "monitor", "follow"}},
@@ -114,7 +114,7 @@ std::string explain_positional(const parsed_words& at,
   return {};
 }
 
-/// Whether it is a flock option that `lock` does not support.
+/// Whether `option` is an option of flock(1) that `lock` does not support.
 bool is_flock_option(const std::string& option) {
   constexpr std::string_view names[]
     = {"--unlock", "--shared", "--close", "--no-fork"};

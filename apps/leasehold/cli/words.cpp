@@ -123,7 +123,8 @@ std::string explain_empty_value(CLI::App& app,
 void refuse_bad_numbers(CLI::App& app) {
   for (auto* option : app.get_options({})) {
     if (option->get_items_expected_max() > 0 && is_number(*option))
-      // Runs before the range check, which parses as loosely as CLI11.
+      // A transform runs before CLI11's range check, which would accept
+      // malformed numbers.
       option->transform(CLI::Validator{number_problem, ""});
   }
   for (auto* command : app.get_subcommands({}))

@@ -19,17 +19,20 @@ namespace leasehold::app {
 
 struct parsed_words {
   CLI::App* command = nullptr;
-  /// Such as "schema "; empty before the first command.
+  /// The names of the commands read so far, each followed by a space, such as
+  /// "schema ". Empty before the first command.
   std::string path;
   /// The first unknown command.
   std::string unknown_command;
   /// The first unknown option.
   std::string unknown_option;
-  /// The last word is an option that waits for its value.
+  /// The option in the last word, if its value is still missing; otherwise
+  /// null.
   CLI::Option* waiting = nullptr;
   /// The values of options, by the name that was used.
   std::map<std::string, std::string> values;
-  /// Words that are neither commands nor options nor values of these.
+  /// The number of positional arguments: words that are not commands, options
+  /// or values of options.
   std::size_t positionals = 0;
   /// The index of the first positional argument among the words.
   std::size_t first_positional = 0;
@@ -46,8 +49,8 @@ parsed_words read_words(CLI::App& app, const std::vector<std::string>& words);
 /// Whether the command runs the arguments after "--".
 bool takes_command(const CLI::App& command);
 
-/// Inserts "--config" before an argument that can only be the file, as in "pool
-/// leasehold.yaml".
+/// Inserts "--config" before an argument that can only be the configuration
+/// file, as in "pool leasehold.yaml".
 void name_file(CLI::App& app, std::vector<std::string>& words);
 
 /// Appends the unit "s" to a bare number, because flock and monitoring plugins
@@ -70,7 +73,7 @@ CLI::Option* find_option(const parsed_words& at, const std::string& name);
 /// those of its parents.
 std::vector<const CLI::Option*> own_options(const CLI::App& command);
 
-/// Options of the command and of those above it.
+/// The visible options of the command and of its parent commands.
 std::vector<const CLI::Option*> options_of(const parsed_words& at);
 
 /// A helpful message for a parse error, most of which CLI11 reports as a

@@ -140,7 +140,8 @@ int break_lease(const globals& flags, const break_options& options) {
   backend::operation fence;
   fence.kind = backend::op_kind::fence;
   auto left = std::max(duration{x.expires_us - now}, duration{0});
-  // A renewal may be in flight. The store caps this at the actual expiry.
+  // Keep others out for longer than the time that was left, since a renewal may
+  // be in flight. The store caps the time at the actual expiry.
   fence.ttl = std::min<duration>(left + std::chrono::hours{1}, max_duration);
   auto by = operator_name();
   fence.note = encode_note({.by = by, .reason = options.reason});

@@ -389,8 +389,8 @@ void check_all(const backend::store_source& source, const std::string& prefix,
              list_pages(*session, query, take, {.fits_histories = true}));
   absent.rest(miss);
   for (auto& work_id : missing) {
-    // The listing above skips the records of entities, so such a work ID has to
-    // be read by itself.
+    // The listing above skips the records of entities, so the record of an
+    // entity is read separately.
     auto own = fleet::is_entity_record(work_id) ? list_one(*session, work_id)
                                                 : backend::listing{};
     require_ok(source, own);

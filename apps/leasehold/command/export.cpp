@@ -96,7 +96,8 @@ private:
     throw command_failed{exit_code::not_acquired};
   }
 
-  /// Exports up to `limit` records. Returns false if there are none left.
+  /// Exports the next `limit` records or so. Returns false if there are none
+  /// left.
   bool write_page(std::size_t limit) {
     auto page = from_.read(last_id_, limit);
     for (auto& x : page.records) {

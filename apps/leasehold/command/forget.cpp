@@ -50,7 +50,8 @@ int forget(const globals& flags, const forget_options& options) {
   auto alarm = list_alarm(*found.session, x.work_id);
   require_ok(found.source, alarm);
   execute(found, op);
-  // A failure here is harmless: an alarm is dropped when it finds no entity.
+  // A failure to delete the alarm is harmless: an alarm whose entity is gone is
+  // dropped when it comes due.
   for (auto& row : alarm.rows) {
     auto marker = fleet::decode_alarm(row.state).marker;
     op = backend::operation::forget(fleet::token_of_row(row));

@@ -27,7 +27,8 @@ struct history_options {
   std::string prefix;
   std::string holder;
   std::string since;
-  /// Signed, as only some versions of CLI11 read -1 as the largest size.
+  /// The type is signed because only some versions of CLI11 would read -1 as
+  /// the largest unsigned value.
   std::optional<std::int64_t> limit;
   bool only_failed = false;
 };
@@ -100,7 +101,7 @@ void print_runs(const globals& flags, const std::vector<unit_run>& runs,
       on.width = 0;
     print(runs_table(runs, now_us, with_work, !flags.no_headers, on));
     // Show the error output of only the newest run of each unit, since retries
-    // tend to print the same.
+    // tend to print the same. The wide format shows it for all runs.
     std::set<std::string_view> shown;
     for (auto& [work_id, run] : runs)
       if (!run.note.output.empty() && !flags.no_headers

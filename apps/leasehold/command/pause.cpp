@@ -38,7 +38,8 @@ struct resume_options {
   bool all = false;
 };
 
-/// An unset shell variable must not select all work.
+/// Fails on an empty prefix without --all, so that an unset shell variable does
+/// not select all work.
 void require_prefix(std::string_view verb, const std::string& prefix,
                     bool all) {
   if (prefix.empty() && !all)

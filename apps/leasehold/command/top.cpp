@@ -58,7 +58,8 @@ int show_top(const globals& flags, const top_options& options) {
   }
 }
 
-/// Only a caught exception unwinds the stack, which restores the terminal.
+/// Catches and rethrows, because only a caught exception is sure to unwind the
+/// stack, and the unwinding restores the terminal.
 int show_top_safely(const globals& flags, const top_options& options) {
   try {
     return show_top(flags, options);

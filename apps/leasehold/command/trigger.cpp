@@ -112,7 +112,8 @@ void tell_result(const fleet::reset_unit& x,
                       : " has no failures to clear"));
 }
 
-/// Returns the exit code for the first unit that was refused.
+/// Prints the result for each unit. Returns the exit code for the first unit
+/// that was refused, or 0 if none was.
 template <class Request, class Unit>
 int print_results(const globals& flags, const Request& request,
                   const std::vector<Unit>& units) {

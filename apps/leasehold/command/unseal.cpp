@@ -23,7 +23,7 @@ void take_seal_off(const globals& flags, const std::string& name,
               ? "deletes the records of its unfinished import"
               : "keeps the records that its unfinished import has replaced"));
   if (was_empty) {
-    // Replacing the seal makes an import fail that is still running.
+    // Replace the seal first, so that an import that is still running fails.
     table.put_seal(std::string{filling_seal});
     table.clear();
   }

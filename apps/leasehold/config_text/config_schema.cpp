@@ -17,7 +17,8 @@ using json = nlohmann::ordered_json;
 json schema_of(const config::option& decl) {
   json result;
   result["description"] = decl.help;
-  // `${VARIABLE}` is valid for a number, and a number is valid for a string.
+  // Numeric options also accept a string, for `${VARIABLE}`, and string options
+  // also accept a number.
   switch (decl.kind) {
     case option_kind::count:
     case option_kind::size:

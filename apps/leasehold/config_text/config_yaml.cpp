@@ -54,8 +54,9 @@ public:
       += origin.empty() ? "\n" : fmt::format("  # {}\n", on_one_line(origin));
   }
 
-  /// Writes an option that is commented out. Its groups are not repeated, so
-  /// that the options of one group can be enabled together.
+  /// Writes an option as a YAML comment. The names of its groups are not
+  /// repeated if the previous suggestion has written them, so that the user can
+  /// uncomment several options of one group.
   void suggest(std::string_view path, std::string_view value) {
     auto parts = internal::split(path, '.');
     open_.resize(shared_with(parts));
@@ -191,7 +192,7 @@ std::string_view sample_of(std::string_view path) {
   return pos == all.end() ? std::string_view{} : pos->second;
 }
 
-/// Whether the sample sets any option in the same group.
+/// Whether the sample sets any option in the group that contains `path`.
 bool sample_has_group(std::string_view path) {
   auto group = path.substr(0, path.rfind('.') + 1);
   auto all = config::all_options();

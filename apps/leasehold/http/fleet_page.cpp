@@ -62,7 +62,7 @@ private:
           only.condition == query_.condition ? markup(" class=chosen") : "",
           only.link(), counts.at(i), badge(condition));
     }
-    // Shortcuts to the cards that are far down on a phone.
+    // Add links to the cards that a phone shows only far down the page.
     if (auto count = std::ranges::count_if(all_.units, [this](auto& x) {
           return past_failure(x, now_us_) != nullptr;
         }))
@@ -290,8 +290,8 @@ private:
       holder.empty() ? markup("<span class=soft>–</span>")
                      : colors_.label(holder),
       progress, axis.draw(x));
-    // Users reach a filtered view from a shortened list of troubles, so it
-    // shows the reasons as that list does.
+    // Users reach a filtered view from a shortened list of troubled units, so
+    // the view shows what is wrong with each unit, as that list does.
     auto* failure = past_failure(x, now_us_);
     if (!query_.failure.empty() && failure != nullptr)
       return result + remark(past_trouble_of(*failure));

@@ -35,7 +35,8 @@ html output_of(const run_record& run);
 /// The last messages in the run's standard error, without stack traces.
 html error_of(const run_record& run);
 
-/// "due Mon 2027-03-01 02:00 CET, attempt 3", as far as the run has them.
+/// Returns text such as "due Mon 2027-03-01 02:00 CET, attempt 3", without the
+/// parts that the run lacks.
 html due_of(const run_record& run);
 
 } // namespace leasehold::app::http

@@ -7,7 +7,7 @@
 
 namespace leasehold::app::http {
 
-/// The name in a `Host:`, without port and in lower case.
+/// Returns the name in a `Host:` header, without the port and in lower case.
 std::string name_in_host(std::string_view host);
 
 /// Whether a server may answer to that name. This prevents DNS rebinding, by
@@ -21,7 +21,8 @@ bool may_answer_to(const std::string& name, const std::string& own,
 /// The host name, in lower case.
 std::string machine_name();
 
-/// The host name with its domain. This may need a DNS query.
+/// Returns the host name with its domain, or an empty string if the lookup
+/// fails. This may need a DNS query.
 std::string full_machine_name();
 
 } // namespace leasehold::app::http

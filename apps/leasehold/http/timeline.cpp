@@ -129,14 +129,16 @@ html timeline::bar(std::int64_t from_us, std::int64_t to_us,
 html timeline::draw(const fleet::unit_report& x) const {
   html bars;
   html marks;
-  // The start of the next newer run, if no run between the two is missing.
+  // The runs are drawn from newest to oldest. This is where the gap after the
+  // current run ends: at the start of the next newer run, or now for a unit in
+  // trouble. With 0, no gap is drawn.
   auto next_us = is_trouble(x.condition) ? now_us_ : 0;
   if (x.runs.empty() && next_us != 0)
     bars = bar(x.due_us, now_us_, "gap", "nobody has worked on it");
   for (auto& run : x.runs) {
     auto end_us = run.ended_us == 0 ? now_us_ : run.ended_us;
-    // A crashed run ended before its lease did. So did a run that an earlier
-    // version of leasehold has quarantined.
+    // The work of a crashed run ended before its lease did. The same holds for
+    // a run that an earlier version of leasehold has quarantined.
     auto work_end_us
       = run.ending == run_ending::crashed ? run.seen_us
         : run.ending == run_ending::quarantined && !run.note.standing

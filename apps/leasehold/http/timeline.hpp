@@ -33,11 +33,12 @@ private:
 /// The time axis of some units, with the present at its right end.
 class timeline {
 public:
-  /// Reaches back as far as `query` says, or else to the oldest run.
+  /// The axis reaches back as far as `query` says, or else far enough for the
+  /// oldest run, but then no more than a day.
   timeline(const unit_refs& units, const page_query& query, std::int64_t now_us,
            const holder_colors& colors);
 
-  /// Links to the other time spans.
+  /// Returns the links that select another time span.
   html choices() const;
 
   html axis() const;

@@ -18,9 +18,9 @@ namespace leasehold::app {
 
 class logger;
 
-/// Follows the certificates of the node and of the store's URL, and logs when
-/// they expire or are renewed. If there are any, it has a thread, so that a
-/// slow file system delays no signal.
+/// Watches the TLS certificates of the node and those named in the store's URL,
+/// and logs when they expire or are renewed. It checks them in a thread of its
+/// own, so that a slow file system does not delay the handling of signals.
 class certificate_watch {
 public:
   using on_check = std::function<void(std::vector<certificate_status>)>;
@@ -42,7 +42,8 @@ private:
 
   void check_certificates();
 
-  /// Returns why the node's new files are refused, if they are.
+  /// Rereads the certificate files that have changed. Returns why the node's
+  /// new files are refused, or an empty string.
   std::string read_changes();
 
   void report(const internal::certificate_term& x, bool is_new);

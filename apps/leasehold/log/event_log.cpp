@@ -94,7 +94,8 @@ void event_log::read(const event_view& x) {
                          detail_field(x, "last_error"),
                          {"detail", explain_loss(x, ttl_)}});
     case kind::slot_acquired:
-      // A takeover resumes the work of a holder that never released it.
+      // The run is logged as a takeover if the previous holder never released
+      // its lease.
       return log_.write(failures_.level_of(x.work_id),
                         x.found.exit == exit_mode::expired ? "takeover"
                                                            : "acquired",
@@ -190,7 +191,8 @@ bool event_log::take_lost_run(const token& tok) {
 }
 
 void event_log::write_refusal(const event_view& x) {
-  // The first such line explains why a restarted pool does nothing.
+  // The first `not_due` line is logged as info, because it explains why a
+  // restarted pool does nothing.
   if (x.result.code == ec::not_due && x.result.also != ec::retire)
     log_.write(logged_not_due_.exchange(true) ? log_level::debug
                                               : log_level::info,
@@ -210,7 +212,8 @@ void event_log::write_backoff(const event_view& x) {
   auto is_lost = take_lost_run(x.tok);
   if (is_lost)
     write_stopped(x, ec::lease_window_exhausted);
-  // An outage affects all units alike and is logged once.
+  // An outage affects all units alike and is logged once, so the backoffs that
+  // it causes are logged only at debug level.
   auto is_known
     = (x.tok.empty() && (is_outage(cause) || cause == ec::store_failed))
       || (is_lost && outages_.down());

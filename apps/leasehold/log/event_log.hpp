@@ -29,7 +29,8 @@ public:
 
   void read(const event_view& x);
 
-  /// For the policy of an election, which logs its backoffs itself.
+  /// The filter for repeated failures. An election's policy needs it, because
+  /// that logs its backoffs itself.
   repeat_filter& failures() {
     return failures_;
   }
@@ -63,7 +64,8 @@ private:
   std::set<lease_key> lost_runs_;
 };
 
-/// The cause of an event_kind::lost for operators, with the next step.
+/// Explains to operators why a lease was lost (event_kind::lost), and what to
+/// do next.
 std::string explain_loss(const event_view& loss, duration ttl);
 
 } // namespace leasehold::app

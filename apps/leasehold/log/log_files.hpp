@@ -11,7 +11,7 @@ class logger;
 /// The paths of the files that standard output and error are redirected to.
 class log_files {
 public:
-  /// @pre The files have not been renamed yet.
+  /// Records the paths. @pre Log rotation has not renamed the files yet.
   log_files();
 
   /// Opens a new file at each path whose file was moved, as by logrotate.

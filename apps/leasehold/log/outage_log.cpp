@@ -24,7 +24,7 @@ void outage_log::read(const event_view& x) {
       && x.kind != event_kind::renew && x.kind != event_kind::release)
     return;
   // A permanent failure of an acquire will hit every unit, so it counts as an
-  // outage. That of another call may concern only its own lease.
+  // outage. A permanent failure of another call may concern only its own lease.
   auto code = x.result.code;
   if (is_outage(code) || (is_acquire && code == ec::store_failed))
     note_failure(x);
@@ -34,7 +34,8 @@ void outage_log::read(const event_view& x) {
 
 void outage_log::note_good_probe() {
   {
-    // A store that serves reads may still refuse writes.
+    // A probe only reads, so it does not end an outage in which the store
+    // refuses writes.
     std::lock_guard guard{mtx_};
     if (refused_ || steady_clock::now() - last_failure_ < settled_)
       return;

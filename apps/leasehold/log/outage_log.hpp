@@ -11,22 +11,25 @@
 
 namespace leasehold::app {
 
-/// Detects outages, in which the store does not answer or refuses every claim.
-/// Logs one line at the start, one a minute, and one at the end, however many
-/// leases are affected. Shared by all pools of the process; thread-safe.
+/// Detects outages, in which the store does not answer or refuses every
+/// acquire. Logs one line at the start, one a minute, and one at the end,
+/// however many leases are affected. Shared by all pools of the process;
+/// thread-safe.
 class outage_log {
 public:
-  /// @param settled Time without failures before a probe may end an outage;
-  /// longer than the pause between two attempts.
+  /// @param settled How long no call must have failed before a successful
+  /// health probe may end an outage. It must exceed the pause between two
+  /// attempts.
   explicit outage_log(logger& log, duration settled = std::chrono::seconds{10})
     : log_(log), settled_(settled) {
     // nop
   }
 
-  /// Counts acquires, checkpoints, renewals and releases.
+  /// Notes the result of an acquire, checkpoint, renewal or release, and
+  /// ignores other events.
   void read(const event_view& x);
 
-  /// A health probe of the store has succeeded.
+  /// Call it when a health probe of the store has succeeded.
   void note_good_probe();
 
   bool down() const noexcept {

@@ -7,7 +7,8 @@ log_level repeat_filter::on_failure(std::string_view work_id,
                                     std::string_view detail,
                                     clock::time_point now) {
   std::lock_guard guard{mtx_};
-  // A series ends when its failures have become rare, or its unit has left.
+  // Forget the series that have had no failure for a whole interval: their
+  // failures have become rare, or their unit has left the pool.
   if (now - tidied_at_ >= summary_interval) {
     tidied_at_ = now;
     std::erase_if(all_, [now](auto& each) {

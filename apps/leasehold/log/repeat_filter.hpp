@@ -21,14 +21,15 @@ public:
   static constexpr std::uint64_t shown_failures = 20;
   static constexpr std::chrono::minutes summary_interval{10};
 
-  /// `owner` names the pool or the election, and `event` the lines that it sums
-  /// up.
+  /// `owner` names the pool or the election. `event` is the name of the log
+  /// event whose lines this filter sums up.
   repeat_filter(logger& log, log_field owner, std::string_view event)
     : log_(log), owner_(std::move(owner)), event_(event) {
     // nop
   }
 
-  /// Counts a failure, and returns the level for its own line.
+  /// Counts a failure, and returns the level at which to log it: warning at
+  /// first, and debug once the failures are summed up.
   log_level on_failure(std::string_view work_id, std::string_view detail,
                        clock::time_point now = clock::now());
 

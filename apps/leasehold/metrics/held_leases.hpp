@@ -31,7 +31,8 @@ struct held_lease {
 /// not released, so their successors have to wait. Thread-safe.
 class held_leases {
 public:
-  /// Reads the events of one LEASE, whose pool has these settings.
+  /// Returns a reader for the events of one LEASE. The arguments are the name
+  /// and the settings of its pool.
   event_reader reader(std::string pool, duration ttl, duration margin);
 
   /// The token number under which a unit is held; 0 if it is not held.

@@ -15,8 +15,9 @@ inline std::vector<double> request_buckets() {
           0.1,    0.25,  0.5,    1,     2.5,  5,     10};
 }
 
-/// The label `outcome` of a request. "refused" means that the store has
-/// answered, and the state of the lease did not allow the request.
+/// Returns the value of the metric label `outcome` for a request. "refused"
+/// means that the store has answered, and the state of the lease did not allow
+/// the request.
 inline const char* outcome_label(ec code) {
   auto is_refusal = code == ec::lease_held || code == ec::not_due
                     || code == ec::fenced || code == ec::lease_expired

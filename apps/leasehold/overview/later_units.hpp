@@ -9,8 +9,9 @@
 
 namespace leasehold::app {
 
-/// Judges the records after those that an overview has room for. It keeps the
-/// units in trouble and those of pools, and counts the others.
+/// Judges the remaining records once an overview is full. Up to a limit, it
+/// adds the units that are in trouble, paused, running or in a pool, and it
+/// only counts the others.
 class later_units {
 public:
   /// `to` already has the units up to the work ID `after`. At most `most` units

@@ -23,14 +23,16 @@ namespace leasehold::app {
 
 namespace {
 
-// These bound the memory of a snapshot, and the size of a page.
+// These limits bound the memory of a snapshot, and the size of the web page
+// that shows it.
 constexpr int most_overview_pages = 5;
 constexpr auto most_overview_rows
   = std::size_t{most_overview_pages} * backend::history_page_rows;
 constexpr std::size_t most_overview_runs = 50'000;
 constexpr std::size_t most_runs_of_unit = 100;
 
-// The seal is read rarely, because each read opens a connection.
+// The store's seal (which marks it as out of use after a move or during an
+// import) is read rarely, because each read opens a connection.
 constexpr std::chrono::seconds seal_interval{10};
 
 std::size_t runs_for_each(const std::vector<backend::row>& rows) {
@@ -39,8 +41,8 @@ std::size_t runs_for_each(const std::vector<backend::row>& rows) {
     backend::default_history_runs + 1, most_runs_of_unit);
 }
 
-/// Keeps the newest runs of each row, and its last failure. Returns whether any
-/// had more.
+/// Shortens the history of each row to its newest `count` runs and its last
+/// failure. Returns whether any history was longer.
 bool shorten_histories(std::vector<backend::row>& rows, std::size_t count) {
   auto result = false;
   for (auto& x : rows) {
@@ -58,7 +60,8 @@ bool shorten_histories(std::vector<backend::row>& rows, std::size_t count) {
 }
 
 /// Drops the units without a record that exceed the limit, and returns their
-/// number. A member's list of units can name any number of them in a few bytes.
+/// number. The limit is needed because a member's list of units can name any
+/// number of them in a few bytes.
 std::size_t limit_absent_units(fleet::overview& all) {
   std::size_t absent = 0;
   auto dropped = std::erase_if(all.units, [&](auto& x) {
@@ -82,7 +85,8 @@ struct overview_reading {
   bool has_long_histories = false;
 };
 
-/// Whether `records` lacks the states of some members or wishes.
+/// Whether any record of a member or of an operator's request was listed
+/// without its state.
 bool lacks_states(const backend::listing& records) {
   return std::ranges::any_of(records.rows, [](const backend::row& x) {
     return fleet::is_fleet_record(x.work_id) && x.state_bytes && !x.state;

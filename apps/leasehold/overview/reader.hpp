@@ -27,9 +27,9 @@ struct fleet_snapshot {
   }
 };
 
-/// Reads the fleet for all viewers in this process: on a thread and a session
-/// of its own, only when asked, and with two seconds for each statement.
-/// Thread-safe.
+/// Reads the fleet for all viewers in this process. It has its own thread and
+/// store session, reads only when asked, and sends on average at most one
+/// statement every two seconds. Thread-safe.
 class overview_reader {
 public:
   static constexpr std::chrono::seconds statement_interval{2};
@@ -44,9 +44,9 @@ public:
   /// Does not wait for the store.
   ~overview_reader();
 
-  /// Returns the latest snapshot. Starts a read if the last began more than
+  /// Returns the latest snapshot. Starts a read if the last one began at least
   /// `max_age` ago and the rate limit allows it. Waits for a running read until
-  /// that is `timeout` old, unless the previous read has failed.
+  /// `timeout` after its start, unless the previous read has failed.
   fleet_snapshot get(duration max_age, duration timeout);
 
 private:

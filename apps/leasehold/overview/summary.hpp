@@ -39,8 +39,8 @@ struct holder_load {
   }
 };
 
-/// The members, those that have just crashed, and all others that hold
-/// something; sorted by their number of leases.
+/// Returns the members, the processes that have crashed in the last hour, and
+/// all others that hold a lease. Those with the most leases come first.
 std::vector<holder_load> loads_of(const fleet::overview& all);
 
 /// Describes a holder: "shards, weight 2, at most 10; version 0.1.0, up 3h".
@@ -53,10 +53,11 @@ count_conditions(const fleet::overview& all);
 std::set<std::pair<std::string, std::string>>
 schedules_of(const fleet::view& all);
 
-/// The current holder of the unit; empty if nobody does.
+/// Returns the current holder of the unit; empty if nobody holds it.
 std::string_view present_holder(const fleet::unit_report& x);
 
-/// Further details of a unit, as names and texts that need escaping.
+/// Returns further details of a unit, as pairs of a name and a text. The caller
+/// must escape the texts.
 std::vector<std::pair<std::string_view, std::string>>
 facts_of(const fleet::unit_report& x, const fleet::view& all);
 

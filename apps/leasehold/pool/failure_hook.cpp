@@ -11,7 +11,7 @@ namespace leasehold::app {
 
 namespace {
 
-/// The calls of one pool's `on-failure`. Thread-safe.
+/// Queues and runs the `on-failure` commands of one pool. Thread-safe.
 class alert_queue : public std::enable_shared_from_this<alert_queue> {
 public:
   struct alert {

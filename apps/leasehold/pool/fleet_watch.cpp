@@ -32,7 +32,8 @@ void log_wishes(logger& log, const std::vector<fleet::wish>& some,
 
 } // namespace
 
-/// Reads the events of one pool that need the process's view or settings.
+/// Handles the fleet events of one pool: passes its views to the `fleet_watch`,
+/// and logs its next due time and its warnings.
 struct fleet_watch::pool_reader {
   fleet_watch& owner;
   std::string pool;
@@ -57,7 +58,8 @@ struct fleet_watch::pool_reader {
       log.write(log_level::warning, "schedules_differ",
                 {{"pool", pool}, {"detail", std::string{x.result.detail}}});
     } else if (x.kind == event_kind::fleet_warning) {
-      // The schema check at startup has logged this.
+      // Skip the warning about an outdated table, which the schema check at
+      // startup has already logged.
       if (x.result.code == ec::schema_outdated
           && owner.store_.schema != config::schema_policy::off)
         return;
@@ -152,8 +154,8 @@ void fleet_watch::note(const fleet::view& all) {
   auto fresh = is_fresh();
   std::lock_guard guard{mtx_};
   // Pools share snapshots and may deliver them out of order, so an older one is
-  // ignored. That holds only while the last one is fresh, because the store's
-  // clock may also go back.
+  // ignored. It is accepted once the last snapshot is stale, because the
+  // store's clock may have been set back.
   if (fresh
       && (all.now_us < seen_us_
           || (all.now_us == seen_us_ && all.wishes == wishes_)))

@@ -21,7 +21,8 @@ public:
     // nop
   }
 
-  /// The fleet options of a pool. Their events go to `watched`, and here.
+  /// Returns the fleet options for a pool. The pool's fleet events go both to
+  /// `watched` and to this object.
   fleet::options options_for(const live_settings_ptr& live,
                              const pool_watch& watched);
 

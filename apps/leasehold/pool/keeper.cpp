@@ -26,7 +26,8 @@ public:
   }
 
 protected:
-  /// Sends the call that lasts as long as the run; its reply calls `end`.
+  /// Sends the request that runs the pool or election. Its reply comes when
+  /// that has ended, and the reply's handler calls `end`.
   virtual void send_run() = 0;
 
   virtual void send_stop(stop_mode how) = 0;
@@ -68,8 +69,9 @@ protected:
     own_.lease = nullptr;
   }
 
-  /// The sender of a new list has called `activity::begin`. A new run takes
-  /// that count over; without a new run, it is ended here.
+  /// Starts a new run if the last has ended and the new list `has_work`. The
+  /// sender of the list has called `activity::begin`; the matching
+  /// `activity::end` comes at the end of the new run, or here if there is none.
   void restart(bool has_work) {
     --adding_;
     if (running_ || stopped_ || !has_work)
@@ -122,7 +124,7 @@ private:
   bool running_ = false;
   bool stopped_ = false;
   bool leaving_ = false;
-  /// The number of new lists in progress.
+  /// How many `replace_work_ids` requests are still being applied.
   int adding_ = 0;
 };
 
@@ -217,7 +219,8 @@ run_policy election_policy(duration rerun, duration backoff, logger& log,
       return std::nullopt;
     if (got.code == ec::none)
       return term_gap + rerun;
-    // Another process leads already; nothing has failed here.
+    // A fenced leader stands by again without a pause: another process leads
+    // already, and nothing has failed here.
     if (got.code == ec::fenced)
       return duration::zero();
     if (got.code == ec::paused || got.code == ec::handover) {

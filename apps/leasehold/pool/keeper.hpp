@@ -16,8 +16,8 @@ namespace leasehold::app {
 class logger;
 class repeat_filter;
 
-/// Counts pools and elections that run, and calls back after the last.
-/// Thread-safe.
+/// Counts the running pools and elections, and other work that the process must
+/// wait for. Calls back when the last has ended. Thread-safe.
 class activity {
 public:
   /// `all_ended` is called in any thread, each time the count drops to zero.
@@ -61,7 +61,8 @@ struct keeper_options {
   std::string name;
   lease_actor lease;
   logger* log = nullptr;
-  /// @pre The spawner has called `begin` for it.
+  /// The count of running work. @pre The caller that spawns the keeper has
+  /// called `count->begin()` for it.
   activity* count = nullptr;
   /// Called when the pool or election starts and when it ends. May be null.
   std::function<void(bool is_running)> on_run = {};

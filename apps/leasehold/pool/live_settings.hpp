@@ -10,8 +10,8 @@
 
 namespace leasehold::app {
 
-/// The current options of a pool, or an election. Each run reads the
-/// reloadable ones at its start. Thread-safe.
+/// The current options of a pool or an election. Each run reads the reloadable
+/// ones at its start. Thread-safe.
 class live_settings {
 public:
   explicit live_settings(config::pool x) {

@@ -95,8 +95,8 @@ duration longest_stop(const config::file& settings) {
   return result + slack;
 }
 
-/// Names the leases that successors have to wait for. Returns whether there
-/// are any.
+/// Logs the leases that were not released, which successors have to wait for.
+/// Returns whether there are any.
 bool report_unreleased(const held_leases& held, steady_clock::time_point since,
                        logger& log) {
   auto left = held.held_at(since);
@@ -165,13 +165,15 @@ public:
   }
 
 private:
-  /// A callback for any thread that runs `Handler` on the main thread.
+  /// Returns a callback that any thread may call, and that runs `Handler` on
+  /// the main thread.
   template <void (pool_program::*Handler)()>
   std::function<void()> in_loop() {
     return [this] { loop_.post(std::bind_front(Handler, this)); };
   }
 
-  /// Whether the process serves leases to clients, or only pages.
+  /// Whether the process is a server: it serves leases to clients, or it has no
+  /// pools or elections and so only serves the status pages.
   bool is_node() const {
     return node_ || (settings_.pools.empty() && settings_.elections.empty());
   }

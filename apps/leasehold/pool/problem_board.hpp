@@ -27,7 +27,8 @@ enum class problem_source : std::uint8_t {
 /// publishes them to the fleet. Thread-safe.
 class problem_board {
 public:
-  /// `on_change` is called in any thread.
+  /// `on_change` is called, in any thread, when the board gets its first
+  /// problem or loses its last.
   explicit problem_board(std::function<void()> on_change)
     : on_change_(std::move(on_change)) {
     // nop

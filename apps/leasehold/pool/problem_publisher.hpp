@@ -12,7 +12,8 @@ namespace leasehold::app {
 /// fleet while none of its real pools is running. Belongs to one thread.
 class problem_publisher {
 public:
-  /// The process waits for `count` before it ends.
+  /// `count` is the activity that the process waits for before it ends. The
+  /// empty pool counts toward it only while it is stopping.
   problem_publisher(const pool_context& context, activity& count);
 
   /// Starts the empty pool, unless it is running.

@@ -360,7 +360,8 @@ void running_pools::change_work(member& known,
   done.removed += removed.size();
   auto again = missing_in(dead, removed);
   done.revived += again.size();
-  // Removing the retried units first resets their status.
+  // Remove the units that are to be retried and add them again, which resets
+  // their status.
   context_.watch.set_work(known.name, missing_in(fresh, again));
   context_.watch.set_work(known.name, fresh);
   if (!again.empty())
@@ -452,7 +453,8 @@ void running_pools::empty_dropped_pools(const config::file& fresh) {
   for (auto& each : pools_) {
     if (std::ranges::count(fresh.pools, each.name, &config::pool::name) > 0)
       continue;
-    // A unit that moves to another pool is not removed from the store.
+    // The units of a dropped pool are recorded as removed, except for those
+    // that move to another pool.
     auto gone = each.settings->get()->work;
     for (auto& other : fresh.pools)
       gone = missing_in(gone, other.work);

@@ -10,8 +10,9 @@
 
 namespace leasehold::app {
 
-/// Serves `store` as the `network` section says.
-/// @throws std::runtime_error if it cannot.
+/// Starts a node that serves `store` to other processes, as the `network`
+/// section of the configuration says. @throws std::runtime_error if the node
+/// cannot be started.
 std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
                                     const backend::store_source& source,
                                     const config::network_options& settings,

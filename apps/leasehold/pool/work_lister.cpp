@@ -46,8 +46,9 @@ protected:
       this,
       [this](caf::exit_msg&) {
         leaving_ = true;
-        // Keep the problem while the process stops, so that the pool still
-        // knows that its list of units may be wrong.
+        // Clear this lister's entry on the problem board, unless the process is
+        // stopping: the pool must then still know that its list of units may be
+        // wrong.
         if (!*options_.is_stopping)
           options_.problems->set(problem_source::list, {.pool = options_.pool});
         if (running_)
@@ -56,7 +57,8 @@ protected:
           quit();
       },
       [this](const internal::wake&) {
-        // A running command may have read its input before this request.
+        // If the command is running, run it again afterwards, since it may have
+        // read its input before this request.
         if (running_)
           again_ = true;
         else
@@ -164,8 +166,9 @@ private:
        options_.pool});
   }
 
-  /// Empty output may be a failure, as of a pipeline that still exits with 0.
-  /// The pool's work stops only if the output stays empty.
+  /// Whether to hold back an empty list until a later run confirms it. Empty
+  /// output may be a failure, as of a pipeline that still exits with 0, so the
+  /// pool's work stops only if the output stays empty.
   bool needs_confirmation(const config::unit_list& got) {
     if (!got.is_blank) {
       blank_since_.reset();

@@ -12,7 +12,8 @@ namespace leasehold::process {
 
 namespace {
 
-/// The initial environment, with a NUL on both sides of each variable.
+/// Returns the environment that the process was started with, with a NUL on
+/// both sides of each variable.
 std::string environment_of(pid_t pid) {
   std::ifstream in{"/proc/" + std::to_string(pid) + "/environ",
                    std::ios::binary};

@@ -9,8 +9,8 @@
 
 namespace leasehold::process {
 
-/// The local processes of a command under this lease, found by their
-/// environment. Only root finds those of other users.
+/// Returns the local processes that work under the lease with the token
+/// `number`, found by their environment. Only root finds those of other users.
 std::vector<pid_t> find_at_work(const std::string& work_id,
                                 const std::string& holder_id,
                                 std::int64_t number);

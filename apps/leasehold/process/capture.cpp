@@ -78,9 +78,9 @@ captured_output capture_output(const std::vector<std::string>& argv,
   if (started.error != 0)
     return not_started(started.error);
   auto result = collect_output(output->read, started.line, limit, max_bytes);
-  // Closing the control socket makes the guard kill any leftover processes. We
-  // wait only briefly for the guard: it may be stuck on a process of another
-  // user, or a supervisor may reap it first.
+  // Shutting down the control socket makes the guard kill any leftover
+  // processes. We wait only briefly for the guard: it may be stuck on a process
+  // of another user, or a supervisor may reap it first.
   ::shutdown(started.line.get(), SHUT_WR);
   set_nonblocking(started.line);
   std::string ignored;

@@ -74,7 +74,8 @@ void bypass_relay() {
   auto program = ::fork();
   if (program == 0)
     execute(argv);
-  // Readers of our output must not wait for this process.
+  // Let go of the standard streams, so that a reader of our output does not
+  // wait for this process to exit.
   auto nothing = ::open("/dev/null", O_RDWR);
   for (auto fd : {STDIN_FILENO, STDOUT_FILENO, STDERR_FILENO})
     ::dup2(nothing, fd);

@@ -24,8 +24,8 @@ inline file_status status_of(const std::string& path, int flags = 0) noexcept {
                                                                 : file_status{};
 }
 
-/// Device and inode. They are not reused while the file is open, so they show
-/// whether a path still leads to it.
+/// Identifies a file by device and inode. The pair is not reused while the file
+/// is open, so it shows whether a path still leads to that file.
 struct file_id {
   dev_t device = 0;
   ino_t number = 0;

@@ -13,8 +13,8 @@ namespace leasehold::app {
 
 inline std::atomic<bool> interrupted{false};
 
-/// Makes the signals set `interrupted`, and returns them. A repeated signal has
-/// its default action.
+/// Makes TERM, INT and HUP set `interrupted`, and returns the set of these
+/// signals. The second arrival of a signal has its default action.
 inline sigset_t catch_interrupts() {
   struct sigaction action {};
 

@@ -30,7 +30,7 @@ namespace leasehold::process {
 
 namespace {
 
-// A descriptor table below this size is simply copied. That is fast, and it
+// A table of up to this many descriptors is simply copied. That is fast, and it
 // works under Valgrind, which cannot share a table.
 constexpr int large_table = 128;
 
@@ -121,8 +121,8 @@ pid_t light_start::run(const char* path, const char* name,
     flags |= CLONE_FILES;
     call.table_end = *std::max_element(passed_.begin(), passed_.end()) + 1;
   }
-  // The stack of the new process. It has room for the dynamic linker, which
-  // saves all registers.
+  // The stack of the new process. It needs room for the dynamic linker, which
+  // saves all registers there when it resolves a function.
   alignas(16) std::array<char, 32768> stack;
   auto pid = unwatched_clone(make_exec_call, stack.data() + stack.size(), flags,
                              &call);

@@ -29,15 +29,16 @@ public:
   ~light_start();
 
   /// Passes `fd` to the program, and returns the number that it has there; -1
-  /// stays -1. That number is also valid in this process while this object
-  /// lives.
+  /// stays -1. The returned number is also valid in this process while this
+  /// object lives.
   int pass(int fd);
 
   void pass_in_place(int fd);
 
-  /// Returns our new child once it has executed the program, or -1. It may also
-  /// inherit other descriptors that are not close-on-exec.
-  /// @pre All signals are blocked: a handler would run in our memory.
+  /// Starts the program, and returns its process ID once it has called exec, or
+  /// -1 on failure. Besides the passed descriptors, it may inherit others that
+  /// are not close-on-exec. @pre All signals are blocked: a handler would run
+  /// in our memory.
   pid_t run(const char* path, const char* name, char* const* environment) const;
 
 private:

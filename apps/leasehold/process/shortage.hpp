@@ -6,7 +6,8 @@
 
 namespace leasehold::process {
 
-/// The text of an errno value, with the resource limit that caused it, if any.
+/// Returns the text of an errno value, with the resource limits that may have
+/// caused it.
 std::string explain_shortage(int code);
 
 /// Checks that `count` threads can be started, so that the program does not

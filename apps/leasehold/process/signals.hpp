@@ -34,7 +34,8 @@ void ignore_failed_writes();
 bool is_signal_ignored(int number);
 
 /// The kernel drops signals for process 1 of a container unless it handles or
-/// blocks them. There, this makes stop signals exit with 128 + their number.
+/// blocks them. In process 1, this function makes a stop signal end the
+/// process, with the exit code 128 + its number.
 void obey_signals_as_init();
 
 /// The main thread's event loop: handles signals, and tasks posted by other

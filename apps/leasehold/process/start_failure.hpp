@@ -11,7 +11,7 @@ namespace leasehold::process {
 std::string explain_start_failure(const launch_message& failure,
                                   const launch_plan& plan);
 
-/// Whether the program of this name is executable text without a #! line.
+/// Whether the program `name` is an executable text file without a #! line.
 bool is_bare_script(const std::string& name);
 
 } // namespace leasehold::process

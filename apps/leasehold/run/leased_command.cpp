@@ -33,7 +33,8 @@ child_plan leased_command::plan() {
   result.spec = [this](auto& job) { return begin_term(job); };
   result.on_start = [this](auto child) { on_start(child); };
   result.events.on_start = [this](pid_t pid) { terminal_.started(pid); };
-  // Ctrl-C must reach us while leftover processes finish.
+  // Take the terminal back as soon as the command has ended, because Ctrl-C
+  // must reach us while its leftover processes finish.
   result.events.on_rest = [this](auto& how) { reclaim_terminal(how); };
   result.events.on_exit = [this](auto& how) { on_exit(how); };
   result.result = [this](auto& how) { return collect_result(how); };
@@ -120,7 +121,8 @@ void leased_command::ask_to_stop(int signal) {
 void leased_command::reclaim_terminal(const child_exit& how) {
   if (!terminal_.ended(how.how == child_exit::kind::exited && !how.killed))
     return;
-  // A shell reports the signal that ended its own child as an exit code.
+  // Recognize Ctrl-C and Ctrl-\ by the exit code, because a command that is a
+  // shell reports the signal that ended its own child that way.
   auto code = process::shell_exit_code(how);
   std::lock_guard guard{mtx_};
   term_.report.had_terminal = true;

@@ -22,7 +22,9 @@ namespace leasehold::app {
 /// the supervisor and the main thread all call it.
 class leased_command {
 public:
-  /// @param passed, ignored_signals Inherited from our parent process.
+  /// @param passed Descriptors from our parent process that the command
+  /// inherits. @param ignored_signals Signals that our parent left ignored, and
+  /// that stay ignored for the command.
   leased_command(const run_settings& settings, process::supervisor& children,
                  foreground& terminal, wait_display& display,
                  std::vector<process::descriptor> passed,
@@ -72,7 +74,8 @@ private:
   std::vector<int> ignored_signals_;
   std::optional<state_out_file> state_out_;
 
-  // Never held during I/O: the supervisor's thread must not wait.
+  // Guards the members below. It is never held during I/O, because the
+  // supervisor's thread must not wait.
   std::mutex mtx_;
   term term_;
   int stop_signal_ = 0;

@@ -43,10 +43,12 @@ constexpr auto debounce = 1s;
 
 constexpr duration hook_timeout = 10s;
 
-// Between attempts, between terms, and between updates of the wait display.
+// The pause between two attempts to acquire the lease, between two terms, and
+// between two updates of the wait display.
 constexpr duration poll_interval = 1s;
 
-/// Signals that our parent left ignored (nohup) stay so, for the command too.
+/// Divides the signals into those that we handle and those that our parent left
+/// ignored, as nohup does. The latter stay ignored, for the command too.
 struct signal_sets {
   signal_sets() {
     auto all = deadly_signals();
@@ -210,7 +212,8 @@ private:
     return options;
   }
 
-  /// `Options` is runner_options or leader_options.
+  /// Builds the options of the RUNNER or LEADER. `Options` is runner_options or
+  /// leader_options.
   template <class Options>
   Options setup(const backend_actor& store) {
     auto plan = command_.plan();
@@ -310,7 +313,8 @@ private:
     exit_code_ = repeats && !settings_.once ? exit_code::ok : code;
     if (!repeats)
       return std::nullopt;
-    // Only another process can fence us, so this cannot become a busy loop.
+    // After being fenced, try again at once. Only another process can fence us,
+    // so this cannot become a busy loop.
     return x.code == ec::fenced ? duration{0} : poll_interval;
   }
 
@@ -343,7 +347,8 @@ private:
     if (number == SIGTERM || number == SIGINT)
       stop(number);
     else if (number == SIGHUP && settings_.is_election && hangup_.is_gone())
-      // Forwarding would only restart the command, with nobody watching.
+      // The terminal is gone, so stop. A forwarded HUP would end only this
+      // term, and `lead` would restart the command with nobody watching.
       stop(SIGTERM);
     else
       forward(number);
@@ -421,7 +426,7 @@ private:
   /// The signal that asked us to stop; 0 if none has.
   std::atomic<int> stop_signal_{0};
   std::atomic<bool> killed_{false};
-  /// The last grant, by the store's clock and by ours.
+  /// When the lease was last granted, by the store's clock and by ours.
   std::atomic<std::int64_t> began_us_{0};
   std::atomic<steady_clock::time_point> granted_at_{};
   steady_clock::time_point stopped_at_;

@@ -17,12 +17,12 @@ struct run_settings {
   std::string holder;
   std::string contact;
 
-  /// Stand by and run the command whenever we are the leader.
+  /// For `lead`: stand by, and run the command whenever we are the leader.
   bool is_election = false;
   bool once = false;
 
-  /// Leave the record of the lease as it was found; delete a new one unless it
-  /// has a checkpoint.
+  /// For `lock`: leave the record of the lease as it was found, and delete a
+  /// newly created record unless it has a checkpoint.
   bool is_lock = false;
 
   duration ttl = std::chrono::seconds{30};

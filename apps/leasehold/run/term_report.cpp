@@ -62,7 +62,8 @@ std::string loss_message(const term_report& x, const process::child_exit& end,
                      x.number, why, effect);
 }
 
-/// For outcomes that are not errors; `--quiet` suppresses these.
+/// Prints the message for an outcome that is not an error. `--quiet` suppresses
+/// these messages.
 void print_notice(const term_report& x, const run_settings& settings) {
   auto cause = cause_of(x);
   auto work = printable(settings.work_id);
@@ -83,7 +84,8 @@ void print_notice(const term_report& x, const run_settings& settings) {
     print_diagnostic(
       fmt::format("{} (token {}): {}; standing by again{}", work, x.number,
                   x.detail.empty() ? "the command finished" : x.detail,
-                  // We cannot see a Ctrl-C that the command handled.
+                  // A Ctrl-C that the command has handled never reached us, so
+                  // tell the user how to quit.
                   x.had_terminal ? " (press Ctrl-C now to quit)" : ""));
   else if (x.obeyed_wish() && x.child)
     print_diagnostic(x.detail + "; the command was stopped");

@@ -15,7 +15,7 @@ namespace leasehold::app {
 
 /// The outcome of one term: one attempt to get the lease and run the command.
 struct term_report {
-  /// 0 if the lease was not granted.
+  /// The fencing token; 0 if the lease was not granted.
   std::int64_t number = 0;
   exit_mode prior = exit_mode::none;
   std::string prior_holder;
@@ -45,7 +45,8 @@ struct term_report {
 
   /// The file of `--state-in` or `--state-out` could not be used.
   bool io_failed = false;
-  /// The command has exited with a code of --completed-exit.
+  /// The command has exited with a code of --completed-exit, so the run counts
+  /// as a success even if it was asked to stop.
   bool is_complete = false;
 
   /// The command was in the terminal's foreground, so only it saw Ctrl-C.
@@ -64,9 +65,9 @@ struct term_report {
   }
 };
 
-/// The exit code of `run`: 79 for a lost lease, 80 or 81 for a pause or a
-/// handover, else the command's own code, else that of the error. `held_exit`
-/// is for a lease held by someone else.
+/// The exit code of `run`: 79 for a lost lease, 124 for an exceeded time limit,
+/// 80 or 81 for a pause or a handover, else the command's own code, else that
+/// of the error. `held_exit` is for a lease held by someone else.
 int exit_code_of(const term_report& x, int held_exit);
 
 /// Whether `lead` stands by again after this term.

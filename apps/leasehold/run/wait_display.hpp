@@ -10,9 +10,9 @@
 
 namespace leasehold::app {
 
-/// Shows on standard error why the command has not started: on a terminal one
-/// line that changes, elsewhere a line per cause and one at the end.
-/// Thread-safe.
+/// Shows on standard error why the command has not started yet. A terminal gets
+/// one line that is updated in place; other output gets a line for each cause,
+/// and one when the wait ends. Thread-safe.
 class wait_display {
 public:
   wait_display(std::string work_id, bool quiet);
@@ -20,7 +20,8 @@ public:
   /// Shows a new cause for the wait; see run_policy::on_wait.
   void on_wait(ec cause, const std::string& detail);
 
-  /// Whether a terminal shows the line, and the lease's record belongs in it.
+  /// Whether the line is shown on a terminal and describes another holder's
+  /// lease, so that `update` needs the lease's record.
   bool shows_record() const;
 
   void update(const backend::listing& record);

@@ -102,7 +102,7 @@ int print_state(const std::optional<std::string>& state) {
   if (!state)
     return exit_code::no;
   print(*state);
-  // The next prompt belongs on a line of its own.
+  // On a terminal, end the line, so that the next prompt starts on its own.
   if (isatty(STDOUT_FILENO) != 0 && !state->ends_with('\n'))
     print("\n");
   return exit_code::ok;

@@ -15,8 +15,8 @@ namespace leasehold::app::in_run {
 using process::checkpoint_client;
 using process::checkpoint_result;
 
-/// The limit on a state from standard input, which is more than any pool
-/// accepts.
+/// The size limit for a state on standard input where no lower limit is known.
+/// No pool accepts a larger state.
 inline constexpr auto max_input_bytes = std::size_t{512} * 1024 * 1024;
 
 /// Reads the state to store from standard input. If it is too large, it is

@@ -41,7 +41,8 @@ void end_for_exception() {
   } catch (const std::bad_alloc&) {
     fail_at_once(exit_code::shortage, process::explain_shortage(ENOMEM));
   } catch (const std::system_error& x) {
-    // This machine lacks something: folders, threads, descriptors.
+    // A system error usually means that this machine lacks something, such as
+    // folders, threads or descriptors.
     std::string text = x.what();
     auto code = exit_code_of(x);
     if (code == exit_code::shortage || ::gettid() == ::getpid())

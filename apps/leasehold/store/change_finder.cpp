@@ -47,7 +47,7 @@ std::vector<change_finder::id_range> change_finder::suspect_ranges() {
     result.back().known_rows += next.known_rows;
   };
   // Avoid ranges that span the records of entities: the server would read all
-  // of those to compute the digest.
+  // those records to compute the digest.
   auto spans_entities = [](std::string_view after, std::string_view last) {
     return after < entity_prefix && entity_prefix < last;
   };

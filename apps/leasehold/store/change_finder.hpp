@@ -12,9 +12,9 @@
 
 namespace leasehold::app {
 
-/// Compares the records of a store with its last snapshot. It remembers them in
-/// packed blocks, and reads a block again only if the store's digest of it
-/// differs or the store has none.
+/// Finds the records of a store that have changed since the last call. It
+/// remembers the records in compressed blocks, and reads a block again only if
+/// the store's digest of it differs, or the store computes no digests.
 class change_finder {
 public:
   /// `before` is null for a new record, `after` for a deleted one. Also called

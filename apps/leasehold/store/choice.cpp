@@ -127,8 +127,8 @@ duration timeout_of(const globals& flags, duration otherwise) {
                        longest_timeout);
 }
 
-// The variable is unset at startup if the flag was given, so it tells the two
-// apart.
+// LEASEHOLD_STORE is unset at startup if --store was given, so its presence
+// shows where the URL came from.
 std::string_view store_origin(const globals& flags) {
   if (flags.store.empty())
     return {};

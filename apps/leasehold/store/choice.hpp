@@ -25,7 +25,8 @@ backend::store_source choose_store(const globals& flags,
 backend::store_source open_store(const config::file& settings,
                                  store_use use = store_use::connect);
 
-/// The highest state size limit in a file. Each pool enforces its own as well.
+/// Returns the highest state size limit of the file's pools and elections, or
+/// `at_least` if that is higher. Each pool also enforces its own limit.
 std::size_t largest_state(const config::file& settings, std::size_t at_least);
 
 /// The value of `--timeout`, or `otherwise` by default. Fails if it is invalid.
@@ -38,9 +39,10 @@ std::string_view store_origin(const globals& flags);
 /// Whether --config names the file, and not LEASEHOLD_CONFIG.
 bool is_file_given(const globals& flags);
 
-/// Overrides the file's store with the flag or variable, and drops a password
-/// that is meant for another one. Returns whether the variable replaced a
-/// different store: people forget what they exported.
+/// Overrides the file's store with --store or LEASEHOLD_STORE, and drops a
+/// password that is meant for another store. Returns whether LEASEHOLD_STORE
+/// has replaced a different store, which deserves a warning: people forget what
+/// they have exported.
 bool use_given_store(const globals& flags, config::file& settings);
 
 /// The warning that LEASEHOLD_STORE has replaced the file's store. `store` is

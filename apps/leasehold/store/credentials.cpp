@@ -42,8 +42,9 @@ separate_password(const config::store_options& store,
   return {};
 }
 
-/// systemd never updates a credential, so leasehold-renew.service puts a new
-/// version into our runtime directory. Empty if there is none for `path`.
+/// Returns the path of the renewed copy of the systemd credential `path`; empty
+/// if there is none. systemd never updates a credential, so
+/// leasehold-renew.service puts a new version into our runtime directory.
 std::string renewed_credential(const std::string& path) {
   auto original = internal::environment_value("CREDENTIALS_DIRECTORY");
   auto folders = internal::environment_value("RUNTIME_DIRECTORY");
@@ -69,7 +70,8 @@ backend::credentials read_login_again(const std::string& path,
                              + " has no valid URL; run leasehold config check"};
   if (!is_same_server(fresh, running))
     throw std::runtime_error{name + " names another server; restart to use it"};
-  // A drop-in may have given this service a credential of its own.
+  // The renewed copy may be meant for another database user, if a systemd
+  // drop-in has given this service a credential of its own.
   if (!renewed.empty()
       && credentials_of(fresh).user != credentials_of(running).user)
     throw std::runtime_error{name + " names another user; restart to use it"};

@@ -15,7 +15,8 @@ using credentials_reader = std::function<backend::credentials()>;
 /// the URL contains all credentials.
 credentials_reader credentials_from(const config::store_options& store);
 
-/// Makes the first call of `read` now, and keeps its result or its exception.
+/// Calls `read` now, and returns a reader whose first call yields that result
+/// or exception. Later calls go to `read`.
 credentials_reader read_ahead(credentials_reader read);
 
 } // namespace leasehold::app

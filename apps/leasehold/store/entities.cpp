@@ -26,7 +26,8 @@ public:
 
   health_reading result;
 
-  /// Reads one record of each kind and type, and jumps over the others.
+  /// Finds the types by reading one record for each kind of record and type,
+  /// and skipping the others.
   std::set<std::string> types() {
     std::set<std::string> all;
     backend::list_query query{.prefix = std::string{entity_prefix}, .limit = 1};
@@ -98,7 +99,8 @@ private:
     return got;
   }
 
-  /// The entities with overdue markers in a list. The first is the example.
+  /// Returns the entities that have overdue alarm markers in the list `kind`.
+  /// Stores the first of them in `x`, as the example for messages.
   std::set<std::string> find_overdue(fleet::type_health& x,
                                      fleet::marker_list kind) {
     std::set<std::string> found;

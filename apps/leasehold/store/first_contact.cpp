@@ -15,8 +15,9 @@ std::string explain_outage(const std::string& detail) {
 }
 
 duration restart_allowance(const backend::store_source& source, duration ttl) {
-  // This allows twice the length of an ordinary outage, because a restarted
-  // server is at first busy with all the clients that log in.
+  // Allow two thirds of the ttl, at most a minute. That is twice the length of
+  // an ordinary outage, because a restarted server is at first busy with all
+  // the clients that log in.
   return source.kind() == "sqlite" ? 0s : std::min<duration>(ttl * 2 / 3, 1min);
 }
 

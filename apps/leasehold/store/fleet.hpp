@@ -32,9 +32,10 @@ void require_support(const backend::store_source& source,
 /// failure, it warns and returns an empty view.
 fleet::view try_view(const backend::store_source& source, backend::store& from);
 
-/// Passes `take` each unit whose ID starts with `prefix`, in order and a page
-/// at a time, after it has read the view into `all`. Units that only members
-/// name have no record. Returns what `list_pages` does.
+/// Reads the fleet's view into `all`, and then calls `take` with each unit
+/// whose ID starts with `prefix`, in order. The records are read a page at a
+/// time. Units that members name but that have no record are included. Returns
+/// what `list_pages` does.
 backend::listing
 for_each_unit(const backend::store_source& source, const std::string& prefix,
               bool with_reserved, fleet::view& all,

@@ -21,7 +21,7 @@ struct seen_row {
 /// takes about 30 bytes if they are sorted. Leaves out states and histories.
 std::string pack_rows(std::span<const seen_row> rows);
 
-/// Appends to `to` what `pack_rows` was given.
+/// Decodes the result of `pack_rows`, and appends the rows to `to`.
 void unpack_rows(std::string_view packed, std::vector<seen_row>& to);
 
 } // namespace leasehold::app

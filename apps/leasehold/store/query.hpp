@@ -43,7 +43,8 @@ backend::listing list_pages(backend::store& from, backend::list_query query,
                             const std::function<bool(backend::listing&)>& take,
                             paging how = {});
 
-/// Removes the records of the fleet, unless `prefix` asks for them.
+/// Removes leasehold's internal records from `rows`, unless `prefix` starts
+/// with the reserved prefix and so asks for them.
 void hide_reserved(std::vector<backend::row>& rows, std::string_view prefix);
 
 /// The row of one work ID with its details and history, if it exists.
@@ -82,9 +83,9 @@ void require_ok(const backend::store_source& source, const Result& got) {
     throw command_failed{report(source, got.code, got.also, got.detail)};
 }
 
-/// Lists the work ID or the prefix of `query`; if that has no record, takes it
-/// for "TYPE:ID" of entities. With `needs_run`, the record of a unit that has
-/// never run counts as none.
+/// Lists the work ID or the prefix of `query`. If there is no such record, it
+/// reads the name as that of entities, "TYPE:ID", and lists those. With
+/// `needs_run`, the record of a unit that has never run counts as missing.
 backend::listing list_work_or_entity(backend::store& from,
                                      backend::list_query query,
                                      bool needs_run = true);

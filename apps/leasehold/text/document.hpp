@@ -63,7 +63,7 @@ public:
   /// Ends the innermost object or list.
   void end();
 
-  /// A value of any type. The keys inside of it are escaped.
+  /// Writes a JSON value of any type. Keys inside of it are escaped as needed.
   void tree(std::string_view key, const nlohmann::ordered_json& x);
 
   void null(std::string_view key);
@@ -170,7 +170,8 @@ public:
 
   void finish();
 
-  /// After an error: ends the line, but not the document.
+  /// Call it after an error. It ends the current line but leaves the document
+  /// unclosed, so that the list does not look complete.
   void break_off() const;
 
 private:

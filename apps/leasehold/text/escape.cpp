@@ -61,7 +61,8 @@ std::string visible(std::string_view text) {
 std::string on_one_line(std::string_view text) {
   auto quoted = to_json_string(text);
   auto inner = std::string_view{quoted}.substr(1, quoted.size() - 2);
-  // Only what would break the line is escaped; quotes are fine as they are.
+  // Undo JSON's escaping of quotes and backslashes, which do not break the
+  // line.
   std::string result;
   for (std::size_t i = 0; i < inner.size(); ++i) {
     if (inner[i] == '\\' && i + 1 < inner.size()
@@ -102,7 +103,8 @@ std::string without_passwords(std::string text) {
       stop = text.find("...\"", at);
     if (colon < stop && stop < end)
       text.replace(colon + 1, stop - colon - 1, "***");
-    // A lone user name is usually a password with the colon missing.
+    // In a Redis URL, a user name without a password is usually a password
+    // whose colon is missing.
     else if (stop < end && stop > at
              && ends_with_redis_scheme(std::string_view{text}.substr(0, at)))
       text.replace(at, stop - at, "***");
@@ -110,7 +112,8 @@ std::string without_passwords(std::string text) {
   constexpr std::string_view key = "password=";
   for (auto at = text.find(key); at != text.npos; at = text.find(key, at)) {
     at += key.size();
-    // The password may contain "&".
+    // Mask up to the next space or quote, and not just up to "&", which the
+    // password may contain.
     auto end = std::min(text.find_first_of(" \t\n\"", at), text.size());
     // In a connection string, a password in quotes may contain anything.
     if (auto mark = text[at] == '\\' ? text[at + 1] : text[at];

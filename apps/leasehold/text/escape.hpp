@@ -18,8 +18,8 @@ std::string visible(std::string_view text);
 /// that are not UTF-8 are escaped.
 std::string on_one_line(std::string_view text);
 
-/// An ID for people: different IDs look different, even if they differ only in
-/// trailing or unusual spaces.
+/// Formats an ID for people, so that different IDs look different, even if they
+/// differ only in trailing or unusual spaces.
 std::string shown_id(std::string_view id);
 
 /// An ID as a line that scripts can read back: verbatim, or as a JSON string if

@@ -24,8 +24,9 @@ std::string paused_text(const fleet::wish& x);
 std::array<std::int64_t, 3> next_due_times(const fleet::schedule& times,
                                            std::int64_t now_us);
 
-/// "0 2 * * * UTC; next at 2027-03-01 02:00 UTC, ...", in this machine's zone.
-/// `schedule` is as schedule::text returns it.
+/// Returns text such as "0 2 * * * UTC; next at 2027-03-01 02:00 UTC, ...",
+/// with the due times in this machine's zone. `schedule` is as schedule::text
+/// returns it.
 std::string schedule_text(const std::string& schedule, std::int64_t now_us);
 
 /// The schedule of a running pool. Empty if the pool has none, or `pool` is

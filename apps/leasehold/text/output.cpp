@@ -62,7 +62,8 @@ void do_without_closed_streams() {
 void print_stderr(std::string_view text) {
   if (held_messages != nullptr)
     return held_messages->push_back(without_passwords(std::string{text}));
-  // Keeps the order when both streams go to the same place.
+  // Flush standard output first, to keep the order when both streams go to the
+  // same place.
   flush_output();
   // Messages may quote untrusted text, which must not control the terminal.
   auto line = visible(without_passwords(std::string{text})) + '\n';

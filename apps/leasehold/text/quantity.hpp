@@ -18,7 +18,7 @@ std::string short_size(std::uint64_t bytes);
 /// A latency: "0.3ms", "12ms", "1.5s".
 std::string short_time(duration x);
 
-/// `approximate` for the difference of two time points.
+/// Formats the difference of two time points as `approximate` does.
 inline std::string elapsed(std::chrono::nanoseconds x) {
   return approximate(std::chrono::duration_cast<duration>(x));
 }

@@ -26,7 +26,8 @@ tone tone_of(std::string_view state) {
                                                        : tone::quiet;
 }
 
-/// The table of `list`. A column whose cells are all empty is left out.
+/// The columns of the table of `list`. Optional columns are left out if all
+/// their cells are empty.
 enum list_column : std::size_t {
   when_column,
   work_column,
@@ -224,7 +225,8 @@ cell previous_ending_cell(const fleet::unit_report& x, const canvas& on) {
     case exit_mode::expired:
       return ending_cell(run_ending::crashed, on);
     case exit_mode::abandoned:
-      // Only a history tells a failure from a stop.
+      // Without a history, a failure cannot be told from a stop, so use a word
+      // for both.
       return {"unfinished"};
     default:
       return {"none"};

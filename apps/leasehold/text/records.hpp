@@ -18,7 +18,8 @@ namespace leasehold::app {
 /// "held", "lapsed" (expired, nobody released it), "free" or "retired".
 std::string_view state_of(const backend::row& x, std::int64_t now_us);
 
-/// The state of the unit's record, or else "quarantined", "paused" or "late".
+/// Returns "quarantined", "paused" or "late" where that describes the unit
+/// better, and otherwise the state of its record.
 std::string_view state_of(const fleet::unit_report& x, std::int64_t now_us);
 
 /// The fields of docs/reference/json.md, without the state; unknown values are

@@ -19,7 +19,7 @@ namespace leasehold::app {
 /// times.
 std::string time_ago(std::int64_t when_us, std::int64_t now_us);
 
-/// In this machine's time zone; `format` is that of strftime.
+/// Formats a time in this machine's time zone; `format` is that of strftime.
 std::string local_time(std::int64_t when_us,
                        const char* format = "%Y-%m-%d %H:%M:%S");
 
@@ -43,7 +43,8 @@ std::string why_text(const run_record& x);
 /// exited with 3".
 std::string run_text(const run_record& x, std::int64_t now_us);
 
-/// The output of a command for a terminal, each line behind "  | ".
+/// Formats the output of a command for a terminal, with "  | " before each
+/// line.
 std::string quoted_lines(const std::string& output);
 
 /// Whole percent, if the total is known.

@@ -50,7 +50,8 @@ std::string_view color_of(tone x) {
   return codes.at(static_cast<std::size_t>(x));
 }
 
-// A malformed byte counts as one character.
+// Returns the first character of `text`. A malformed byte counts as one
+// character.
 internal::utf8_character first_of(std::string_view text) {
   auto result = internal::decode_utf8(text);
   return result.size > 0 ? result : internal::utf8_character{U'?', 1};
@@ -126,7 +127,7 @@ void shrink(widths& all, std::span<const std::size_t> elastic,
 }
 
 /// Narrows column `name` to the widest of its cells that leaves room for the
-/// other columns. Ordinary names never count as too long.
+/// other columns. A cell of up to 24 columns never counts as too long.
 void narrow_to_fit(widths& all, std::size_t name,
                    const std::vector<std::vector<cell>>& lines,
                    std::size_t limit) {
@@ -255,7 +256,8 @@ std::vector<std::string> wrap_text(std::string_view text, std::size_t width) {
 std::string fill_lines(std::string_view text, std::string_view head,
                        std::string_view margin, std::size_t width) {
   std::string result;
-  // Each part ends with a space, which takes no column.
+  // Each wrapped line ends with a space that is removed below, so allow one
+  // more column.
   for (auto& part :
        wrap_text(std::string{text} + ' ', width + 1 - margin.size())) {
     result.append(result.empty() ? head : margin).append(part);

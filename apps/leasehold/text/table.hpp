@@ -45,7 +45,8 @@ std::string to_text(const cell& x, const canvas& on);
 
 /// Further ways to narrow a table that is too wide, so that no name is cut.
 struct table_fallback {
-  /// A column whose quiet cells can go to lines of their own, below their row.
+  /// A column to drop from the table, whose cells of `tone::quiet` then go on
+  /// lines of their own, below their row.
   std::optional<std::size_t> below = {};
 
   /// Columns to drop, in order, if shortening others is not enough.
@@ -69,8 +70,9 @@ std::string to_table(const std::vector<std::vector<cell>>& lines,
 /// Breaks text into lines of at most `width` columns, between words if it can.
 std::vector<std::string> wrap_text(std::string_view text, std::size_t width);
 
-/// Lines of at most `width` columns, each with its newline. The first starts
-/// with `head`, the others with `margin`, which is as wide.
+/// Wraps text into lines of at most `width` columns, each with its newline. The
+/// first starts with `head`, and the others with `margin`, which must be as
+/// wide as `head`.
 std::string fill_lines(std::string_view text, std::string_view head = {},
                        std::string_view margin = {}, std::size_t width = 80);
 

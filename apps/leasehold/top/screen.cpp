@@ -48,7 +48,7 @@ void add_lines(std::vector<std::string>& to, std::string_view text) {
     to.push_back(std::move(line));
 }
 
-/// One line of text that is fit for a terminal, cut to the width.
+/// Adds one line, cut to the terminal's width. `text` must already be escaped.
 void add_line(std::vector<std::string>& to, const std::string& text, tone color,
               const canvas& on) {
   add_lines(to, to_table({{{text, color}}}, {}, {}, on));
@@ -203,7 +203,8 @@ screen::lines screen::heading(const canvas& on) const {
     auto part = fmt::format("{} {}", counts.at(i), to_string(condition));
     if (counts.at(i) == 0)
       continue;
-    // Healthy conditions come last, and are left out first.
+    // Counts that do not fit into the line are left out. That hits the healthy
+    // conditions first, since they come last.
     size += separator.size() + part.size();
     if (on.width == 0 || size <= on.width)
       text.append(std::exchange(separator, ", "))
@@ -315,8 +316,8 @@ void screen::add_units(lines& to, const canvas& on, std::size_t rows) {
           ? "-"
           : approximate(duration{all.now_us - last_change_us(x)})},
        {top_note(x, all)}});
-    // The escape sequence that ends a colour would also end the highlight of
-    // the row.
+    // Do not colour the chosen row: the escape sequence that ends a colour
+    // would also end the row's highlight.
     if (is_chosen)
       table.back()[1].color = tone::plain;
   }

@@ -39,7 +39,7 @@ private:
   bool move(const std::string& key, std::size_t& position,
             std::size_t count) const;
 
-  /// Filters and sorts. The cursor stays on its unit.
+  /// Filters and sorts the units. The cursor stays on its unit.
   void select();
 
   lines heading(const canvas& on) const;

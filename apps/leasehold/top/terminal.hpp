@@ -14,8 +14,9 @@
 
 namespace leasehold::app::top {
 
-/// Takes the first key off the input of a terminal: a character, or a name
-/// such as "up", "enter", "f10" or "ctrl-l". Empty for one that has no name.
+/// Takes the first key off the input of a terminal: a character, or a name such
+/// as "up", "enter", "f10" or "ctrl-l". The result is empty for an unknown
+/// escape sequence.
 std::string take_key(std::string_view& input);
 
 /// Takes over the terminal's screen for as long as this object lives. The
@@ -44,7 +45,8 @@ public:
   /// Writes the lines that differ from those on the screen.
   void show(std::vector<std::string> lines);
 
-  /// The keys that were pressed within `limit`; nothing if it is time to end.
+  /// Waits up to `limit` for input, and returns the keys that were pressed.
+  /// Returns nothing if a signal or the end of the input ends the program.
   std::optional<std::vector<std::string>> wait(duration limit);
 
 private:
@@ -54,7 +56,7 @@ private:
 
   void measure();
 
-  /// Returns whether to go on.
+  /// Handles a pending signal. Returns false if the program should end.
   bool on_signal();
 
   process::descriptor signals_;

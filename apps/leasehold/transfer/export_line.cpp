@@ -221,7 +221,8 @@ private:
     }
   }
 
-  /// The first field decides on the kind of line.
+  /// Stores the value of the current field. The name of the first field decides
+  /// on the kind of line.
   template <class T>
   bool take(T& x) {
     auto fill = [&](auto& kind) {

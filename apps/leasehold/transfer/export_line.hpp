@@ -12,7 +12,8 @@ namespace leasehold::app {
 
 struct export_head {
   std::int64_t version = 1;
-  /// The store was sealed, so it has issued no later token.
+  /// Whether the export is a move: the store was sealed, so it has issued no
+  /// token after the export.
   bool is_move = false;
 };
 

@@ -183,8 +183,9 @@ void importer::write(const std::vector<internal::named_record>& batch,
   }
 }
 
-// The store and the export are both sorted by the bytes of the work ID. This
-// reads the store's records before the import overwrites them.
+// The store and the export are both sorted by the bytes of the work ID, so one
+// pass compares them. It reads each of the store's records before the import
+// overwrites it.
 void importer::compare_up_to(const internal::named_record* next) {
   constexpr std::size_t page_records = 256;
   for (; has_records_ && own_after_; own_.pop_front()) {

@@ -62,9 +62,9 @@ public:
   /// further tokens after `last_token`.
   void jump_tokens(std::int64_t last_token);
 
-  /// Call it after a move. If the tokens are slightly ahead of the clock, as
-  /// those of Redis are, it advances them far ahead, so that a later restore
-  /// can still tell that they run ahead.
+  /// Call it after a move. If the tokens are only slightly ahead of the store's
+  /// clock, as those of Redis are, it advances them far ahead. A later restore
+  /// can then still tell that the tokens run ahead of the clock.
   void keep_tokens_ahead(std::int64_t last_token);
 
   /// Deletes all records.

@@ -34,7 +34,7 @@ struct record_survey {
   std::int64_t latest_us = 0;
 };
 
-/// Reads all records.
+/// Reads all records, and returns a summary of them.
 record_survey survey_records(const backend::store_source& source);
 
 /// Why a store with this seal grants no leases, and the next step.

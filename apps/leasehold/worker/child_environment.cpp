@@ -23,8 +23,8 @@ bool matches(const std::string& name, const std::vector<std::string>& all) {
   });
 }
 
-/// Variables that reveal nothing about this process. Those that name the user
-/// are overwritten.
+/// Whether a variable reveals nothing about this process, so that a command of
+/// another user may inherit it. Those that name the user are overwritten later.
 bool is_harmless(std::string_view name) {
   constexpr std::array<std::string_view, 8> names{
     "PATH", "HOME", "USER", "LOGNAME", "SHELL", "LANG", "TZ", "TERM"};

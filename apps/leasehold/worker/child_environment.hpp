@@ -12,9 +12,11 @@ namespace leasehold::app {
 void add_lease_variables(process::child_spec& spec, const assignment& job,
                          bool has_tokens, bool is_afresh);
 
-/// Removes LEASEHOLD_STORE and the variables that the store's settings use,
-/// since they may hold passwords; for another user, all but a few that every
-/// program needs. Those in `run.pass-environment` stay.
+/// Removes LEASEHOLD_STORE and the variables that the store's settings use from
+/// the command's environment, since they may hold passwords. If the command
+/// runs as another user, it removes all variables except a few that every
+/// program needs. Those in `run.pass-environment` stay, except for
+/// LEASEHOLD_STORE.
 void withhold_variables(process::child_spec& spec, const config::command& run);
 
 /// Sets the variables of `on-failure`.

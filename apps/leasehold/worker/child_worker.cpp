@@ -26,7 +26,8 @@ using std::chrono::steady_clock;
 using std::chrono::system_clock;
 using namespace std::chrono_literals;
 
-// One signal to many processes reaches all of them within this time.
+// A stop signal that a terminal or a service manager sends to many processes is
+// assumed to reach all of them within this time.
 constexpr auto signal_spread = 250ms;
 
 // How often the worker checks for a renewal, after it has stopped a command
@@ -37,8 +38,8 @@ constexpr auto renewal_poll = 100ms;
 // costs a statement.
 constexpr auto progress_interval = 1s;
 
-// A lock is noted in the history only after this delay, so that a shorter one
-// saves that write.
+// That a lease serves as a lock is noted in the history only after this delay,
+// which saves the write for locks that are held more briefly.
 constexpr std::chrono::milliseconds lock_note_delay{100};
 
 process::child_reply refusal_of(const caf::error& err) {
@@ -306,7 +307,8 @@ private:
     auto left
       = ended_at_ + internal::longest_release_wait - steady_clock::now();
     if (left <= 0s) {
-      // Stop at once, or the release would wait another minute for the store.
+      // The wait for the store is over. Tell the SLOT to stop at once, or the
+      // release would wait another minute for the store.
       return post_anon(job_.slot, slot_stop{stop_mode::now});
     }
     if (plan_.on_state_waits)
@@ -369,8 +371,9 @@ private:
     end_check();
   }
 
-  /// `is_file_older` says whether the state file is older than the command's
-  /// last transaction; it is absent if that is unknown.
+  /// Ends the check, and drops the state from --state-out if a transaction has
+  /// stored a newer one. `is_file_older` says whether the state file is older
+  /// than the command's last transaction; it is absent if that is unknown.
   void end_check(std::optional<bool> is_file_older = std::nullopt) {
     is_checking_ = false;
     store_delayed();
@@ -461,7 +464,8 @@ private:
     post_anon(job_.lease, note_request(job_.tok, note_));
   }
 
-  /// Stores progress at most once per interval.
+  /// Notes the command's progress, which is stored at most once per
+  /// `progress_interval`.
   void note_progress(const std::optional<run_progress>& now) {
     if (now && std::exchange(note_.progress, now) != now
         && !std::exchange(is_progress_due_, true))
@@ -499,8 +503,9 @@ private:
         });
   }
 
-  /// A put within `min_interval` is delayed. A newer state replaces a delayed
-  /// one, and both are answered.
+  /// Handles the command's request to store a checkpoint. One that comes within
+  /// `min_interval` of the last is delayed. A newer state replaces a delayed
+  /// one, and both requests are answered.
   void put(child_call asked) {
     // Keep only the newest delayed state. Clients that disconnect without
     // waiting could otherwise pile up any number of states.

@@ -44,16 +44,18 @@ work_result result_of(const process::child_exit& how,
 /// How a unit of work becomes a child process. All functions but `spec` and
 /// `result` may be null.
 struct child_plan {
-  /// Runs before the child starts. Returns an error text, or nothing.
+  /// Runs before the child starts. Returns an error text, which is empty on
+  /// success.
   std::function<std::string(const assignment&)> prepare;
-  /// The worker adds the lease's variables, state and window.
+  /// Describes the child. The worker adds the lease's variables, state and
+  /// window to the result.
   std::function<process::child_spec(const assignment&)> spec;
   std::function<work_result(const process::child_exit&)> result;
   /// `state_time` returns when the state in the result was written. `store` is
   /// asked when a transaction last stored a state, so that the newer one wins.
   std::function<std::chrono::system_clock::time_point()> state_time;
   backend_actor store;
-  /// Called in the supervisor's thread. `on_request` is the worker's own.
+  /// Called in the supervisor's thread. The worker sets `on_request` itself.
   process::child_events events;
   /// Called when the child was handed to the supervisor. It may have ended
   /// already.

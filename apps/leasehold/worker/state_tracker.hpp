@@ -42,7 +42,8 @@ public:
     ++puts_;
   }
 
-  /// A put that has failed may have stored its state too.
+  /// Call it when a put has ended. An unconfirmed put may have stored its state
+  /// too, so the old and the new state both remain possible.
   void end_put(std::size_t digest, bool is_confirmed) {
     ++ended_puts_;
     if (is_confirmed) {
@@ -56,8 +57,8 @@ public:
     return {ended_puts_, requests_};
   }
 
-  /// Whether a transaction has changed the state. A read that overlapped a put
-  /// proves nothing.
+  /// Takes the result of a read, and returns whether a transaction has changed
+  /// the state. A read that overlapped a put proves nothing, and returns false.
   bool end_read(read_ticket begun, const state& found) {
     if (begun.ended_puts != puts_)
       return false;
@@ -84,7 +85,9 @@ public:
   }
 
 private:
-  /// The first read after a request is the baseline for later ones.
+  /// What is known about the latest request for a put: no read has followed it
+  /// (`fresh`), a read has set the baseline (`compared`), or a later read has
+  /// found a change by a transaction (`superseded`).
   enum class request_status : std::uint8_t { fresh, compared, superseded };
 
   /// The digests that the state may have, unless a transaction has changed it.

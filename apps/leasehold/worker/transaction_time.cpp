@@ -11,7 +11,7 @@ namespace leasehold::app {
 std::optional<duration> transaction_age(const backend::listing& record,
                                         std::int64_t number) {
   constexpr std::string_view key = "stored=";
-  // SQLite's clock is the coarsest.
+  // The resolution of the coarsest store clock, which is SQLite's.
   constexpr duration resolution = std::chrono::milliseconds{1};
   if (record.rows.empty())
     return std::nullopt;

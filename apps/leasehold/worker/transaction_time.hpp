@@ -8,9 +8,10 @@
 
 namespace leasehold::app {
 
-/// The time from the last transactional checkpoint of the run with that token
-/// to the listing of `record`, which includes the history; rounded down. Absent
-/// if there was none, or if its SQL routine does not record the time.
+/// Returns how long before the listing `record` the run with the token `number`
+/// last stored a checkpoint in a transaction, rounded down. `record` must
+/// include the history. Absent if there was no such checkpoint, or if the SQL
+/// routine does not record the time.
 std::optional<duration> transaction_age(const backend::listing& record,
                                         std::int64_t number);
 

@@ -67,7 +67,8 @@ std::optional<worker_step> next(worker_state state, worker_event event) {
   }
   if (!is_stop)
     return std::nullopt;
-  // Without a child, a stop only takes effect after the pending step.
+  // A stop request acts on the child. If that has already ended, the request
+  // takes effect only after the pending step.
   return go(now, !state.has_child()        ? effect::none
                  : event == stop_requested ? effect::stop_child
                                            : effect::kill_child);

@@ -15,11 +15,13 @@ enum class worker_phase : std::uint8_t {
   /// Like `checking`, for a child that was cut off: stopped because its window
   /// was closing.
   checking_cut_off,
-  /// After a cut-off: either the window closes or a renewal is confirmed.
+  /// After a cut-off, the worker waits until either the window closes or a
+  /// renewal is confirmed.
   awaiting_renewal,
   /// The lease survived the cut-off, so the final state is stored.
   saving,
-  /// The window is marked as lost; the HOLD's down message is pending.
+  /// The window is marked as lost, and the worker waits for the HOLD actor to
+  /// end.
   giving_up,
   done,
 };

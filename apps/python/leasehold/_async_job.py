@@ -25,12 +25,14 @@ from ._run import (ABANDONED, ON_ANSWER, ON_LOSS, ON_STOP, ON_TIME_LIMIT,
 if TYPE_CHECKING:
     from ._drivers import Driver
 
-#: A task is cancelled this long before its window ends, since timers are late.
+#: A task is cancelled this long before its window ends, since a timer may fire
+#: late.
 LEAD_SECONDS = 0.01
 
 
 class CancelledByLoss(asyncio.CancelledError):
-    """Stands in for the cancellation where the task cannot be suspended."""
+    """Raised in place of cancelling the task when a blocking call finds the
+    lease lost. A real cancellation would arrive only at the next `await`."""
 
 
 class AsyncJob(BaseJob):
@@ -157,7 +159,8 @@ class AsyncJob(BaseJob):
 
     @contextmanager
     def _cancelling_at_once(self) -> Iterator[None]:
-        """As `_cancelling_first`, for a call that may not be awaited."""
+        """Like `_cancelling_first`, for a blocking call that the user need not
+        await. It raises CancelledByLoss instead of cancelling the task."""
         try:
             yield
         except LeaseLost as why:
@@ -286,9 +289,9 @@ class AsyncJob(BaseJob):
                 with shield_from_anyio() if problems else nullcontext():
                     await is_done.wait()
             except asyncio.CancelledError as cancelled:
-                # This is a second cancellation if one has ended the retries,
-                # or has caused this release. The thread may not have seen the
-                # latter yet.
+                # Check for a second Ctrl-C if this is a second cancellation:
+                # an earlier one has ended the retries, or is the cause of this
+                # release, which the thread may not have begun yet.
                 if patience.is_over or isinstance(call[-1], type(cancelled)):
                     self._loop.call_soon(note_interrupt)
                 patience.end()

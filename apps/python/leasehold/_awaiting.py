@@ -16,7 +16,7 @@ Pending = Coroutine[Any, Any, None]
 
 @contextmanager
 def watching(run: Run, event: int, then: Callable[[], None]) -> Iterator[None]:
-    """Lets the loop call `then` at the event, once."""
+    """Makes the loop call `then` once if `event` occurs during the block."""
     loop = asyncio.get_running_loop()
     descriptor, process = run.watch(event), os.getpid()
 

@@ -18,7 +18,7 @@ def autocommit_refusal(remedy: str) -> Error:
 
 
 class Driver:
-    """A connection after PEP 249, or its asynchronous counterpart.
+    """Wraps a PEP 249 connection, or its asynchronous counterpart.
 
     The connection belongs to the user. Only `prepare` and `execute`, which run
     inside the user's call, may send anything on it.
@@ -39,8 +39,8 @@ class Driver:
         return getattr(self.db, "autocommit", None) is True
 
     def has_begun(self) -> bool:
-        """Whether a transaction is open, or the driver does not tell. This may
-        raise after a close."""
+        """Whether a transaction may be open. Drivers that cannot tell may
+        answer True. This may raise after a close."""
         return False
 
     def is_open(self) -> bool:
@@ -131,8 +131,8 @@ class Sqlite(Driver):
             or super().commits_by_itself())
 
     async def fetch_status(self) -> None:
-        """aiosqlite does not show `autocommit`, which only its own thread may
-        read. That thread converts the parameters of a statement."""
+        """Reads `autocommit`, which only aiosqlite's own thread may do. That
+        thread converts a statement's parameters, so a parameter reads it."""
         if sys.version_info < (3, 12) or self.has_begun():
             return
         async with self.db.cursor() as cursor:

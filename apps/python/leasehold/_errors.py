@@ -46,7 +46,7 @@ CLASSES = dict(
     cancelled=Stopped, unavailable=Unavailable, unknown_outcome=Unavailable,
     deadline_exceeded=Unavailable, work_failed=TimedOut)
 
-# Tracebacks show the names that callers can catch.
+# Make tracebacks show the public names, such as leasehold.LeaseLost.
 for kind in Error, *CLASSES.values():
     kind.__module__ = "leasehold"
 

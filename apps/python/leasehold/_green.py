@@ -10,7 +10,8 @@ SHORTEST_PAUSE, LONGEST_PAUSE = 0.0002, 0.05
 
 
 def patcher() -> str:
-    """The library that has patched the standard library; or nothing."""
+    """Returns "gevent" or "eventlet" if that has patched the standard library,
+    and otherwise an empty string."""
     name = str(getattr(time.sleep, "__module__", "")).partition(".")[0]
     return name if name in ("gevent", "eventlet") else ""
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the work sees of its lease."""
+"""The job: the object through which the user's code uses its lease."""
 
 import json
 import os
@@ -81,8 +81,8 @@ class BaseJob:
 
     @property
     def stop_reason(self) -> str | None:
-        """Why the work should end, such as "handover" or "lost". A block that
-        has seen a reason ends as cut short, not as finished."""
+        """Why the work should end, such as "handover" or "lost"; or None. Once
+        the block has read a reason, it ends as abandoned, not as finished."""
         reason = self._status()[1]
         if reason and self._exit == FINISHED:
             self._exit = ABANDONED

@@ -31,8 +31,9 @@ class LastCommit:
         self._had_connection = self._is_open = self._has_seen_rollback = False
 
     def let_connection_go(self) -> None:
-        """A connection that only the job refers to ends its transaction now.
-        Call this on the thread of the block, and before `check`."""
+        """Notes the status of the connection and drops the reference to it. If
+        that was the last reference, its transaction ends now. Call this on the
+        thread of the block, and before `check`."""
         driver, self.driver = self.driver, None
         if driver:
             self._had_connection, self._is_open = True, driver.is_still_open()
@@ -41,8 +42,8 @@ class LastCommit:
 
     def check(self, patience: Patience, may_have_own_sql: bool,
               is_stopped: bool) -> bool:
-        """Returns whether the run has failed for lack of a commit. Some such
-        cases raise an Error instead."""
+        """Returns whether the run has failed because its last checkpoint_in
+        was not committed. Some such cases raise instead; see `_report`."""
         state, is_dry_run = self._state, self._request.is_dry_run
         if not (state.is_stale or is_dry_run and self._had_connection):
             return False

@@ -69,8 +69,9 @@ class Leases:
              grace: "float | timedelta" = 10, dry_run: bool = False) -> Hold:
         """Holds a lease for a `with` or `async with` block.
 
-        Raises NotGranted unless it is free, or becomes so: `wait` waits for
-        ever, and `timeout` for that long. `places` makes it a semaphore.
+        Entering the block raises NotGranted unless the lease is free. With
+        `wait` it waits for the lease for ever, and with `timeout` for that
+        long. `places` makes the lease a semaphore with that many places.
         With `afresh`, a success clears the checkpoint. A block that passes its
         `time_limit` is asked to stop, loses its lease after `grace`, and
         raises TimedOut. A `dry_run` rolls its transactions back on purpose: it
@@ -105,8 +106,9 @@ class Leases:
         self._clients.stop()
 
     def stop_on_signal(self, number: int = SIGTERM) -> None:
-        """Calls `stop` when that signal first comes, and then the handler that
-        it has now. Does nothing outside the main thread, as in a test client.
+        """Makes the signal `number` call `stop`, unless that was called
+        before, and then the signal's previous handler. Does nothing outside
+        the main thread, for example when a test client runs the program.
         """
         import signal
         former = signal.getsignal(number)
@@ -126,8 +128,9 @@ class Leases:
                 libc.sigaction(int(number), action, None)
 
     def shutdown(self, timeout: "float | timedelta | None" = 5) -> None:
-        """Stops, waits that long for the blocks and their releases, and
-        closes. A lease that is not released by then lapses."""
+        """Calls `stop`, waits up to `timeout` for the blocks of other threads
+        and their releases, and closes, unless the calling thread is itself in
+        a block. A lease that is not released by the close lapses."""
         for_ever = float("inf")
         self._clients.shutdown(for_ever if timeout in (None, for_ever)
                                else c.positive("timeout", timeout or None))

@@ -12,7 +12,8 @@ from . import _library as c
 from ._errors import Error, error
 from ._run import Grant, Patience, Prior
 
-#: How long an interrupted block waits for its release, which then goes on.
+#: How long an interrupted block waits for its release. After that, the release
+#: goes on in the background.
 CLEANUP_SECONDS = 5
 
 
@@ -30,7 +31,7 @@ def give_up(call: c_void_p) -> None:
 
 
 class OwnRun:
-    """A Run in the C library."""
+    """Implements the protocol `Run` with a job of the C library."""
 
     def __init__(self, handle: c_void_p) -> None:
         self._handle, self._is_released = handle, False

@@ -54,8 +54,8 @@ def current_job(*, retired_exit: int | None = None,
     """The job of a script that leasehold has started. Needs no C library.
 
     During the block, `signals` ask it to stop; outside the main thread, pass
-    none. After `job.retire()` the script exits with `retired_exit`. A
-    `dry_run` is that of `Leases.hold`.
+    none. After `job.retire()` the script exits with `retired_exit`. `dry_run`
+    means the same as in `Leases.hold`.
     """
     if not variable("SOCKET"):
         raise error("config_invalid",
@@ -99,8 +99,8 @@ def variable(name: str) -> Any:
 
 
 def is_foreign(link: socket.socket) -> bool:
-    """Whether the socket's listener belongs to another user, and is not an
-    ancestor of this process."""
+    """Whether the socket's listener belongs to another user than us or root,
+    and is not an ancestor of this process."""
     peer, user, _ = struct.unpack(
         "iII", link.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
     process = peer if user in (0, os.geteuid()) or not peer else os.getppid()
@@ -144,7 +144,7 @@ def exchange(path: str, request: bytes, patience: Patience | None) -> bytes:
 
 
 class PoolRun:
-    """A Run behind the checkpoint socket."""
+    """Implements the protocol `Run` through the pool's checkpoint socket."""
 
     def __init__(self, path: str) -> None:
         self.exit, self.signal, self.is_stopped_by_pool = 0, 0, False

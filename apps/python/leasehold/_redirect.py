@@ -30,7 +30,8 @@ def refusing_kind(url: str) -> str:
 
 
 class Pool:
-    """Answers as the checkpoint socket does, with a job of this process."""
+    """A stand-in for a pool. It answers the requests of the checkpoint socket
+    from a job that this process holds."""
 
     def __init__(self, job: Job) -> None:
         self.job = job

@@ -61,8 +61,8 @@ class OwnRequest(Request):
                     log(WARNING, "%r could not be acquired: %s; the wait goes "
                         "on", self.name, why)
         if terms.timeout:
-            # Leave the first attempt to acquire some time, even if opening the
-            # store has used up the timeout.
+            # Allow some time for the first acquire, even if opening the store
+            # has used up the timeout.
             terms.timeout = max(end - time.monotonic(), min(terms.timeout, 1))
 
     @contextmanager

@@ -64,7 +64,7 @@ class Patience:
 
 
 class Run(Protocol):
-    """The calls of leasehold.h on a job."""
+    """The operations on one lease, modelled on the calls of leasehold.h."""
 
     def watch(self, event: int) -> int: ...
     def grant(self) -> Grant: ...
@@ -91,7 +91,7 @@ class Request:
         return True
 
     def prepare(self, patience: Patience) -> None:
-        """Does what may block, so that `begin` need not."""
+        """Does the setup that may block, so that `begin` does not block."""
 
     def begin(self, task: object = None) -> ContextManager[Run]:
         """Asks for the lease. Leaving the context ends a run that no job has

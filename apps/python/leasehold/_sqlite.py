@@ -70,7 +70,8 @@ def is_open(file: str) -> bool:
 
 
 def reserve(client: int, url_path: str) -> None:
-    """Refuses a file that sqlite3 has open, and makes sqlite3 refuse it."""
+    """If there are two copies of SQLite, raises if sqlite3 has the file open,
+    and otherwise makes sqlite3 refuse to open it."""
     if not has_two_copies():
         return
     file = file_in(url_path)

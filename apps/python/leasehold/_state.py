@@ -25,8 +25,8 @@ paused_until: dict[str, float] = {}
 
 
 class State:
-    """A transaction of the user can change the checkpoint at any time, and
-    only the store can tell whether it has."""
+    """Tracks the stored checkpoint. A transaction of the user can change it at
+    any time, and only the store can tell whether it has."""
 
     def __init__(self, run: Run, grant: Grant, address: str) -> None:
         self.known = grant.state  # The last state that was seen stored.
@@ -93,7 +93,7 @@ class State:
         self.known, self.uncommitted = state, None
 
     def pretend(self, state: bytes) -> None:
-        """The plain checkpoint of a dry run, which the store never gets."""
+        """Keeps the plain checkpoint of a dry run, without storing it."""
         self.known, self.uncommitted = state, None
         self.is_stale = self.is_in_doubt = False
         self.is_pretended = True

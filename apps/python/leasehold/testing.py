@@ -85,8 +85,8 @@ class Store:
         self._redirect.events.append(Event("stop", work_id, after))
 
     def restart(self) -> None:
-        """Starts the program anew, so that stopped holders can work again.
-        Blocks that still run lose their leases, as in a crash."""
+        """Simulates a restart of the program, so that stopped holders can work
+        again. Blocks that still run lose their leases, as in a crash."""
         self._redirect.restart()
 
     @contextmanager

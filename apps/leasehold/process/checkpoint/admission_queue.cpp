@@ -8,8 +8,9 @@ namespace leasehold::process {
 
 namespace {
 
-// So many requests keep the parsing thread busy. An owner's first request is
-// admitted beyond this limit, if there is enough memory.
+// This many admitted requests are enough to keep the parsing thread busy. An
+// owner that has no admitted request may exceed the limit, if there is enough
+// memory.
 constexpr std::size_t max_admitted = 4;
 
 } // namespace

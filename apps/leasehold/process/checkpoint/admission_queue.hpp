@@ -55,7 +55,8 @@ public:
     return x && admitted_.contains(x.get_deleter().key);
   }
 
-  /// Whether an owner without an admitted request waits, for lack of memory.
+  /// Whether memory is exhausted: an owner has to wait although none of its
+  /// requests is admitted.
   bool is_full() const;
 
 private:

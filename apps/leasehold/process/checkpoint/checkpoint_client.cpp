@@ -28,7 +28,8 @@ using steady = std::chrono::steady_clock;
 // exceeds it.
 constexpr std::size_t max_reply_bytes = std::size_t{1024} * 1024 * 1024;
 
-// A runner recreates a socket that was removed from /tmp, usually within 1 s.
+// The runner (the leasehold process that runs the command) recreates a socket
+// that was removed from /tmp, usually within 1 s.
 constexpr auto socket_return_timeout = 3s;
 
 // A runner with a thousand busy commands may take seconds to answer a `window`
@@ -66,8 +67,8 @@ checkpoint_result no_connection(const std::string& path, int error) {
                   "set TMPDIR to a directory that outlives the command",
                   path));
   switch (error) {
-    // The socket exists for as long as its run. So the run is over, or its
-    // runner was killed.
+    // The socket exists for as long as its run lasts. If nothing listens on it,
+    // the run is over, or its runner was killed.
     case ENOENT:
     case ENOTDIR:
     case ECONNREFUSED:
@@ -96,9 +97,9 @@ checkpoint_result no_connection(const std::string& path, int error) {
   }
 }
 
-/// Whether another user's process listens where our runner did. A runner has
-/// our user ID, or is root, an ancestor of this process, or outside of its PID
-/// namespace.
+/// Whether the socket belongs to a process of another user, and not to our
+/// runner. A process passes as the runner if it has our user ID, is root, is an
+/// ancestor of this process, or is outside of our PID namespace.
 bool is_foreign_socket(int fd) {
   ucred peer{};
   socklen_t size = sizeof(peer);
@@ -145,8 +146,9 @@ bool receive_line(int fd, std::string& line, steady::time_point until) {
   return end != line.npos;
 }
 
-/// A store that is out of space counts as unavailable too, but waiting does not
-/// help there. Only the database's own message tells the two apart.
+/// Whether a retry may succeed. A store that is out of space is reported as
+/// unavailable too, but waiting does not help there. Only the database's own
+/// message tells the two apart.
 bool is_transient(const checkpoint_result& got) {
   return got.exit_code == checkpoint_exit_code(ec::unavailable)
          && !internal::says_store_is_full(got.message);

@@ -61,8 +61,8 @@ socket_file child_files::renew(bool has_socket) {
     touch_if_due();
     return {};
   }
-  // The child knows only the old path. If another user has taken that, the
-  // files cannot be restored.
+  // The child knows only the old path of the folder. If another user has taken
+  // that path, the files cannot be restored.
   if (!folder_.restore() || folder_.path() != home_)
     return {};
   if (!has_state()) {
@@ -82,7 +82,8 @@ bool child_files::has_state() const noexcept {
   return !state_ || file_id::of(state_path_) == file_id::of(state_.get());
 }
 
-// Other users may traverse the folder, but not list it.
+// Makes the child's user the owner of `path`. For that user to reach it, other
+// users are allowed to traverse the folder, but not to list it.
 bool child_files::give_to_user(const std::string& path) const {
   return !user_
          || (folder_.let_others_pass()

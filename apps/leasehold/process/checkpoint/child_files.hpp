@@ -34,8 +34,9 @@ public:
   /// Writes the state file. Returns false on failure, with errno set.
   bool make_state(std::string_view bytes);
 
-  /// Recreates the files that were removed. Returns a new socket unless
-  /// `has_socket`; see socket_file::renewal.
+  /// Recreates the files that were removed. Returns the new socket; the result
+  /// is empty if the caller still `has_socket`, or on failure. See
+  /// socket_file::renewal.
   socket_file renew(bool has_socket);
 
   const std::string& socket_path() const noexcept {
@@ -56,7 +57,7 @@ private:
   std::string home_;
   std::string socket_path_;
   std::string state_path_;
-  /// Keeps the content readable after the file is removed.
+  /// The open state file, whose content stays readable if the file is removed.
   descriptor state_;
   std::size_t state_limit_ = 0;
   std::chrono::steady_clock::time_point next_touch_;

@@ -44,7 +44,8 @@ std::string own_cgroup() {
   return {};
 }
 
-/// Our own cgroup, if we may create and kill cgroups in it.
+/// Returns our own cgroup if we may create and kill cgroups in it. The result
+/// is empty otherwise, and for root.
 std::string find_delegated() {
   if (::geteuid() == 0)
     return {};

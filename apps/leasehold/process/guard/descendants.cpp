@@ -59,7 +59,8 @@ int open_to_read(const char* path, int flags = 0) noexcept {
   return ::open(path, O_RDONLY | O_CLOEXEC | flags);
 }
 
-/// Calls `visit` with each name in the folder that is a number.
+/// Calls `visit` for each entry of the folder whose name is a number, with that
+/// number and the descriptor of the open folder.
 template <class Visit>
 void for_each_number(const char* folder, Visit visit) noexcept {
   auto fd = open_to_read(folder, O_DIRECTORY);
@@ -184,7 +185,7 @@ void pid_list::add_all() noexcept {
 
 void read_name(pid_t pid, char (&into)[16]) noexcept {
   read_proc(pid, "comm", into, sizeof(into));
-  // The longest names leave no room for the line end.
+  // Remove the final newline. It is missing if the name fills the buffer.
   if (auto n = std::strlen(into); n > 0 && into[n - 1] == '\n')
     into[n - 1] = '\0';
 }

@@ -32,7 +32,7 @@ public:
   /// be opened.
   bool add_listed(const char* path) noexcept;
 
-  /// False if some were left out for lack of memory.
+  /// False if process IDs were left out for lack of memory.
   bool is_complete() const noexcept {
     return is_complete_;
   }

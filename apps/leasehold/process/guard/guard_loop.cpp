@@ -26,7 +26,8 @@ namespace {
 
 constexpr std::int64_t millisecond = 1'000'000;
 
-// The interval between rounds of killing.
+// The pause between rounds of killing, which doubles from the first value up to
+// the second.
 constexpr auto first_pause = millisecond;
 constexpr auto longest_pause = 1000 * millisecond;
 
@@ -42,7 +43,7 @@ std::int64_t now() noexcept {
   return time.tv_sec * 1'000'000'000 + time.tv_nsec;
 }
 
-/// The parent-death signal.
+/// The signal that the kernel sends to the guard when its owner dies.
 int owner_died() noexcept {
   return SIGRTMAX;
 }
@@ -181,7 +182,8 @@ private:
            && (sender == task_.command || ::getpgid(sender) == task_.command);
   }
 
-  /// Sends a signal to the command's process group.
+  /// Sends a signal to the command's process group. Returns false if that
+  /// fails.
   bool signal_group(int number) const noexcept {
     // Once the command is reaped, its PID may be reused.
     if (has_ended_)
@@ -191,8 +193,7 @@ private:
            || (errno == ESRCH && ::kill(task_.command, number) == 0);
   }
 
-  /// Continues the process first, since a suspended one would not handle the
-  /// signal.
+  /// Sends a signal, after a SIGCONT: a suspended process would not handle it.
   static void ask(pid_t target, int number) noexcept {
     ::kill(target, SIGCONT);
     ::kill(target, number);
@@ -210,20 +211,23 @@ private:
         ask(target, number);
   }
 
-  /// Whether the group is signalled as a whole, because its leader is alive.
+  /// Whether `ask_all` signals this process group as a whole, which it does if
+  /// the group's leader is alive.
   bool is_group_signalled(pid_t group) const noexcept {
     return group == task_.command ? !has_ended_ : ::getpgid(group) == group;
   }
 
-  /// Fills `all` with one target to signal for each descendant: its group, the
-  /// process itself, or 0 for none. Parents come before their children, so that
-  /// no shell starts its next command.
+  /// Fills `all` with one argument for kill() per descendant: the negated ID of
+  /// the group that it leads, its own ID, or 0 if it needs no signal of its
+  /// own. Parents come before their children, so that no shell starts its next
+  /// command.
   void find_outside_of_group(pid_list& all) const noexcept {
     all.add_children(::getpid());
     for (std::size_t i = 0; i < all.size(); ++i) {
       auto pid = all.begin()[i];
       pid_t target = 0;
-      // A nested guard has its own leasehold, which forwards the signal.
+      // A nested guard is left out, because the leasehold that owns it forwards
+      // the signal.
       if (!is_detached(pid) && pid != stop_pid_ && !is_guard(pid)) {
         auto group = ::getpgid(pid);
         if (group == pid && pid != task_.command)
@@ -340,8 +344,8 @@ private:
     report(message);
   }
 
-  /// A process that the command has left behind; 0 if there is none, -1 if that
-  /// is not known.
+  /// Returns the first of `children` that is not detached; 0 if there is none,
+  /// -1 if that is not known.
   static pid_t find_other(const pid_list& children) noexcept {
     for (auto pid : children)
       if (!is_detached(pid))
@@ -491,8 +495,8 @@ private:
   char reason_[sizeof(guard_message::name)] = "lost";
   bool has_ended_ = false;
   bool is_signalled_ = false;
-  /// The command has ended by itself, and so has any work that it ran
-  /// elsewhere. No stop command is needed then.
+  /// The command has exited by itself, with a code that does not suggest that
+  /// its work goes on elsewhere. No stop command is needed then.
   bool is_done_ = false;
   /// The command has ended without being stopped or killed.
   bool has_exited_itself_ = false;

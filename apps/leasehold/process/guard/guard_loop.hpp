@@ -37,8 +37,8 @@ struct guard_message {
     /// behind, which has to end too.
     left_over = 'l',
     /// The process `pid`, `name` has to be killed, but the guard lacks the
-    /// permission. `pid` is 0 if the process is unknown because there is no
-    /// /proc.
+    /// permission. `pid` is 0 if the process is unknown because /proc is not
+    /// available.
     out_of_reach = 'o',
     /// The stop command has failed. `code` and `number` are as in `ended`, or 0
     /// if it has taken too long.
@@ -80,7 +80,8 @@ inline constexpr char guard_name[] = "lease-guard";
 
 bool is_guard(pid_t pid) noexcept;
 
-/// How many leftover processes are named; there may be thousands.
+/// The maximum number of leftover processes that are reported by name. A
+/// command may leave thousands behind.
 inline constexpr std::size_t max_names = 16;
 
 inline constexpr int longest_stop_seconds = 30;
@@ -104,11 +105,11 @@ struct guard_task {
   std::int64_t kill_at = 0;
   /// The time from `kill_at` to the end of the lease, in nanoseconds.
   std::int64_t reserve = 0;
-  /// A cgroup that the command was started in, and that is removed with it;
-  /// null: none.
+  /// The cgroup that the command was started in, which the guard removes at its
+  /// end. Null if there is none.
   const char* cgroup = nullptr;
-  /// A command to run when all processes are gone, unless the command has ended
-  /// by itself. May be null.
+  /// A command to run when all processes are gone; may be null. It is skipped
+  /// if the command has exited by itself, unless the exit code is 125 or 255.
   char* const* stop_command = nullptr;
   /// The environment of the stop command, which runs in the guard's directory.
   char* const* environment = nullptr;

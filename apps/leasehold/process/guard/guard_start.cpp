@@ -137,7 +137,7 @@ void close_on_exec_above_stdio() {
   if (close_on_exec_from(STDERR_FILENO + 1))
     return;
   // The open descriptors cannot be listed, for lack of /proc or of a free
-  // descriptor. So try every possible number.
+  // descriptor. So try every number below the limit on descriptors.
   rlimit limit{};
   ::getrlimit(RLIMIT_NOFILE, &limit);
   for (auto fd = STDERR_FILENO + 1; static_cast<rlim_t>(fd) < limit.rlim_cur;
@@ -268,7 +268,8 @@ void fork_command(start_order& x) {
   x.task.command = command;
 }
 
-/// The stop command inherits our streams and our directory.
+/// Sets the guard's output streams and directory to those of the stop command,
+/// which will inherit them.
 void prepare_stop_command(start_order& x) {
   auto own = x.number(order_word::stop_output);
   ::dup2(own >= 0 ? own : x.number(order_word::output), STDOUT_FILENO);
@@ -279,7 +280,8 @@ void prepare_stop_command(start_order& x) {
 
 void keep_own_descriptors(const start_order& x) {
   ::dup2(x.number(order_word::line), x.task.line);
-  // A pipe's numbers ascend, so the first copy cannot close the second end.
+  // The read end of a pipe has the lower number, so the first dup2 cannot
+  // overwrite the write end.
   for (auto i : {0, 1})
     ::dup2(x.tripwire[i], tripwire_ends[i]);
   close_from(tripwire_ends[1] + 1);

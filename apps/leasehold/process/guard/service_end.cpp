@@ -18,7 +18,8 @@ namespace leasehold::process {
 
 namespace {
 
-// A guard that takes longer is waiting for a process that it cannot kill.
+// How long guards are spared. One that takes longer is waiting for a process
+// that it cannot kill.
 constexpr time_t guard_timeout_seconds = longest_stop_seconds + 10;
 
 constexpr time_t kill_timeout_seconds = 5;
@@ -46,7 +47,7 @@ char* cgroup_of(pid_t pid, const char* hierarchy, cgroup_text& text) {
 }
 
 /// Returns where the suffix `end` begins in `text`; null if `text` does not end
-/// with it.
+/// with it. The first character of `end` must occur in `end` only once.
 char* find_end(char* text, const char* end) {
   auto* at = std::strrchr(text, *end);
   return at != nullptr && std::strcmp(at, end) == 0 ? at : nullptr;
@@ -89,8 +90,8 @@ bool is_zombie(pid_t pid) {
   return at == nullptr || std::strncmp(at, ") Z", 3) == 0;
 }
 
-/// Kills the other processes of the service. Returns whether any was still
-/// alive.
+/// Kills the other processes of the service, except for guards and their
+/// descendants if `spares_guards`. Returns whether any process was still alive.
 bool kill_rest(const service_cgroup& service, bool spares_guards) {
   pid_list all;
   all.add_all();
@@ -110,8 +111,9 @@ bool kill_rest(const service_cgroup& service, bool spares_guards) {
   return found;
 }
 
-/// Kills the processes that the cgroup lists but /proc does not show.
-/// ProtectProc= hides those that forbid core dumps, such as ssh-agent.
+/// Kills all other processes that the cgroup lists, to reach those that /proc
+/// does not show: ProtectProc= hides processes that forbid core dumps, such as
+/// ssh-agent.
 void kill_hidden(const char* service) {
   for (const auto* root : {"/sys/fs/cgroup", "/sys/fs/cgroup/systemd"}) {
     cgroup_text path;

@@ -53,9 +53,10 @@ enum : std::uint8_t {
 
 inline constexpr std::size_t order_lists = 4;
 
-/// How far a start has come; an errno value means little without it.
+/// The step at which a start has failed. An errno value means little without
+/// it.
 enum class start_step : std::uint8_t {
-  /// Files, pipes, the process itself.
+  /// Creating the process, and setting up its files and pipes.
   prepare,
   /// Becoming another user.
   identity,

@@ -47,8 +47,8 @@ void file_relay::add(stream_ptr x) {
 
 void file_relay::flush(stream_ptr x, std::function<void()> done) {
   loop_.inbox()->post([this, x = std::move(x), done = std::move(done)] {
-    // Copy at most what a pipe can hold (1 MiB), because a detached process may
-    // never stop writing.
+    // Copy at most 1 MiB, the usual limit for the size of a pipe, because a
+    // detached process may never stop writing.
     auto blocks = 16;
     while (blocks > 0 && x->pipe && copy_block(x))
       --blocks;

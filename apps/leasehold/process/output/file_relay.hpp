@@ -24,14 +24,15 @@ class file_relay {
 public:
   /// The output of one command. After `add`, only the relay touches it.
   struct stream {
-    /// Empty for a file that is never reopened.
+    /// The path by which the file is reopened; empty if it never is.
     std::string path;
     /// The user with whose permissions the file is opened; absent for our own.
     std::optional<identity> user;
     descriptor file;
     descriptor pipe;
     event_loop::watch watch;
-    /// Result of the last write, so that a full disk is reported only once.
+    /// The errno of the last write, or 0, so that a full disk is reported only
+    /// once.
     int error = 0;
     /// Keeps the end of the output, for the history of a failed run. May be
     /// null.
@@ -57,7 +58,8 @@ public:
   void reopen();
 
 private:
-  /// Returns whether there may be more to read.
+  /// Copies one block from the pipe to the file. Returns whether there may be
+  /// more to read.
   bool copy_block(const stream_ptr& x);
   void close(const stream_ptr& x);
   void report(const stream& x, int code, const char* consequence) const;

@@ -10,7 +10,8 @@ namespace leasehold::process {
 
 namespace {
 
-// This is enough for a Java stack trace, which has up to 1,024 frames.
+// How much output is kept for `text`. This is enough for a Java stack trace,
+// which has up to 1,024 frames.
 constexpr std::size_t watched_error_bytes = std::size_t{128} * 1024;
 constexpr std::size_t kept_error_bytes = 512;
 // A run's entry in the history may have room for only this much, so stack
@@ -27,8 +28,8 @@ bool is_indented(std::string_view line) {
   return line.starts_with(' ') || line.starts_with('\t');
 }
 
-/// Most languages indent their frames. PHP numbers them, and Go indents only
-/// the file below each function.
+/// Whether line `i` is part of a stack trace. Most languages indent their
+/// frames. PHP numbers them, and Go indents only the file below each function.
 bool is_trace_line(const std::vector<std::string>& lines, std::size_t i) {
   auto& line = lines[i];
   return line.empty() || is_indented(line) || line.starts_with("goroutine ")
@@ -36,7 +37,8 @@ bool is_trace_line(const std::vector<std::string>& lines, std::size_t i) {
          || (i + 1 < lines.size() && lines[i + 1].starts_with("\t/"));
 }
 
-/// Keeps the first and the last line of each trace.
+/// Reduces each stack trace of more than three lines to its first and last
+/// line, and truncates long lines in and directly above a trace.
 std::string shorten_traces(std::string_view text) {
   auto lines = internal::split(text, '\n');
   std::string result;

@@ -14,8 +14,9 @@ public:
   void add(std::string_view bytes);
 
   /// Returns at most the last 512 bytes, without a final newline, NUL bytes or
-  /// a partial UTF-8 character at the start. If the output is longer, stack
-  /// traces are shortened first, so that the messages above them are kept.
+  /// a partial UTF-8 character at the start. In output of more than 400 bytes,
+  /// stack traces are shortened first, so that the messages above them are
+  /// kept.
   std::string text() const;
 
 private:

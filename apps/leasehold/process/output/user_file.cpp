@@ -40,8 +40,9 @@ bool is_protected(const descriptor& folder) {
              || (status_of(folder.get()).st_mode & S_ISVTX) != 0);
 }
 
-/// The folder of an absolute path, if only root can change the components of
-/// that path. Links are not followed.
+/// Opens the folder that contains the absolute `path`, if only root can change
+/// the components of that path. Otherwise the result is empty. Links are not
+/// followed.
 descriptor open_safe_folder(std::string_view path) {
   descriptor result{::open("/", O_PATH | O_DIRECTORY | O_CLOEXEC)};
   while (result && is_protected(result)) {
@@ -64,7 +65,7 @@ descriptor open_for(const identity& user, const std::string& path) {
   if (auto folder = open_safe_folder(path)) {
     auto result
       = open_at(folder.get(), name.c_str(), O_CREAT | O_EXCL | O_NOFOLLOW);
-    // A new file belongs to the user.
+    // An existing file is opened as it is. A new file is given to the user.
     if (!result)
       return errno == EEXIST ? open_at(folder.get(), name.c_str(), O_NOFOLLOW)
                              : descriptor{};
@@ -78,7 +79,8 @@ descriptor open_for(const identity& user, const std::string& path) {
     return {};
   auto result = open_at(folder.get(), name.c_str(), O_NOFOLLOW);
   auto info = result ? status_of(result.get()) : status_of(folder.get());
-  // Another hard link may be in a folder that the user cannot change.
+  // Refuse a file with several hard links: it may really belong in a folder
+  // that the user cannot change.
   return S_ISREG(info.st_mode) && info.st_nlink == 1 ? std::move(result)
                                                      : descriptor{};
 }

@@ -44,8 +44,9 @@ void check_schedule(const scope& options, const schedule_options& x) {
                     " has a schedule; remove it");
 }
 
-/// The shortest time between due times, changes of clocks aside; nothing
-/// without a valid schedule.
+/// Returns the shortest gap among the first few due times of the schedule,
+/// ignoring clock changes such as daylight saving time. Returns nothing without
+/// a valid schedule.
 std::optional<duration> interval_of(const schedule_options& x) {
   auto got = fleet::schedule::parse(x.cron);
   auto* times = std::get_if<fleet::schedule>(&got);

@@ -78,7 +78,9 @@ void check_tls_file(const scope& root, std::string_view key,
   }
 }
 
-/// An empty prefix would allow everything, and is usually an unset variable.
+/// Checks a prefix that restricts what clients may use. An empty one is
+/// rejected: it would allow everything, and usually stems from an unset
+/// variable.
 void check_prefix(const scope& root, std::string_view key,
                   const std::string& prefix) {
   if (auto why = identifier_problem(prefix); !why.empty())

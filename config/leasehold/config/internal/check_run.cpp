@@ -17,15 +17,15 @@ namespace leasehold::config::internal {
 
 namespace {
 
-/// The limit of all common file systems.
+/// The longest file name that common file systems allow.
 constexpr std::size_t max_file_name_bytes = 255;
 
 std::string_view file_name(std::string_view path) {
   return path.substr(path.rfind('/') + 1);
 }
 
-/// An argument that only a shell would understand, in a command that runs none;
-/// otherwise empty.
+/// Returns an argument that only a shell would understand, such as "|", if the
+/// command runs no shell. Otherwise the result is empty.
 std::string stray_shell_syntax(const std::vector<std::string>& argv) {
   for (auto& word : argv)
     if (is_one_of(file_name(word),

@@ -32,7 +32,8 @@ void read_url_file(const scope& root, store_options& store) {
   }
 }
 
-/// An absolute path with a final slash, for use in a URL.
+/// Returns `directory` as an absolute path with a final slash, with the
+/// `reserved` characters percent-encoded for use in a URL.
 std::string url_folder(const std::string& directory,
                        std::string_view reserved) {
   std::string result;
@@ -43,7 +44,8 @@ std::string url_folder(const std::string& directory,
   return result;
 }
 
-/// Resolves the values of the parameters whose names end with `key`.
+/// Makes the relative paths absolute in those URL parameters whose names end
+/// with `key`. They start at `directory`.
 void resolve_parameters(std::string& url, std::string_view key,
                         const std::string& directory) {
   for (auto at = url.find(key, url.find('?')); at != npos;
@@ -55,8 +57,9 @@ void resolve_parameters(std::string& url, std::string_view key,
   }
 }
 
-/// Relative paths in a URL start at `directory`, like any other, except for the
-/// TLS files of the SQL servers.
+/// Makes the relative paths in a store URL start at `directory`, as all other
+/// paths in the file do. The TLS files of PostgreSQL and MySQL are left as they
+/// are.
 std::string resolve_url(const std::string& given,
                         const std::string& directory) {
   auto url = leasehold::internal::tidy_url(given);

@@ -14,7 +14,8 @@ namespace {
 /// The declared lower bound of store.timeout.
 constexpr duration min_store_timeout = std::chrono::milliseconds{100};
 
-/// Half the ttl, or less if a request could otherwise outlast the lease.
+/// The default for `renew`: half the ttl, or less if a renewal that runs into
+/// the store's timeout would otherwise outlast the lease.
 duration default_renew(duration ttl, duration timeout) {
   return timeout >= ttl - ttl / 2 && timeout < ttl ? (ttl - timeout) / 2
                                                    : ttl / 2;

@@ -44,7 +44,8 @@ std::string line_prefix(const pool& x, std::size_t line) {
                             std::to_string(line), ": ");
 }
 
-/// Adds a work ID that is valid and unique in the configuration.
+/// Adds a work ID to the pool, with the pool's prefix. Reports an error instead
+/// if the ID is invalid or already in the configuration.
 void add_unit(const scope& options, pool& x, std::string id, position where,
               std::size_t line = 0) {
   if (!id.empty())
@@ -87,7 +88,8 @@ void warn_about_format(const scope& options, const pool& x,
                        const std::vector<unit_line>& units) {
   if (auto text = header_warning(units[0].work_id); !text.empty())
     options.warning("work.file", line_prefix(x, units[0].number), text);
-  // Another program that shares the store may not trim this work ID.
+  // Warn of spaces around a work ID, because another program that shares the
+  // store may not trim them.
   auto padded = std::ranges::find_if(
     units, [](auto& unit) { return !unit.untrimmed.empty(); });
   if (padded != units.end())

@@ -71,11 +71,13 @@ struct entry {
 /// The top level of the file, one pool or one election.
 struct section {
   position where;
-  /// By path within the section: "store.url", "run.command".
+  /// The values, keyed by their path within the section, such as "store.url" or
+  /// "run.command".
   std::map<std::string, entry, std::less<>> values;
 };
 
-/// Every valid value has its option's type and is within its bounds.
+/// A configuration file after reading. Every valid value has its option's type
+/// and is within its bounds.
 struct document {
   section root;
   std::vector<section> pools;

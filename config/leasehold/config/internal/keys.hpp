@@ -16,7 +16,8 @@ std::string path_of(std::string_view group, std::string_view key);
 /// "ttl" for "defaults.ttl".
 std::string_view last_key(std::string_view path);
 
-/// Ignores case and separators: "max_held" and "maxHeld" fold like "max-held".
+/// Normalizes a key for comparison by ignoring case and separators: "max_held",
+/// "maxHeld" and "max-held" give the same result.
 std::string folded(std::string_view key);
 
 /// Whether any option or group has this name.
@@ -25,7 +26,8 @@ bool is_key(std::string_view word);
 /// The keys of a group, sorted.
 const std::vector<std::string>& keys_in(const std::string& group);
 
-/// The key of `group` that folds like `typed`; empty if there is none.
+/// The key of `group` that equals `typed` after `folded`; empty if there is
+/// none.
 std::string declared_key(const std::string& group, std::string_view typed);
 
 /// The key that `typed` is a synonym or misspelling of; empty if there is none.

@@ -247,7 +247,8 @@ std::size_t end_of_flow_value(std::string_view line, std::size_t at) {
   return at;
 }
 
-/// Looks for user:password@host. A line without a key may be the rest of a URL.
+/// Whether the text may contain a password, as in user:password@host or
+/// password=. A line without a key may be the continuation of a URL.
 bool may_have_password(std::string_view text) {
   if (text.find("password=") != npos)
     return true;

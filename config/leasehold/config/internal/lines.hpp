@@ -36,7 +36,8 @@ using repairs = std::vector<repair>;
 
 using repair_rule = repairs (*)(const std::string& line);
 
-/// One rule per common error, the most specific first.
+/// One rule for each common syntax error, the most specific first. A rule
+/// returns its guesses at the intended line.
 extern const std::array<repair_rule, 13> repair_rules;
 
 /// The rule of last resort, since quotes make almost any line parse.

@@ -20,7 +20,8 @@ using leasehold::internal::read_text;
 using leasehold::internal::to_utf8;
 using leasehold::internal::trimmed;
 
-/// A pool with more units of work has an error in its range or file.
+/// The most units that a range or a list may have. More than that are taken for
+/// a mistake.
 inline constexpr std::uint64_t max_units = 1'000'000;
 
 /// Enough for `max_units` work IDs of ordinary length.

@@ -14,7 +14,8 @@ namespace leasehold::config::internal {
 
 namespace {
 
-/// The one of `words` that `typed` means; empty if there is none.
+/// Returns the one of `words` that `typed` means, ignoring case and accepting
+/// synonyms such as "yes" for "true". Empty if there is none.
 std::string match_choice(const std::vector<std::string>& words,
                          std::string_view typed) {
   constexpr std::pair<std::string_view, std::string_view> synonyms[] = {
@@ -55,7 +56,8 @@ value to_signal(const option& decl, std::string_view text) {
   return invalid{"expected one of " + join(allowed)};
 }
 
-/// `parse` reads both the text and the declared bounds.
+/// Parses `text`, and checks it against the option's declared bounds. `parse`
+/// reads both the text and the bounds.
 value to_bounded(const option& decl, std::string_view text, auto parse) {
   auto bounds = split(decl.bounds, ' ');
   auto range = bounds[0] == bounds[1] ? bounds[0]

@@ -131,8 +131,8 @@ public:
     for (auto rule : repair_rules)
       for (auto i = end; i-- > 0;)
         try_rule(i, rule);
-    // These two repairs apply to almost any line, so try them only on the last
-    // three.
+    // Adding quotes and changing the indentation apply to almost any line, so
+    // try them only on the line where parsing has failed and the two before it.
     auto first = after < 3 ? 0 : after - 3;
     for (auto i = end; i-- > first;)
       try_rule(i, quote_values);
@@ -155,7 +155,8 @@ private:
           attempt(i, guess, lines_);
   }
 
-  /// Aligns a line with the lines above it, alone and with its block.
+  /// Tries to indent line `i` like one of the lines above it, first alone and
+  /// then together with its block.
   void try_indents(std::size_t i) {
     auto own = indent_of(lines_[i]);
     std::set<std::size_t> above;
@@ -177,7 +178,8 @@ private:
     }
   }
 
-  /// The file with the lines that go with line `i` shifted to `indent`.
+  /// Returns the file's lines, with the block that follows line `i` shifted as
+  /// if that line were indented by `indent`.
   lines shift_block(std::size_t i, std::size_t indent) const {
     auto result = lines_;
     auto own = indent_of(lines_[i]);
@@ -215,7 +217,8 @@ private:
 
   lines lines_;
   int failed_line_;
-  /// Where the parser fails with the best repair so far; INT_MAX: nowhere.
+  /// The line at which the parser fails with the best repair so far; INT_MAX if
+  /// the text parses.
   int reach_;
   std::size_t attempts_left_;
   std::optional<problem> best_;
@@ -228,7 +231,8 @@ std::optional<YAML::Node> parse_yaml(const std::string& text,
   if (!check_bytes(text, report))
     return std::nullopt;
   try {
-    // YAML::LoadAll never returns if a comma follows the document.
+    // Count the documents with a scanner, because YAML::LoadAll never returns
+    // if a comma follows the document.
     std::istringstream in{text};
     YAML::Parser parser{in};
     document_scanner scanner{text};

@@ -25,8 +25,8 @@ inline position position_of(const YAML::Node& node) {
 /// fences, no-break spaces, curly quotes. Line numbers do not change.
 std::string clean_pasted_text(std::string_view text, diagnostics& report);
 
-/// Nothing if the text is empty or not YAML. The error then shows the corrected
-/// line, if one can be found.
+/// Parses the text. If it is empty or not YAML, reports an error and returns
+/// nothing. The error shows the corrected line, if one can be found.
 std::optional<YAML::Node> parse_yaml(const std::string& text,
                                      diagnostics& report);
 

@@ -28,7 +28,8 @@ bool is_one_pair(const YAML::Node& node) {
   return node.IsMap() && node.size() == 1 && node.begin()->first.IsScalar();
 }
 
-/// A scalar, or an unquoted {work}, which YAML reads as a map.
+/// Whether the node is meant as a string: a scalar, or an unquoted {work},
+/// which YAML reads as a map.
 bool is_string(const YAML::Node& node) {
   return node.IsScalar()
          || (is_one_pair(node) && node.begin()->first.Scalar() == "work"
@@ -119,7 +120,8 @@ private:
     auto typed = node.Scalar();
     // Messages show the text before expansion: a variable may hold a secret.
     auto subject = concat(decl.path, " ", is_secret ? "***" : printable(typed));
-    // Habits from other languages: // comments and line terminators.
+    // Handle habits from other languages: reject a // comment, and drop a final
+    // comma or semicolon.
     if (is_unquoted(node) && decl.kind != option_kind::text && !is_secret) {
       if (auto at = typed.find(" //");
           at != npos && decl.kind != option_kind::output) {
@@ -275,7 +277,8 @@ private:
     return result;
   }
 
-  /// `reference` is "NAME" or "NAME:-default".
+  /// Returns the value for a variable reference, "NAME" or "NAME:-default".
+  /// Reports an error and returns nothing if it has none.
   std::optional<std::string> look_up(const YAML::Node& node,
                                      std::string_view reference) {
     auto separator = reference.find(":-");

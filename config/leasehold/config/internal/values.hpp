@@ -21,7 +21,8 @@ std::string_view describe(option_kind kind);
 /// For messages: "a list".
 std::string_view describe(const YAML::Node& node);
 
-/// Plain decimal digits only: YAML would read a leading zero as octal.
+/// Parses plain decimal digits. A leading zero is refused, because YAML would
+/// read the number as octal.
 std::optional<std::uint64_t> parse_decimal(std::string_view text);
 
 /// The value of an option that is neither a list nor a map, or `invalid` with
