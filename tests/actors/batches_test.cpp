@@ -28,7 +28,7 @@ struct watched_store : backend::memory_store {
   std::function<void(std::span<const backend::operation>)> on_batch;
 };
 
-/// A session whose store takes time.
+/// A backend actor whose store takes virtual time for each batch.
 struct fixture : test::world<caf::id_block::leasehold> {
   fixture() {
     auto real = std::make_unique<watched_store>();

@@ -33,8 +33,8 @@ struct fixture : test::lease_world {
     end_all();
   }
 
-  /// The store takes this long for an operation, and fails it once its call has
-  /// run out of time.
+  /// Makes each operation take `each`. Once a call to the store has lasted a
+  /// second, its remaining operations fail.
   void slow_down(duration each) {
     script->filter
       = [this, each, call = 0, spent = duration{0}](auto&) mutable {
@@ -50,7 +50,8 @@ struct fixture : test::lease_world {
         };
   }
 
-  /// A state of 1 MiB takes a tenth of a second, and a call fails after one.
+  /// Simulates a slow network: each state takes 100 ms to transfer, and a call
+  /// fails after one second.
   void narrow_link() {
     script->after
       = [this, call = 0, spent = duration{0}](const backend::operation& op,

@@ -49,7 +49,8 @@ caf::behavior pass_to(plain* self, const caf::actor& child) {
   return {[=](int n) { return post(self, n).delegate(child); }};
 }
 
-/// Stores each number, and retires its unit at 0.
+/// A worker that stores each number that it receives, and retires its unit when
+/// the number is 0.
 caf::behavior keeper(plain* self, const assignment& job) {
   return {[=](int n) {
     auto result = store_then(self, job, std::to_string(n), n);

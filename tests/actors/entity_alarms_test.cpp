@@ -27,7 +27,8 @@ struct alarm_world : entity_world {
     advance(1s);
   }
 
-  /// A number sets the alarm to that many seconds from now, and is stored.
+  /// An entity that stores each number that it receives, and sets its alarm to
+  /// that many seconds from now.
   caf::behavior sleeper(actor* me, const assignment& job) {
     ++starts;
     if (cannot_start)
@@ -85,7 +86,8 @@ struct alarm_world : entity_world {
     return all.size() == 1 && all[0] >= 0s && all[0] <= limit;
   }
 
-  /// Stores markers for IDs of one shard, without alarms or entities.
+  /// Stores alarm markers (the records whose names hold an alarm's time) for
+  /// `count` IDs of one shard. The alarms and entities themselves do not exist.
   void put_markers(int count, std::uint32_t shard, duration from_now) {
     for (int i = 0; count > 0; ++i) {
       auto id = std::to_string(i);

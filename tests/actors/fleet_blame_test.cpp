@@ -15,8 +15,8 @@ struct fixture : test::failure_world {
            [who](auto& op) { return op.holder_id == who; });
   }
 
-  /// Ends each run after `length`, and those of `broken` at once with a
-  /// failure.
+  /// Lets `seconds` pass. Runs succeed every `length` seconds, except that they
+  /// fail at once on the holders named in `broken`.
   void play(int seconds, int length, const std::string& broken) {
     for (int now = 0; now < seconds; ++now) {
       for (auto& [who, pool] : pools)

@@ -73,7 +73,8 @@ struct night_world : test::failure_world {
     return result;
   }
 
-  /// The operator's process dies before its call with this number, from 0.
+  /// Simulates the death of the operator's process: its first `call` operations
+  /// reach the store, and all later ones fail.
   void kill_operator_at(int call) {
     refuse(ec::unavailable, ec::none,
            [left = std::make_shared<int>(call)](auto& op) {

@@ -12,7 +12,7 @@ namespace fleet_rules_test {
 using namespace leasehold;
 using namespace std::chrono_literals;
 
-/// The next due times after the start of a day in UTC.
+/// Returns the first `count` due times after the start of `day` in UTC.
 std::string times(const fleet::schedule& x, std::chrono::year_month_day day,
                   int count) {
   auto at = duration{std::chrono::sys_days{day}.time_since_epoch()}.count();

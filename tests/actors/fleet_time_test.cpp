@@ -21,7 +21,8 @@ struct fixture : test::fleet_world {
     advance(1s);
   }
 
-  /// Sets the store's clock to each day in turn, under a nightly job.
+  /// Starts a nightly job, and sets the store's clock to each of `days` in
+  /// turn. Returns the days on which the job ran.
   std::string days_with_a_run(std::initializer_list<int> days) {
     next.fleet.schedule.emplace("0 2 * * *");
     join("a");

@@ -48,7 +48,8 @@ struct label {
   std::string text;
 };
 
-/// Overrides a function of CAF's that the gate needs too.
+/// A worker that overrides CAF's `resume`, which leasehold's gate (the check of
+/// the window before each handler) needs too.
 class traced : public caf::event_based_actor {
 public:
   traced(caf::actor_config& cfg, const assignment&, int* turns)

@@ -28,8 +28,9 @@ struct fixture : test::fleet_world {
         });
   }
 
-  /// Returns a list of units. With `is_large`, it is too long for a member to
-  /// publish "zz".
+  /// Returns the units `more` and "z-stays". With `is_large`, it adds so many
+  /// others that a unit "zz" is beyond the part of the list that a member
+  /// publishes.
   static names list_of(bool is_large, names more) {
     for (std::uint64_t i = 1; is_large && i < 200; ++i)
       more.push_back(internal::hex_digits(i * 0x9e3779b97f4a7c15) + "-x");

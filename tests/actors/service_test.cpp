@@ -17,7 +17,8 @@ using namespace std::chrono_literals;
 using plain = caf::event_based_actor;
 using names = std::vector<std::string>;
 
-/// Behaves like the store of an older node, or one that a user has written.
+/// A store that ignores the request to skip retired units, as an older node or
+/// a user's own store may.
 struct older_store : backend::memory_store {
   std::vector<backend::outcome>
   execute(std::span<const backend::operation> ops) override {

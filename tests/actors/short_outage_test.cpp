@@ -167,7 +167,7 @@ BOOST_AUTO_TEST_CASE(a_failure_in_an_outage_is_counted_but_delays_no_stop) {
 BOOST_AUTO_TEST_CASE(an_outage_does_not_cost_a_due_run_its_backoff) {
   next.fleet.schedule.emplace("* * * * *");
   next.timing.backoff = 30s;
-  // This passes the first due time.
+  // Let the first due time pass before the pool joins.
   advance(10s);
   join("b");
   advance(3s);

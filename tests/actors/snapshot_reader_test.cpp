@@ -11,7 +11,8 @@ namespace snapshot_reader_test {
 using namespace leasehold;
 using namespace std::chrono_literals;
 
-/// Counts the lists of the fleet, and can hold their replies back.
+/// Counts the requests that list the fleet's records, and can hold their
+/// replies back.
 struct fixture : test::fleet_world {
   fixture() {
     store = caf::actor_cast<backend_actor>(internal::inbox::make(

@@ -113,8 +113,8 @@ struct mirror {
     for (int round = 0; round < 25; ++round) {
       look_and_compare();
       store.now_us += 400'000;
-      // Change single records or whole ranges, also before and after all
-      // others.
+      // Change a few records or a whole range. The prefixes below also produce
+      // IDs that sort before and after all others.
       auto first = 9'500 + random() % 7'000;
       auto how = random() % 5;
       for (auto i = random() % (round % 3 == 0 ? 900 : 5); i > 0; --i)

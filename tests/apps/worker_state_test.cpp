@@ -67,8 +67,9 @@ struct model {
   void on_effect(effect x) {
     auto needs_child = x == effect::stop_child || x == effect::kill_child
                        || x == effect::enforce_window;
-    // Above all, the lease is neither given up nor reported on while the child
-    // lives.
+    // While the child process lives, the only effects allowed are those that
+    // stop it. In particular, the lease is not released, and no result is
+    // reported.
     BOOST_TEST_REQUIRE((x == effect::none || needs_child == has_child));
     switch (x) {
       case effect::check:

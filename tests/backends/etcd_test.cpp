@@ -383,8 +383,9 @@ BOOST_AUTO_TEST_CASE(a_cluster_that_is_behind_what_we_have_seen_is_refused) {
   st = make_store(known);
   auto tok = take("job", "ann", 1h);
   known->seen_revision.note(known->seen_revision.get() * 1000);
-  // The running session goes on, since this looks like a reply that another
-  // session's has overtaken. Only a new session refuses the cluster.
+  // The open session keeps working, because to it the low revision looks like a
+  // reply that was overtaken by a reply to another session. Only a new session
+  // refuses the cluster.
   BOOST_TEST(renew(tok) == ec::none);
   check_says(make_store(known)->list({}).detail, "restored");
 }

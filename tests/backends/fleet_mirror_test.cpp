@@ -18,7 +18,8 @@ struct mirror_fixture {
     BOOST_TEST(calls() == "changes ");
   }
 
-  /// What the next list asks the server, a second later.
+  /// Lets a second pass, lists through the mirror, and returns the calls that
+  /// this made to the server.
   std::string calls() {
     server.now_us += 1'000'000;
     std::string asked;

@@ -27,7 +27,7 @@ struct login_fixture : leasehold::window_clock {
     return {.password = password_in("the file", file)};
   }
 
-  /// Returns the refusal; empty if there is none.
+  /// Logs in, and returns the server's error message; empty on success.
   std::string log_in() {
     return login.log_in(
       [&](const credentials& who) {

@@ -69,7 +69,8 @@ struct claims_fixture {
   void compare_claims() {
     for (auto* name : {"single", "first", "second"})
       copy_record("x", name);
-    // After a claim that made a record, a session expects no released ones.
+    // After a claim that creates a record, the session does not try the fast
+    // path. So the claim of "x" uses the general statement.
     take("new");
     auto wanted = session->execute(std::vector{claim("x")}).front();
     for (auto& ops : {std::vector{claim("single")},
@@ -96,8 +97,8 @@ BOOST_FIXTURE_TEST_SUITE(postgres_claims_suite, claims_fixture)
 
 BOOST_AUTO_TEST_CASE(all_paths_write_the_same_record) {
   using enum exit_mode;
-  // The record as this version releases it, as formats 2 and 1 do, and with a
-  // lapsed lease.
+  // The edits give four variants of the record: released by this version,
+  // released by format 2, released by format 1, and with a lapsed lease.
   for (std::string edit :
        {"exit_mode = exit_mode", "run_note_token = 1",
         "exit_token = 1, success_began_at = null, success_ended_at = null",

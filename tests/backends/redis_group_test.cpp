@@ -101,7 +101,8 @@ private:
   pid_t pid_ = 0;
 };
 
-/// Moves the slot of the default table, step by step.
+/// Moves the default table's hash slot to another node of the cluster, step by
+/// step.
 class slot_move {
 public:
   slot_move(int from, int to)
@@ -121,7 +122,8 @@ public:
       move(from_.run({"CLUSTER", "GETKEYSINSLOT", slot_, "1"}));
     for (auto* each : {&to_, &from_})
       each->run({"CLUSTER", "SETSLOT", slot_, "NODE", id_});
-    // The next move needs a higher epoch than this one.
+    // Wait until all nodes know the new epoch, because the next move needs a
+    // higher one.
     for (int n = 0; n < 6; ++n)
       eventually([&] { return epoch_seen_by(node(n)) == epoch_seen_by(to_); });
   }

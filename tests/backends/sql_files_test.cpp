@@ -26,7 +26,8 @@ std::string read_file(const fs::path& path) {
   return text.str();
 }
 
-/// The renderer that the code uses for the statements of a file, by default.
+/// Returns the renderer that leasehold uses for the statements in `file`, with
+/// default options.
 sql_text text_for(dialect kind, const std::string& file) {
   postgres_options options;
   options.table.base = "leasehold_leases";

@@ -277,7 +277,8 @@ class Firebird(Scene):
         super().restore(is_lost)
 
     def test_a_backup_costs_no_lease_and_a_restore_repeats_no_token(self):
-        # The server's own database has its users, so it cannot be replaced.
+        # Use a second database. The server's own one holds its user accounts,
+        # so a restore cannot replace it.
         folder = setting("FIREBIRD_FOLDER")
         self.file = f"{folder}/leases.fdb"
         service = f"127.0.0.1/{urlsplit(setting('FIREBIRD')).port}:{self.file}"

@@ -19,11 +19,11 @@ from readers import Reader, blocks_in, text_of
 UNITS = "a", "b"
 ALARM = "leasehold.entity/session#alarm:17"
 
-#: This state is so large that a backup tool blocks on a pipe that nobody
-#: reads.
+#: A state so large that a backup tool blocks when it writes it to a pipe that
+#: nobody reads.
 LARGE_STATE = random.Random(1).randbytes(400_000)
-#: This is more than the size of the definitions that precede the rows in a
-#: dump.
+#: Reading this many bytes of a dump gets past the table definitions, and into
+#: the rows.
 HEAD_BYTES = 32_000
 
 #: A job that notes its token with each checkpoint that the store has
@@ -50,7 +50,7 @@ class Scene(unittest.TestCase):
     section = ""
     #: The programs that the section needs, and their packages.
     tools = {}
-    #: The file of the backup, if it may be a pipe.
+    #: The name of the backup file, if the tool also accepts a pipe there.
     stream = ""
 
     def setUp(self):
@@ -84,7 +84,8 @@ class Scene(unittest.TestCase):
     # -- the fleet ------------------------------------------------------------
 
     def steps(self, unit):
-        """Pairs of a token and a checkpoint."""
+        """Returns the (token, checkpoint) pairs that the unit's job has
+        noted."""
         return [tuple(map(int, x.split()))
                 for x in self.world.lines(f"{unit}.steps")]
 
@@ -173,7 +174,8 @@ class Scene(unittest.TestCase):
         return counts
 
     def resume(self, least, most):
-        # This comes first, so that nothing else can have advanced the counter.
+        # Draw tokens first, before anything else can advance the store's token
+        # counter.
         self.draw_tokens()
         counts = self.expect_records(least, most)
         self.start_fleet()
@@ -211,7 +213,8 @@ class Scene(unittest.TestCase):
         path.write_bytes(head + rest)
 
     def restore(self, is_lost):
-        """With `is_lost`, the old data is gone or damaged."""
+        """Runs the guide's commands for the restore. If `is_lost` is set, a
+        subclass first deletes or damages the old data."""
         _, block = sections()[self.section]
         self.reader.follow(block)
 

@@ -122,7 +122,8 @@ private:
     after(pace, [this, turn] { write_in_turn(turn + 1); });
   }
 
-  /// Reads first, because a checkpoint would hide the loss of the last one.
+  /// Reads the state, and then stores the next checkpoint. Without the read,
+  /// the new checkpoint would hide that a failover has lost the previous one.
   void read_and_store(unit& x, const grant& got) {
     x.is_busy = true;
     ask(read_request{got.tok})

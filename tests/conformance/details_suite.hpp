@@ -165,7 +165,8 @@ BOOST_AUTO_TEST_CASE(a_missed_time_is_due_if_begun_or_on_the_same_schedule) {
   BOOST_TEST(missed(0).expires_us == 0);
   end_run(missed(ours), exit_mode::abandoned);
   end_run(missed(0), exit_mode::abandoned);
-  // A run by hand does not make the store forget the schedule.
+  // A run without a due rule, as an operator starts it, must not make the store
+  // forget the schedule.
   release(take("job"));
   pass(1h);
   BOOST_TEST(missed(ours).ok());

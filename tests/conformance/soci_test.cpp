@@ -20,7 +20,8 @@ struct soci_subject {
     shifted.now.insert(shifted.now.find(' '),
                        " (select x from " + clock + ") +");
     shifted.may_be_local = false;
-    // Small pieces make records with a history take several rows too.
+    // Split records into small pieces, so that those with a history span
+    // several rows too.
     if (test::soci_test_table::is_file())
       shifted.piece = 400;
     run("create table " + clock + " (x bigint)");

@@ -48,7 +48,7 @@ def files_below(folder):
 
 
 def copy_sources(to):
-    """The files of the project as they are now, committed or not."""
+    """Copies the project's files as they are now, committed or not."""
     shutil.copytree(ROOT, to, ignore=lambda folder, names: [
         x for x in names if x == "__pycache__"
         or Path(folder) == ROOT and x in ("build", ".git")])

@@ -27,7 +27,8 @@ class Bindings(BuildTest):
                    "--disable-pip-version-check", *arguments, cwd=self.clone)
 
     def use(self, **variables):
-        """Python finds the library beside the program in PATH."""
+        """Runs a script that uses the Python package. The package must find
+        the C library by way of the `leasehold` program in PATH."""
         return attempt("env", f"PATH={self.prefix}/bin",
                        *(f"{key}={x}" for key, x in variables.items()),
                        self.python, "-B", "-c", USE_PYTHON,

@@ -27,5 +27,6 @@ class Commit(BuildTest):
             generated = self.generate(self.work)
             self.assertIn(f'"{commit}"', generated[0])
             self.assertEqual(self.generate(self.work), generated)
-        # Unpacked sources in the repository of another project.
+        # Sources that were unpacked inside another project's repository must
+        # not get that project's commit.
         self.assertIn('""', self.generate(self.empty_folder())[0])

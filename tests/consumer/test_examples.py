@@ -7,11 +7,11 @@ from concurrent.futures import ThreadPoolExecutor
 
 from building import ROOT, BuildTest, attempt, lines_of, run
 
-#: test_guides.py builds and runs these.
+#: The examples that test_guides.py builds and runs.
 ASSEMBLED = "billing", "carts"
 
-#: The manual shows these, so they run twice in one folder. True means that the
-#: second run prints the same.
+#: The examples that the manual shows. Each runs twice in one folder, and True
+#: means that the second run prints the same as the first.
 SHOWN = {"blocking": True, "exactly-once": False, "frozen-holder": True,
          "lock": True, "own-store": True, "c": False}
 

@@ -157,7 +157,8 @@ class Guides(Reader):
             for text in r"eu: invoice \d*3\n", "us: invoice", "reminders\n":
                 self.await_text(process, text)
 
-        # With this ttl, only a release lets the successor begin.
+        # With a ttl of an hour, the successor can begin only if this process
+        # releases its leases.
         old = self.start(folder, *command, STORE, "--leasehold.ttl=1h")
         await_all_work(old)
         new = self.start(folder, *command, STORE, "--leasehold.ttl=5s")

@@ -98,7 +98,8 @@ class Packages(BuildTest):
         self.assertEqual({int(x) for x in re.findall(r"invoice (\d+)", got)},
                          set(range(1, 6)))
         self.assertRegex(got, r"(?s)succeeded.*crashed")
-        # These need the libraries that the program loads on demand.
+        # The package must also have pulled in the libraries that the program
+        # loads on demand.
         self.root.run("leasehold version && dpkg -s libmicrohttpd12")
         self.root.run("mkdir /var/lib/leasehold && rm leases.db* && "
                       "dpkg --purge leasehold && rmdir /var/lib/leasehold")
@@ -202,7 +203,8 @@ class Packages(BuildTest):
             self.assertEqual(self.renewed_token(url), token)
 
     def configure_in_root(self, name, settings):
-        """Returns the exit code and output."""
+        """Configures a user's project inside the bare Debian. Returns CMake's
+        exit code and output."""
         return self.root.attempt(
             f"cmake -S /srv/source/tests/consumer/project -B /srv/{name} "
             f"-DQUICKSTART=/srv/source/examples/quickstart/quickstart.cpp "

@@ -47,7 +47,8 @@ class WheelCases:
         return f"/{name}/bin/python3"
 
     def check_wheel(self, system, python):
-        """Returns the lines that enter the virtual environment."""
+        """Installs the wheel in a new virtual environment, and tests it.
+        Returns the shell lines that enter that environment."""
         script, commands = python_takeover()
         install = "pip install ./leasehold-*.whl"
         run("install", "-m644", self.wheel(), self.work / system)

@@ -166,7 +166,7 @@ class Cluster(contextlib.ExitStack):
         return pod
 
     def delete_pod(self, pod):
-        """Returns its exit code."""
+        """Stops and removes a pod, and returns its container's exit code."""
         self.pods.remove(pod)
         code = pod.container.stop(pod.spec["terminationGracePeriodSeconds"])
         # The pod's address stops answering, instead of refusing connections.

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Containers in Podman, for a user whom the image does not know."""
+"""Runs containers in Podman, under a user ID that the image does not know."""
 
 import os
 
@@ -31,7 +31,8 @@ class Container:
         return None if running == "true" else int(code)
 
     def stop(self, grace):
-        """TERM, and KILL after `grace` seconds. Returns the exit code."""
+        """Sends TERM, and KILL after `grace` seconds. Returns the exit
+        code."""
         run("podman", "stop", "-t", grace, self.id)
         return self.exit_code()
 

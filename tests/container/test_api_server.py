@@ -91,7 +91,8 @@ def create(thing):
 
 
 def try_drain(machine, pod):
-    """Puts the pod on a new machine, as the controllers would."""
+    """Puts the pod on a new Kubernetes node, as the controllers would. Returns
+    the exit code and output of a dry run of `kubectl drain`."""
     create({"apiVersion": "v1", "kind": "Node", "metadata": {"name": machine}})
     pod["metadata"] = {"name": machine, "ownerReferences": [{
         "apiVersion": "apps/v1", "kind": "ReplicaSet", "name": machine,

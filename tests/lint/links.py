@@ -87,7 +87,8 @@ def broken_links(page, text):
 
 
 def broken_page_names(root, file, text):
-    """A name is relative to its file, to ROOT or to the manual."""
+    """Yields each mention of a page or heading that does not exist. A page's
+    name may be relative to `file`, to ROOT or to docs/."""
     is_test = file.suffix == ".py" and root / "tests" in file.parents
     for match in PAGE_NAME.finditer(text):
         # Tests join such names to a folder, and fail if the page is missing.
@@ -104,7 +105,8 @@ def broken_page_names(root, file, text):
 def broken_paths(root, page, text):
     for match in CODE.finditer(text):
         for path in map(PATH.fullmatch, match[1].split()):
-            # ./name is a file of the reader's.
+            # A path such as ./name is a file on the reader's machine, not in
+            # the repository.
             if not path or path[1] == ".":
                 continue
             bases = [x for x in (page.parent, root) if is_source(x / path[1])]

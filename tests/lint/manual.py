@@ -14,7 +14,8 @@ from links import links_in, prose
 
 MAX_WORDS = 22_000
 MAX_WORDS_OF_PATH = 5_000
-#: The reading paths: a CAF application, the pool runner, and nodes.
+#: The number of reading paths in docs/README.md: for a CAF application, the
+#: pool runner, and nodes.
 PATHS = 3
 NUMBERED_LIST = re.compile(r"^1\. .*(?:\n(?:\d+\.| ) .*)*", re.M)
 ACTOR_ROW = re.compile(r"^\| ([A-Z]+) \|", re.M)
@@ -64,7 +65,8 @@ def check_pitfalls(root, guides):
 
 
 def check_indexes(root):
-    """An index is a README in docs/ to which another index links."""
+    """Checks the manual's indexes. These are docs/README.md, and each README
+    in docs/ to which an index links."""
     docs = root / "docs"
     indexes = [docs / "README.md"]
     listed = set(indexes)

@@ -4,7 +4,7 @@
 
 The folders of a layer do not include each other in a cycle, no database
 includes another, each folder of actors/ has a README, and no source file
-outgrows one job.
+has more than MAX_LINES lines.
 """
 
 import graphlib

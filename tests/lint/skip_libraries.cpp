@@ -20,7 +20,8 @@ public:
     finder->addMatcher(clang::ast_matchers::translationUnitDecl(), this);
   }
 
-  /// Called before any declaration is visited.
+  /// Limits the checks to declarations outside of system headers. clang-tidy
+  /// calls this before it visits any declaration.
   void check(const MatchFinder::MatchResult& found) override {
     context_ = found.Context;
     std::vector<clang::Decl*> own;
@@ -30,7 +31,8 @@ public:
     context_->setTraversalScope(own);
   }
 
-  /// The static analyzer comes next, and follows calls into libraries.
+  /// Restores the full scope for the static analyzer, which runs next and
+  /// follows calls into libraries.
   void onEndOfTranslationUnit() override {
     context_->setTraversalScope({context_->getTranslationUnitDecl()});
   }

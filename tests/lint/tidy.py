@@ -22,7 +22,8 @@ TESTS = Path(__file__).resolve().parents[1]
 ANALYZER_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang",
                    "max-nodes=10000,c++-stdlib-inlining=false"]
 
-#: Headers to precompile. A unit needs one if it includes the file beside it.
+#: The headers to precompile. Each maps to a file whose name in a unit's
+#: preprocessed text shows that the unit uses the header.
 HEAVY = {"bits/stdc++.h": b"/bits/chrono.h", "caf/all.hpp": b"/caf/config.hpp",
          "boost/test/unit_test.hpp": b"/boost/test/unit_test.hpp"}
 
@@ -130,7 +131,8 @@ def check(root, build, unit, flags, files):
 
 
 def finds_mistakes(root, build):
-    """Whether the plugins leave the project's own code to the checks."""
+    """Whether clang-tidy still finds planted mistakes with the plugins loaded,
+    which shows that these do not skip the project's own code."""
     source = build / "mistake.cpp"
     source.write_text(MISTAKE)
     found = check(root, build, [source], ["-std=c++20"], [source])

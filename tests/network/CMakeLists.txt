@@ -31,7 +31,8 @@ leasehold_test(peers.names
 set_tests_properties(peers.names PROPERTIES
   LABELS "network;realtime" TIMEOUT 300 SKIP_RETURN_CODE 77)
 
-# Further arguments are a wrapper, and then perhaps CLASSES of the script.
+# Further arguments are a command that wraps the script. They may be followed
+# by CLASSES and the names of the test classes to run.
 function(add_node_test name script)
   cmake_parse_arguments(PARSE_ARGV 2 arg "" "" CLASSES)
   leasehold_test(network.${name}

@@ -46,8 +46,8 @@ struct surroundings {
   }
 };
 
-/// An actor system that shares nothing with others but the file and the
-/// network.
+/// An actor system that stands for a process. It shares only the SQLite file
+/// and the network with the others.
 struct process {
   process(const surroundings& all, std::string name, const peer_options& how,
           bool has_proxy = false) {

@@ -100,7 +100,8 @@ struct raw_client {
     return result;
   }
 
-  /// Empty once the node has closed the connection.
+  /// Returns the next message, or an empty one once the node has closed the
+  /// connection.
   caf::message next() {
     do {
       if (auto got = parse())
@@ -312,7 +313,8 @@ BOOST_AUTO_TEST_CASE(a_peer_has_a_limit_of_unanswered_requests) {
   auto server = serve();
   raw_client peer{*server};
   auto tok = take("job", "ann");
-  // A small request for a large reply has the lower limit.
+  // A client may have fewer reads outstanding than renewals, because each read
+  // can cause a large reply.
   for (auto& [op, limit] :
        {std::pair{operation::renew(tok, 1h), max_outstanding},
         {operation::read(tok), max_state_copies}}) {
@@ -385,7 +387,7 @@ BOOST_AUTO_TEST_CASE(only_a_peer_without_heartbeats_is_dropped) {
   BOOST_TEST(run(*store, claim).ok());
   BOOST_TEST(raw_client{*server}.next().empty());
   BOOST_TEST(dropped == 1);
-  // The idle client still has its place.
+  // The idle client still counts toward the node's limit of connections.
   auto second = open(server->address());
   BOOST_TEST(run(*second, claim).ok());
   BOOST_TEST(run(*open(server->address()), claim).code == ec::unavailable);
@@ -626,7 +628,8 @@ BOOST_AUTO_TEST_CASE(a_slow_node_leaves_a_grant_that_was_recovered_elsewhere) {
   std::unique_lock stall{gate};
   BOOST_TEST(run(*store, claim).code == ec::unknown_outcome);
   BOOST_TEST(run(*store, claim).ok());
-  // This takes its whole timeout, so the first request is surely overdue.
+  // The rival's call to the stalled node takes its whole timeout, so afterwards
+  // the first request is surely past its deadline.
   auto rival = operation::acquire("job", "bob", 1h);
   BOOST_TEST(is_outage(run(*open(slow->address(), 200ms), rival).code));
   stall.unlock();

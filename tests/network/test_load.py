@@ -61,7 +61,8 @@ class LoadTest(NodeTest):
 
 
 class NarrowLink(LoadTest):
-    """Sending all states takes longer than the ttl, and than many timeouts."""
+    """The link is so slow that sending all states takes longer than the ttl,
+    and several times the store timeout."""
 
     units, size, rate, slack = 40, MIB // 4, 1e6, 4
     timing = {"ttl": "8s", "renew": "2s", "timeout": "2s"}

@@ -207,8 +207,8 @@ class Strangers(NodeTest):
             return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) / 1024
 
         before, dice = peak_mib(), random.Random(1)
-        # The last two announce a message of 4 GiB to CAF, and a long greeting
-        # to TLS.
+        # The last two byte strings are a CAF header that announces a message
+        # of 4 GiB, and the start of a very long TLS ClientHello.
         noises = (b"", b"", b"x", b"\1\0\0\0\xff\xff\xff\xff" + bytes(24),
                   b"\x16\3\1\x3f\0\1\1\xff\xff")
         with contextlib.ExitStack() as stack:

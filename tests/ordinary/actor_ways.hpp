@@ -36,7 +36,8 @@ struct host {
         [this](const std::stop_token& stop) { block_scheduler(stop); }};
   }
 
-  /// Occupies both threads of the scheduler between two gates.
+  /// Occupies both threads of the scheduler, from when the test opens the gate
+  /// "blocked" until it opens "unblocked".
   void block_scheduler(const std::stop_token& stop) {
     while (!is_open("blocked") && !stop.stop_requested())
       std::this_thread::sleep_for(look_interval);
@@ -249,7 +250,7 @@ inline void singletons(const orders& todo) {
   });
 }
 
-/// The reply, or 0 after a failure.
+/// Sends a request, and returns the reply, or 0 after a failure.
 inline int ask(host& here, const std::string& unit, const caf::actor& whom,
                int request) {
   caf::scoped_actor self{here.sys};
@@ -263,7 +264,8 @@ inline int ask(host& here, const std::string& unit, const caf::actor& whom,
   return reply;
 }
 
-/// Sends the requests, from a process that no event stops.
+/// Sends the requests to entities and singletons. It runs in a separate
+/// process, which no event stops.
 inline void callers(const orders& todo) {
   host here;
   todo.for_each_unit([&](const std::string& unit) {

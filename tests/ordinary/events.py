@@ -9,7 +9,8 @@ from table import MOMENTS
 
 @contextlib.contextmanager
 def store_away(scene):
-    """The block runs at the start of the event's outage, if it has one."""
+    """Causes the event's outage, if it has one. The `with` block runs at the
+    start of the outage, and the outage then lasts its full time."""
     if not scene.event.outage:
         yield
         return
@@ -29,8 +30,8 @@ def nothing(scene):
 
 
 def outage(scene):
-    # A command asks for its lease as soon as it starts, so those for the
-    # moment `start` are started later.
+    # A command asks for its lease as soon as it starts. So the commands that
+    # test the moment `start` are started only during the outage.
     later = [x for x in scene.cells
              if x.way.is_command and x.moment == "start"]
     scene.set_up(later)
@@ -41,8 +42,8 @@ def outage(scene):
     scene.await_ready()
     scene.start_holder("b", [x.cells[0] for x in scene.started
                              if x.cells[0] in later and x.popen.poll()])
-    # A restarted server is busy with all the clients that connect. The cells
-    # that only have to last through the outage continue after that.
+    # A restarted server is busy with all the clients that reconnect. Wait for
+    # the pending checkpoints before the remaining work may continue.
     scene.await_gates([x for x in scene.cells if x.moment == "checkpoint"])
 
 
@@ -71,7 +72,8 @@ def handover(scene):
     scene.start_holder("b")
     command = scene.start("the", "handover", [
         worlds.PROGRAM, "handover", *(x.lease for x in scene.cells)])
-    # An entity or a singleton first answers its request, which is at a gate.
+    # Entities and singletons are left out here: before they move, they must
+    # answer a request that is still waiting at a gate.
     scene.await_gates([x for x in scene.cells if not x.way.serves], "b")
     # A singleton that ended before it heard of the handover could stay with
     # "a".

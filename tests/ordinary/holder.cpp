@@ -63,7 +63,8 @@ int main(int argc, char** argv) try {
   if (argc < 2)
     throw std::invalid_argument{"Usage: ordinary_holder WAY UNIT..."};
   orders todo{{argv + 2, argv + argc}, stop_at_term()};
-  // The C library has its own copy of the actors.
+  // The C library contains its own copy of leasehold, which this call would not
+  // affect.
   if (std::string_view{argv[1]} != "c")
     enable_node_urls();
   hold(argv[1], todo);

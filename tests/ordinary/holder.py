@@ -56,7 +56,8 @@ def script(job):
         note(unit, f"step {step}")
     if moment == "end":
         yield from gate(unit, moment, lambda: job.stop_requested)
-    # A block that has seen a stop request is no success.
+    # If the block has seen a stop request, leasehold does not record its run
+    # as a success.
     note(unit, "left" if job.stop_requested else "done")
 
 

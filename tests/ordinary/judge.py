@@ -15,16 +15,16 @@ ASKED_FOR = {"cancelled", "handover", "81", "143", "-15"}
 #: How a call or a command reports an outage.
 OUTAGE = {"unavailable", "unknown_outcome", "deadline_exceeded", "69"}
 
-#: The warnings that count as alerts, as all errors do. Other warnings only say
-#: that the store is down, which is true.
+#: Each error in a log counts as an alert, but of the warnings only these do.
+#: The others just say that the store is down, which is true.
 ALERTS = {"lost", "release_failed", "takeover"}
 
 GOOD_ENDINGS = {"succeeded", "stopped", "handed_over"}
 
 ENTITIES = "leasehold.entity/"
 
-#: The records that list active entities are not work, and nobody waits for
-#: them.
+#: Marks the records that list a shard's active entities. These records guard
+#: no work, so the judge ignores them.
 ROSTER = "#active/"
 
 #: The outcome that the run without an event must have.
@@ -90,8 +90,8 @@ class Outcomes:
         return {
             "confirmed steps": [x[0] for x in self.noted(cell, "step")],
             "finished runs": len(self.noted(cell, "done")),
-            # This applies only to pools. In the other ways, starting a
-            # successor asks for one more run.
+            # This check applies only to pools. With any other API or command,
+            # the test itself asks for one more run when it starts a successor.
             "runs after the success":
                 len(self.noted(cell, "needless")) if cell.way.is_pool else 0,
             "failed calls": sorted(set(self.failed_calls(cell))),

@@ -14,12 +14,12 @@ from table import MOMENTS
 
 Process = collections.namedtuple("Process", "holder name cells popen")
 
-#: So many processes start together. More would overload the machine, and cause
-#: an outage themselves.
+#: How many processes may be starting at once. More would overload the machine,
+#: and so cause an outage of their own.
 AT_ONCE = 3
 
-#: The seconds after an event in which all work must be over. A lease that was
-#: granted as the outage began, and never used, lasts longer.
+#: All work must be over within this many seconds after an event. That is too
+#: short to wait for the lapse of a lease that was granted as the outage began.
 SETTLING = TTL * 2 // 3
 
 
@@ -50,10 +50,10 @@ class Scene(Stage):
         self.starting = []
         #: When the store was first and last asked about each waiting unit.
         self.asked = {}
-        #: (cell, text) for what is wrong while the event is played.
+        #: The problems noticed while the event is played, as (cell, text).
         self.remarks = []
-        #: A shell waits at a gate by taking one of these locks, because
-        #: polling would be costly.
+        #: One locked file for each gate. A shell script waits for the gate to
+        #: open by taking the file's lock, because polling would be costly.
         self.closed = {x: open(self.path(f"closed.{x}"), "w") for x in MOMENTS}
         for file in self.closed.values():
             fcntl.flock(file, fcntl.LOCK_EX)
@@ -99,7 +99,8 @@ class Scene(Stage):
         self.starting.append(process)
 
     def start_holder(self, holder, cells=None):
-        """One process for each way, and for each cell of the program."""
+        """Starts a holder's processes: one for each way of holding a lease,
+        except that a `leasehold` command needs one for each cell."""
         cells = self.cells if cells is None else cells
         for way in dict.fromkeys(x.way for x in cells):
             own = [x for x in cells if x.way == way]
@@ -215,7 +216,8 @@ class Scene(Stage):
         done = {x.unit for x in self.journal() if x.what == "done"}
         if left := [x for x in self.cells if x.unit not in done]:
             return left
-        # A command that stood by finds the work done, and exits.
+        # A command that was waiting for the lease finds the work done and
+        # exits. Wait for that exit.
         if left := [x.cells[0] for x in self.started
                     if x.name == x.cells[0].unit and not x.cells[0].way.is_pool
                     and x.popen.poll() is None]:

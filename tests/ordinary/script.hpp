@@ -56,17 +56,18 @@ inline void await_gate(const std::string& unit, const std::string& gate,
     std::this_thread::sleep_for(look_interval);
 }
 
-/// Call it just before the request for the lease. A unit for the moment `start`
-/// waits here for the event.
+/// Call this just before requesting the lease. A unit that tests the moment
+/// `start` waits here until the test lets it ask.
 inline void await_turn(const std::string& unit) {
   if (unit.ends_with(".start"))
     await_gate(unit, "ask");
   note(unit, "asks");
 }
 
-/// Two steps with a checkpoint each, and a last state. A state has one byte for
-/// each of these. The unit WAY.MOMENT waits at the gate of its moment, until
-/// that opens or the work is asked to stop.
+/// The work of every unit: two steps with a checkpoint each, and then a final
+/// state. Each of the three adds one byte to the state. A unit named WAY.MOMENT
+/// pauses at that moment, until the test opens the moment's gate or the work is
+/// asked to stop.
 class script {
 public:
   enum class action { wait, store, end };
@@ -127,7 +128,8 @@ public:
     return result_;
   }
 
-  /// The gate at which `unit` waits after so many steps; or empty.
+  /// Returns the gate at which `unit` waits after `steps` steps; empty if it
+  /// does not wait there.
   static std::string gate_of(const std::string& unit, std::size_t steps) {
     auto moment = unit.substr(unit.find('.') + 1);
     auto is_here = steps == 0   ? moment == "start"
@@ -158,7 +160,7 @@ private:
   work_result result_;
 };
 
-/// What a process is to do.
+/// The units that a holder process must work on, and its signal to stop.
 struct orders {
   std::vector<std::string> units;
 

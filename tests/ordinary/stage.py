@@ -31,7 +31,7 @@ GROUPS = {"postgres-group": ("postgres", "postgres_group run"),
           "cluster": ("redis", "redis_group run --steady cluster"),
           "etcd-group": ("etcd", "etcd_server run --three")}
 
-#: The default, in seconds.
+#: leasehold's default ttl, in seconds.
 TTL = 30
 
 Note = collections.namedtuple("Note", "holder unit what words")

@@ -1,5 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The table: its ways, events and moments, and the cells that cannot hold."""
+"""The table of test cases, and the failures that it tolerates.
+
+A row is a "way": an API or a command with which a program holds a lease. A
+column is an event, such as a restart of the store, at one "moment" of the
+work. README.md shows the table.
+"""
 
 from dataclasses import dataclass
 
@@ -9,21 +14,23 @@ MOMENTS = ("waiting", "start", "work", "checkpoint", "end")
 @dataclass(frozen=True)
 class Way:
     name: str
-    #: "c++" for holder.cpp, "python" for holder.py, or the program's command.
+    #: What runs the holder: "c++" for holder.cpp, "python" for holder.py, or
+    #: else the name of a `leasehold` command.
     process: str = "c++"
-    #: The work ID that a holder waits for.
+    #: The work ID of the lease, in which {} stands for the name of the unit.
     lease: str = "{}"
-    #: This way decides itself when a unit runs, so no run may follow the
-    #: success.
+    #: Whether the holder is a pool. A pool decides by itself when a unit runs,
+    #: so it must not run a unit again that has succeeded.
     is_pool: bool = False
-    #: This way answers the requests of another process, and keeps its lease.
+    #: Whether the holder answers the requests of another process. Such a
+    #: holder keeps its lease after the work is done.
     serves: bool = False
     is_lock: bool = False
     obeys_handovers: bool = True
 
     @property
     def shares_scheduler(self):
-        """Whether this way runs in an actor system of the application."""
+        """Whether the holder runs in the application's own actor system."""
         return self.process == "c++" and not self.name.startswith(
             ("blocking", "named-lock", "c"))
 
@@ -61,10 +68,11 @@ class Event:
     name: str
     #: The function of events.py that plays the event.
     play: str
-    #: The method of a Stage that takes the store away.
+    #: The name of the method of `Stage` that causes the outage; empty for an
+    #: event without an outage.
     outage: str = ""
     through_node: bool = False
-    #: The outage begins so late that it covers a renewal.
+    #: Whether the outage is delayed until it overlaps a renewal.
     meets_renewal: bool = False
 
     @property
@@ -121,7 +129,8 @@ def cells_of(event, ways):
 
 @dataclass(frozen=True)
 class Limit:
-    """Calls that may report an outage. The rest of their cells must hold."""
+    """An exception for some cells of the table: these calls may fail with an
+    outage error. All other checks still apply to those cells."""
 
     ways: tuple
     moments: tuple

@@ -35,7 +35,8 @@ inline void counters(const orders& todo) {
   here.end(region);
 }
 
-/// A unit whose name begins with "new" asks another entity each time.
+/// Sends requests to counter entities, on one thread for each unit. If the
+/// unit's name begins with "new", each request goes to a new entity.
 inline void counter_callers(const orders& todo) {
   host here;
   auto region
@@ -84,7 +85,8 @@ private:
   std::vector<std::pair<std::string, std::string>> notes_;
 };
 
-/// One pool. Its units "ends-..." end when the gate `end` opens.
+/// Runs all units in one pool. Those whose names begin with "ends" finish when
+/// the test opens the gate `end`.
 inline void crowd(const orders& todo) {
   std::mutex mtx;
   std::vector<caf::actor> ending;

@@ -24,7 +24,8 @@ from judge import ENTITIES, GOOD_ENDINGS, ROSTER  # noqa: E402
 from stage import (STORES, TTL, Stage, await_none, sleep_until,  # noqa: E402
                    use, worlds)
 
-#: A run that is done and not recorded as a success would be done again.
+#: The job journals each completed run. If the store missed a success, the run
+#: would be repeated, and the journal would show that.
 JOB = """
 trap '' TERM
 echo "$LEASEHOLD_TOKEN" | leasehold checkpoint put || exit

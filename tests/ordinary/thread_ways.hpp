@@ -20,7 +20,8 @@ bool went_well(const std::string& unit, const std::string& call,
   return got.ok();
 }
 
-/// Repeats a call that has failed, so that the rest of its cell is judged too.
+/// Repeats `acquire` until it succeeds or the process must stop. A failure is
+/// noted, and the rest of the test case still runs.
 template <class Call>
 auto insist(const orders& todo, const std::string& unit, Call acquire) {
   await_turn(unit);

@@ -88,7 +88,8 @@ class Build:
         if not names or "-N" in self.arguments:
             return {}
         self.logs.mkdir(exist_ok=True)
-        # With a folder of its own, ctest can run twice at once.
+        # Give each call of ctest its own folder, so that two can run at once
+        # on the same build.
         with tempfile.TemporaryDirectory() as own:
             Path(own, "CTestTestfile.cmake").write_text(
                 f"subdirs([==[{self.folder}]==])\n")

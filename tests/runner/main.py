@@ -64,9 +64,11 @@ def make_and_run(build, tests):
 
 
 def run_overlapped(build, tests, stages=()):
-    """Work that only computes fills the gaps of the tests in real time.
+    """Runs the tests that need real time, which mostly wait. Meanwhile it runs
+    CPU-bound tests and `stages` in the background.
 
-    A stage runs in the background, and returns what it has to do in real time.
+    A stage may return a function, which is then called in the foreground for
+    the work that needs real time.
     """
     make(build, tests)
     note(f"Running {len(tests)} tests")
@@ -90,8 +92,8 @@ def run_overlapped(build, tests, stages=()):
 
 
 def if_time_allows(name, stage):
-    """Skips a stage if it might exceed the time limit. Each stage adds up to
-    an eighth to the time so far."""
+    """Wraps `stage`, so that it is skipped if it might exceed the time limit.
+    A stage is assumed to take an eighth of the time used so far."""
     def limited():
         if limit and (time.monotonic() - BEGAN) * 9 / 8 > limit * 60:
             return totals.leave_out(f"{name} (no time within {limit} min)")
@@ -211,7 +213,8 @@ def only_mode(pattern, *arguments):
     elif any(suites.is_in(suites.FETCHED, x) and not suites.is_in(
             suites.MAIN, x) for x in tests):
         fetch_servers()
-    # CMake looks for some of these tools.
+    # Choose the tests again, because CMake looks for some of the tools that
+    # have just been installed.
     make_and_run(build, choose() if "check" in sections else tests)
 
 

@@ -34,7 +34,9 @@ class InFolder(unittest.TestCase):
 
 class Verdicts(InFolder):
     def totals(self, later="exit 0", is_strict=False, **firsts):
-        """Each test runs its own script at first, and then `later`."""
+        """Runs fake tests, and returns the lines of the summary. `firsts` maps
+        each test's name to its script for the first try. Further tries run
+        `later`."""
         (self.folder / "CTestTestfile.cmake").write_text("".join(
             f"add_test({name} sh -c [[mkdir {name} || {later}; {x}]])\n"
             f"set_tests_properties({name} PROPERTIES SKIP_RETURN_CODE 77 "

@@ -33,7 +33,8 @@ FAILURE = re.compile("|".join([
 
 
 def judge(status, output):
-    """`status` is CTest's word, or empty if it has not reported the test."""
+    """Returns the verdict on a test. `status` is what CTest has reported, such
+    as "Passed"; empty if it has not reported the test."""
     if CRASH.search(output):
         return FAILED
     if status == "Passed":

@@ -320,16 +320,17 @@ private:
            && duration{all.fleet.now_us - x->record->acquired_us} < 1s;
   }
 
-  /// To the store, a unit whose machine is gone has moved if the other pool has
-  /// run it since. That pool may then remove it.
+  /// Whether the pool "q" has run the unit since "p" last did. To the store, a
+  /// unit whose machine is gone has then moved to "q", which may remove it.
   bool has_moved(const std::string& id) {
     auto q = ran_at_.find({"q", id});
     return q != ran_at_.end() && q->second > ran_at_.at({"p", id});
   }
 
-  /// While one of two pools is away, nothing shows that it has the unit too.
-  /// When they stop sharing it, the unit is due `rerun` after the other's last
-  /// run.
+  /// Whether both pools have run the unit, one of them recently, but the store
+  /// does not show both as having it. That happens while one pool is away. It
+  /// also happens when they stop sharing the unit, which is then due only
+  /// `rerun` after the other pool's last run.
   bool is_shared_in_silence(const std::string& id, ticks now) {
     auto p = ran_at_.find({"p", id});
     auto q = ran_at_.find({"q", id});

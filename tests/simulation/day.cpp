@@ -18,8 +18,8 @@ namespace {
 
 constexpr const char* stranger = "stranger";
 
-/// What an event may cost besides its own length: a driver's timeout, a poll,
-/// and the step that was under way.
+/// How much delay an event may cause beyond its own length: a driver's timeout,
+/// a poll, and the step that was under way.
 constexpr ticks event_cost = 6 * second;
 
 std::string span_text(ticks x) {
@@ -196,7 +196,8 @@ private:
     if (got.previous.exit == exit_mode::expired)
       stage_->complain("ttl", op.work_id,
                        op.holder_id + " got it after it had lapsed");
-    // Only the grant shows that this attempt was the moment `start`.
+    // An attempt to acquire counts as the moment `start` only if it is granted,
+    // so the recorded call is relabelled here.
     auto place = static_cast<std::size_t>(op.holder_id.front() - 'a');
     auto& now = books_.front().moments[place];
     if (now == moment::work)

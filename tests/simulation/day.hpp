@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An ordinary day: processes with default settings get one piece of work done
-// in each of some ways, while nothing happens that a lease does not outlast.
+// Simulates an "ordinary day": processes with default settings finish some work
+// with each of the chosen ways of holding a lease (see ways.hpp). The only
+// faults are those that must not cost a lease.
 #pragma once
 
 #include "simulation/simulation.hpp"
@@ -11,7 +12,7 @@ namespace leasehold::proof {
 
 inline constexpr ticks day_ttl = 30 * second;
 
-/// A process that stays away for so long does not return.
+/// A downtime of this length means that the process never returns.
 inline constexpr ticks for_good = 3600 * second;
 
 struct day_plan {
@@ -24,9 +25,9 @@ struct day_plan {
 struct day_call {
   ticks at = 0;
   std::size_t place = 0;
-  /// The moment that the first way was in.
+  /// How far the process had come with the first entry of `day_plan::ways`.
   moment when = moment::waiting;
-  /// "renew pool", for example.
+  /// The operation and its subject, such as "renew pool".
   std::string what;
 };
 
@@ -40,7 +41,7 @@ struct day_report {
     ticks slowest_answer = 0;
   };
 
-  /// One for each way.
+  /// One entry for each of `day_plan::ways`.
   std::vector<timing> timings;
 };
 
@@ -57,13 +58,13 @@ day_report play_day(const run_options& how, const day_plan& what);
 ///   failure   a history or a count shows a failure, or a lease was lost
 ///   request   a request failed that had time left
 ///   alert     an observer or `leasehold check` reported trouble
-///   ttl       a lease lapsed, or was left to
-///   delay     it took much longer than the events did
+///   ttl       a lease lapsed, or was left to lapse
+///   delay     the work was delayed much longer than the events lasted
 ///   order     an actor was down before its leases were released
-///   handover  a holder did not obey one
+///   handover  a holder did not obey a handover
 ///   shutdown  an actor was left after a stop
 ///
-/// day_limits.hpp has some narrower ones.
+/// day_limits.hpp names a few more specific rules.
 run_report judge_day(const run_options& how, const day_plan& what,
                      const day_report& quiet);
 

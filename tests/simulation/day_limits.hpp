@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What cannot hold on an ordinary day, and why. The manual names each of these.
+// The known exceptions to the rules of `judge_day`, each with its reason. The
+// manual names each of them.
 #pragma once
 
 #include <string_view>
@@ -10,7 +11,8 @@ namespace leasehold::proof {
 struct day_limit {
   /// The one rule of the judge that may be broken. All others still apply.
   std::string_view rule;
-  /// The ways that may break it, each followed by a space; empty = all.
+  /// The names of the ways (see ways.hpp) that may break the rule, each
+  /// followed by a space. If this is empty, all may.
   std::string_view ways;
   /// Whether the limit applies only if a stop or a handover falls into an
   /// outage.

@@ -19,8 +19,9 @@ constexpr ticks longest_outage = day_ttl / 3;
 constexpr std::array moment_names{"waiting", "start", "work", "checkpoint",
                                   "end"};
 
-/// A column of the table. Its times are relative to the moment at which it
-/// strikes, and its processes are numbered from the one that is at that moment.
+/// An event, such as a restart of the store, made of one or more faults. Their
+/// times are relative to the start of the event. Their process numbers are
+/// relative to the process that the event is aimed at.
 struct ordinary_event {
   std::string name;
   std::vector<fault> parts;
@@ -89,7 +90,8 @@ std::vector<day_call> distinct_calls(const day_report& quiet) {
 }
 
 bool has_overlap(const std::vector<fault>& events) {
-  // A stop takes a moment, and so does the recovery from an outage.
+  // The margins allow for the time that a stop takes, and for the recovery
+  // after an outage.
   for (auto& x : events)
     for (auto& y : events)
       if (hits_store(x) && !hits_store(y) && y.at > x.at - 2 * second
@@ -98,7 +100,8 @@ bool has_overlap(const std::vector<fault>& events) {
   return false;
 }
 
-/// Removes the violations that a limit explains, and returns those limits.
+/// Removes the violations that an entry of `day_limits` allows, and returns
+/// those entries.
 std::set<const day_limit*> excuse(run_report& got) {
   std::set<const day_limit*> result;
   for (auto& x : day_limits) {

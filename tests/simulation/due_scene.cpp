@@ -382,8 +382,8 @@ private:
                        + record_of(due.first).history.value_or(""));
   }
 
-  /// Checks that this due time may run now. A trigger allows new attempts, and
-  /// each run ends the checkpoints of other due times.
+  /// Checks that this due time may run now. A trigger resets the count of
+  /// attempts, and each run supersedes the checkpoints of other due times.
   void check_turn(const key& due, std::int64_t number, bool is_triggered) {
     if (is_triggered)
       cancelled_.erase(due);

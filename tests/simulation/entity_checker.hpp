@@ -33,11 +33,12 @@ struct entity_call {
   std::int64_t reply = 0;
 };
 
-/// An entity has got its alarm.
+/// One delivery of an alarm to an entity.
 struct alarm_call {
-  /// The request that has set the alarm, by the state of the entity; or -1.
+  /// The request that set the alarm, according to the entity's state; or -1.
   std::int64_t set_by = -1;
-  /// A later request, whose state was not stored, has set another one.
+  /// True if a later request has set another alarm without storing its state,
+  /// so that this delivery may be for that alarm.
   bool may_be_another = false;
   std::int64_t store_us = 0;
   bool has_succeeded = false;
@@ -59,10 +60,12 @@ struct entity_history {
   /// the end.
   std::int64_t alarms_until_us = 0;
 
-  /// The last request in a state that has set or cancelled the alarm, or -1.
+  /// Returns the last of the requests in `state` that set or cancelled the
+  /// alarm, or -1.
   std::int64_t alarm_setter(const std::string& state) const;
 
-  /// Whether the alarm of that request has been handled at or after its time.
+  /// Whether the alarm that the request `set_by` set has been handled at or
+  /// after its time.
   bool has_alarm_come(std::int64_t set_by) const;
 
   /// The final state of each entity in the store.

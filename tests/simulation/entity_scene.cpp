@@ -91,7 +91,8 @@ private:
     auto now = entity_now(job_);
     auto last
       = entity_time{duration{before < 0 ? 0 : story.alarm_times[before]}};
-    // An alarm that is due stays, so that the checker sees if it is lost.
+    // Leave an alarm unchanged if it is due and has not fired, so that the
+    // checker notices if it gets lost.
     if (last <= now && !story.has_alarm_come(before))
       return;
     play_.last_setter[entity_id(job_)] = id;

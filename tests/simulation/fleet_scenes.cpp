@@ -148,8 +148,9 @@ private:
       expect(before.size() <= 4, "moves", x.work, "moved more than four times");
       before.push_back(x.ended);
     }
-    // Each restart may move a unit, and the last one moves it back. If shares
-    // become even in between, that can hit only the unit that is left over.
+    // Each of the three restarts may move a unit, and a fourth move takes it
+    // back. If the shares become even between the restarts, only one unit may
+    // move that often: the remainder of dividing 40 units among 3 members.
     auto moved_four_times = [](auto& x) { return x.second.size() > 4; };
     expect(!is_unhurried || std::ranges::count_if(ends, moved_four_times) <= 1,
            "moves", {}, "several units moved more than three times");

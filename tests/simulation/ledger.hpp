@@ -11,7 +11,8 @@ namespace leasehold::proof {
 
 inline constexpr ticks night = 86'400 * second;
 
-/// What the work of a fleet does, and what it did. Outlives all processes.
+/// The settings of a simulated fleet's workers, and the record of their runs.
+/// It outlives all processes.
 struct ledger {
   struct run {
     std::string work;
@@ -21,12 +22,14 @@ struct ledger {
     ticks ended = never;
     /// The work reached its end.
     bool complete = false;
-    /// By the store's clock: its grant, and the success that was recorded.
+    /// When the lease was granted and when the success was recorded, by the
+    /// store's clock.
     std::int64_t granted_us = 0;
     std::int64_t succeeded_us = 0;
   };
 
-  /// The longest run; zero = until it is stopped.
+  /// The longest time that a run takes. With zero, a run lasts until it is
+  /// stopped.
   duration run_time{0};
   double failure_rate = 0;
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The scene "load": that of "leases" in processes whose schedulers are busy, on
-// a store whose units share their tokens.
+// The scene "load" is the scene "leases" with busy schedulers, and with a store
+// in which different units can have the same fencing token.
 #include "simulation/simulation.hpp"
 #include "simulation/stage.hpp"
 
@@ -27,8 +27,8 @@ void add_load_faults(plan& what, fault_kind kind, ticks longest, ticks until) {
   }
 }
 
-/// Load alone costs no lease: neither while its work runs, nor between the last
-/// checkpoint and the release.
+/// Checks that load alone costs no lease: neither while its work runs, nor
+/// between the last checkpoint and the release.
 void check_all_are_kept(run_report& got) {
   for (auto& x : got.story.marks)
     if (x.kind == mark_kind::lost)

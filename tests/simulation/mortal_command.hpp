@@ -11,7 +11,8 @@
 namespace leasehold::proof {
 
 /// The store and the clock of an operator's command, which runs on a machine of
-/// its own and is killed after so many steps.
+/// its own. The command is killed after `steps` steps, so that all its further
+/// calls fail.
 class mortal_command : public backend::store {
 public:
   mortal_command(stage& world, std::size_t place, std::int64_t steps)

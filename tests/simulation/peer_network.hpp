@@ -30,7 +30,8 @@ public:
 
   void connect(const std::string& contact, on_connect then) override;
 
-  /// Call it when the process has died. It releases all its actors.
+  /// Call this when the process has died. It closes all connections, and drops
+  /// the references to actors.
   void leave();
 
 private:

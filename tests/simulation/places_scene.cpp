@@ -105,7 +105,8 @@ private:
     windows_.insert(job.window);
     self->attach_functor(
       [this, window = job.window] { windows_.erase(window); });
-    // A process that is paused does nothing after its window.
+    // Count only the workers whose window is open. A paused process may still
+    // have a worker, but that does nothing once its window has closed.
     auto count = std::ranges::count_if(windows_, &lease_window::held);
     if (!at.is_dead) {
       most_ = std::max(most_, count);

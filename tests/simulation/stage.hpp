@@ -105,7 +105,8 @@ public:
     return outside_;
   }
 
-  /// Changes to a process apply from its next start.
+  /// Returns the plan for editing. A change to a process's settings applies
+  /// from its next start.
   plan& script() {
     return plan_;
   }
@@ -117,8 +118,8 @@ public:
     stop(i);
   }
 
-  /// Starts a fault. One of the network or the store lasts until
-  /// `environment::end`.
+  /// Starts a fault. A fault of the network or the store lasts until
+  /// `environment::end` is called.
   void begin(const fault& x) {
     if (x.kind < fault_kind::pause || x.kind == fault_kind::split) {
       outside_.begin(x);
@@ -152,7 +153,8 @@ public:
           up.awake = true;
           if (sleeps)
             up.now->slept(outside_.now() - since);
-          // A suspend is noticed a little later.
+          // A process notices a suspend of its machine only shortly after it
+          // wakes up.
           auto ttl = plan_.ttl.count() * microsecond;
           auto late = std::max(ttl / 30, 110 * millisecond);
           auto until = outside_.now() + (sleeps ? late : 0);
@@ -317,8 +319,8 @@ private:
     });
   }
 
-  /// Call it when all faults are over. Every unit that is free and wanted must
-  /// then be acquired in time.
+  /// Call this when all faults are over. From then on, each free unit that a
+  /// process wants must be acquired within a time limit.
   void want() {
     std::int64_t back = 0;
     for (auto& x : plan_.faults)
@@ -348,7 +350,7 @@ private:
   }
 
   plan plan_;
-  /// Belongs to `outside_`.
+  /// Points to the store that `outside_` owns, if that is a weak_store.
   weak_store* weak_ = nullptr;
   dice luck_;
   environment outside_;

@@ -13,11 +13,12 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// The state of one way in one process.
+/// One process's context for one way of holding a lease.
 struct desk {
   household& home;
   logbook& book;
-  /// When its last work ended; `never` from the start of the next request.
+  /// When the last work ended in this process. It is reset to `never` when the
+  /// next run is requested.
   ticks ended_at = never;
 
   std::string name() const {
@@ -119,7 +120,7 @@ private:
   }
 };
 
-/// An entity or a singleton ends after so long without a request.
+/// An entity or a singleton ends after this long without a request.
 constexpr duration server_idle = 17s;
 
 /// Takes a step for each request.
@@ -175,8 +176,9 @@ private:
 
 // -- users --------------------------------------------------------------------
 
-/// Spawns an actor that holds leases, and makes requests. To stop, it ends that
-/// actor, waits for its answers, and then ends the LEASE.
+/// Plays the application: spawns the actor that holds leases (`holder_`), and
+/// sends it requests. To stop, it ends `holder_`, waits for the open answers,
+/// and then ends the LEASE.
 class way_user : public caf::event_based_actor {
 public:
   way_user(caf::actor_config& cfg, desk_ptr at, lease_actor lease)
@@ -186,10 +188,11 @@ public:
   }
 
 protected:
-  /// Spawns the holder.
+  /// Spawns the actor that holds the leases, such as a pool or a lock.
   virtual void open() = 0;
 
-  /// Called after `open`, and as `act_in` says.
+  /// Takes the application's next step. It is called once after `open`, and
+  /// again whenever a pause that was set with `act_in` has passed.
   virtual void act() = 0;
 
   virtual void stop_by_message() = 0;
@@ -225,7 +228,7 @@ protected:
     post(this, 1).delay(pause).send(caf::actor{this});
   }
 
-  /// Sends a request whose answer a stop waits for.
+  /// Sends a request to `holder_`. A stop of this actor waits for the answer.
   template <class Answer, class Request>
   void ask(Request what, std::function<void(const caf::error&)> then) {
     ++awaited_;
@@ -243,7 +246,8 @@ protected:
     auto code = code_of(why);
     if (!why || (is_stopping_ && (code == ec::cancelled || code == ec::closed)))
       return;
-    // A wait that is stopped in an outage may name either cause.
+    // If a stop interrupts the wait for a lease during an outage, the error may
+    // name either the stop or the outage.
     if (is_stopping_ && is_outage(code) && desk_->ended_at == never)
       return;
     auto is_cleanup_over
@@ -262,7 +266,8 @@ protected:
     send_exit(lease_, caf::exit_reason::user_shutdown);
   }
 
-  /// The day is not over while a user is busy.
+  /// Marks this actor as busy or idle. The simulated day does not end while an
+  /// actor is busy.
   void set_busy(bool is_busy) {
     if (std::exchange(is_busy_, is_busy) != is_busy)
       desk_->book.open += is_busy ? 1 : -1;
@@ -440,7 +445,8 @@ private:
   }
 };
 
-/// Takes a step each second under the lock, and keeps its progress elsewhere.
+/// Takes a step each second while it holds a lock. A lock has no checkpoint, so
+/// the progress is kept in the logbook.
 class lock_way : public way_user {
 public:
   using way_user::way_user;
@@ -466,7 +472,8 @@ private:
 
   void lock() {
     ask<lock_grant>(lock_request{}, [this, since = desk_->now()](auto& why) {
-      // The first attempt takes a few milliseconds.
+      // A failure within 10 ms means that the lock gave up after its first
+      // attempt, which day_limits.hpp allows.
       if (code_of(why) == ec::unavailable
           && desk_->now() < since + 10 * millisecond)
         desk_->complain("first-attempt", render(why));
@@ -504,8 +511,9 @@ private:
   bool is_locked_ = false;
 };
 
-/// Serves, and sends requests: before anybody has the lease, to a worker that
-/// runs, and after that one has ended.
+/// The base for entities and singletons. It serves requests, and also sends
+/// some: before anybody has the lease, while the worker runs, and after the
+/// worker has ended.
 class server_way : public way_user {
 public:
   using way_user::way_user;

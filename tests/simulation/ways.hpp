@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The ways of holding a lease, each used as the guides say.
+// The "ways" in which a simulated process holds a lease: pool, runner, lock,
+// entity and so on. Each uses its API as the guides say.
 #pragma once
 
 #include "simulation/users.hpp"
@@ -15,7 +16,8 @@ enum class moment : std::uint8_t { waiting, start, work, checkpoint, end };
 
 struct way;
 
-/// What the processes have done in one way on one day.
+/// The progress of all processes with one way of holding a lease, during one
+/// simulated day.
 struct logbook {
   const way* how = nullptr;
   /// The moment that the process on each machine is in.
@@ -30,13 +32,13 @@ struct logbook {
   ticks slowest_answer = 0;
 };
 
-/// What the users of leases in one process share. It outlives them.
+/// What the actors that use leases in one process share. It outlives them.
 struct household {
   site& at;
   std::size_t place = 0;
   std::string holder_id;
   bool stops_by_exit = false;
-  /// The last user to stop ends the LEASE.
+  /// How many of those actors have not stopped. The last one ends the LEASE.
   std::size_t users = 0;
 };
 
@@ -50,13 +52,14 @@ enum class way_kind : std::uint8_t {
 };
 
 struct way {
-  /// Also the name of its unit, election, lock, semaphore or type of entities.
+  /// The name of this way, and also of its unit, election, lock, semaphore or
+  /// entity type.
   std::string_view name;
   way_kind kind;
   /// Spawns the actor that uses this way. It ends after the message "stop".
   caf::actor (*spawn)(caf::actor_system&, household&, logbook&,
                       const lease_actor&);
-  /// What an operator names in a handover.
+  /// The work ID that an operator gives to `leasehold handover`.
   std::string unit;
   /// Another holder has these leases at first, and soon releases the first of
   /// them.
@@ -73,7 +76,7 @@ inline constexpr ticks clock_lead = 40 * second;
 /// waiter or a list of active entities.
 bool is_bookkeeping(std::string_view work_id);
 
-/// The leases of a way that are held now.
+/// Returns the records of the leases that are currently held for `how`.
 std::vector<backend::row> held_leases(environment& outside, const way& how);
 
 } // namespace leasehold::proof

@@ -57,7 +57,8 @@ bool observe_receiver(void* visitor) {
     static_cast<caf::blocking_actor::mailbox_visitor*>(visitor)->self);
 }
 
-/// Drops a reference, unless it is the last one. Returns whether it is.
+/// Returns true if the caller has the last reference. Otherwise it drops that
+/// reference, and returns false.
 bool is_last(std::atomic<std::size_t>& count) {
   auto seen = count.load();
   while (seen > 1)

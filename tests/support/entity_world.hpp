@@ -52,7 +52,8 @@ struct entity_world : test::fleet_world {
     ++starts;
     auto sum = std::make_shared<int>(std::stoi(job.found.state.value_or("0")));
     auto open = std::make_shared<caf::typed_response_promise<int>>();
-    // The promise holds a reference to the actor.
+    // Drop the promise when the actor ends, since it holds a reference to the
+    // actor.
     me->attach_functor([open] { *open = {}; });
     return {
       [open](bool) { std::exchange(*open, {}).deliver(-1); },

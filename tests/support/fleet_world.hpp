@@ -47,7 +47,8 @@ struct fleet_world : pool_world {
   std::map<std::string, pool_actor> pools;
   std::map<std::string, lease_actor> leases;
 
-  /// The operator's session, and how it waits.
+  /// The operator's session with the store, and the function with which the
+  /// operator's commands wait in virtual time.
   scripted_store admin{data.share(), script};
   fleet::waiter waiting = [this](duration time) {
     advance(time);

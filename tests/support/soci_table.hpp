@@ -38,7 +38,7 @@ public:
                                  {.table = name, .timeout = timeout}};
   }
 
-  /// A session beside those of the store.
+  /// Opens a separate session on the table, for the test's own statements.
   std::unique_ptr<internal::soci_table> open_side() const {
     internal::soci_options options;
     options.table.base = name;

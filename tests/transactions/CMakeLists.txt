@@ -14,7 +14,7 @@ endif()
 set(run "${CMAKE_CURRENT_SOURCE_DIR}/run.py" "${PROJECT_BINARY_DIR}"
   NEEDS import_worker leasehold leasehold_c)
 leasehold_test(transactions.sqlite COMMAND ${run})
-# That old SQLite cannot drop columns, which the cases for an old table need.
+# SQLite 3.34 cannot drop columns, which the cases for an old table need.
 leasehold_test(transactions.sqlite334
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/old_sqlite"
           $<TARGET_FILE:transaction_test> --run_test=!*/an_old_table_*)

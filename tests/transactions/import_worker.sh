@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 # import_worker.sh URL DONE ROWS BATCH: see importing.py. CLIENT is the
-# database's own client, and CALL how a checkpoint starts; empty for the control.
+# database's own client, and CALL the start of the SQL that stores a
+# checkpoint. CALL is empty in the control run, which uses no transaction.
 set -e
 n=$2
 while [ "$n" -lt "$3" ]; do

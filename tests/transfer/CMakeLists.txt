@@ -4,7 +4,8 @@ foreach(server postgres mariadb redis firebird etcd)
   list(APPEND servers "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run)
 endforeach()
 
-# The program of `commit` must respect the seals. The other arguments choose tests.
+# Adds a test in which the older program built from `commit` must respect a
+# sealed store. The other arguments choose the test cases.
 function(leasehold_test_transfer name commit)
   leasehold_test(${name}
     COMMAND ${servers} --open "${Python3_EXECUTABLE}" -B

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Stands between a program and the test's server."""
+"""A TCP proxy between a program and the test's server."""
 
 import contextlib
 import re

@@ -57,7 +57,8 @@ class Reader:
             trap 'echo "exit code $? of $BASH_COMMAND" >>errors' ERR\n""")
 
     def open(self, guide):
-        """Follows the previous guide to its end first."""
+        """Runs the remaining blocks of the previous guide, and then loads the
+        blocks of `guide`."""
         self.finish()
         self.guides.append(guide)
         blocks = blocks_in(text_of(f"docs/guides/{guide}.md"))

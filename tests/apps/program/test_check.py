@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`check` says OK only if the work gets done, and a store can stay small."""
+"""`check` says OK only if the work gets done, and records that are not needed
+can be swept."""
 
 import json
 import re

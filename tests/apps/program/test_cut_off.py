@@ -18,8 +18,9 @@ sleep 999 & wait
 
 
 class CutOff(RunTest):
-    """With a stop command there are 3s between the signal and the end of the
-    window. If a busy machine needs longer, the lease counts as lost anyway."""
+    """With a stop command, the signal comes 3 s before the window closes. The
+    store should be back by then. If a busy machine needs longer, the lease
+    counts as lost anyway."""
 
     stores = ("sqlite",)
 

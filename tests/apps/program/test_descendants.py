@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Nothing that a command has started outlives its lease, wherever it went.
 
-LEASEHOLD_TEST_LOSSES=1000 loses so many leases instead of a few.
+LEASEHOLD_TEST_LOSSES=1000 makes the test lose 1000 leases, not just a few.
 """
 
 import os
@@ -19,8 +19,8 @@ from test_run import RunTest
 LOSSES = int(os.environ.get("LEASEHOLD_TEST_LOSSES", "12"))
 AT_ONCE = 12
 
-# Each step sleeps under the name of its run, ignores TERM, INT and HUP, and
-# has another place in the process tree than the others.
+# The job starts several processes, each in a different position in the process
+# tree. Each sleeps under the name of its run, and ignores TERM, INT and HUP.
 JOB = r"""trap '' TERM INT HUP
 step='exec -a "$0" sleep 1000'
 timeout 1000 bash -c "$step" "$1" &

@@ -57,7 +57,8 @@ class PoolPath(Tour, worlds.ProgramTest):
 
     def follow(self, reader):
         self.survive_a_kill(reader)
-        # From here on, a busy machine must not cost a lease.
+        # Raise the ttl, so that a busy machine loses no lease in the remaining
+        # guides.
         reader.save("leasehold.yaml", "changed", "\ndefaults: {ttl: 1m}")
         self.survive_a_deploy(reader)
         self.repair_a_failure(reader)

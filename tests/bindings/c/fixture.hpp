@@ -12,7 +12,8 @@
 
 namespace leasehold::test {
 
-/// Options or terms with one field set.
+/// Returns a struct such as leasehold_options or leasehold_terms, with only
+/// `size` and `field` set.
 template <class Struct, class Field, class Value>
 Struct with(Field Struct::*field, Value value) {
   Struct result{};
@@ -68,7 +69,7 @@ struct c_fixture {
       ::close(x);
   }
 
-  /// Replaces `job` and `grant`.
+  /// Acquires a lease, and stores the results in `job` and `grant`.
   int acquire(const char* work_id,
               leasehold_terms terms = with(&leasehold_terms::wait, 0)) {
     auto code = leasehold_acquire(client, work_id, &terms, &job, &grant);

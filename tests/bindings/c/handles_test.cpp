@@ -14,7 +14,8 @@ namespace {
 
 using codes = std::set<int>;
 
-/// What the functions on a client return, except for stop and close.
+/// Calls each function of a client except stop and close, and returns their
+/// codes.
 codes use(leasehold_client* client) {
   leasehold_holder holder;
   const leasehold_grant* grant;
@@ -28,7 +29,7 @@ codes use(leasehold_client* client) {
   return result;
 }
 
-/// What the functions on a job return, except for release.
+/// Calls each function of a job except release, and returns their codes.
 codes use(leasehold_job* job) {
   const leasehold_grant* grant;
   const char* text;

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the library does to its process. Only children open clients, so that
-// each sees the first use of a store.
+// What the library does to the process that loads it. Clients are opened only
+// in forked children, so that each case sees the first use of a store in its
+// process.
 #include "fixture.hpp"
 #include "process.hpp"
 #include "support/temporary_folder.hpp"

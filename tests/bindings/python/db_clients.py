@@ -160,7 +160,8 @@ async def async_pool(url):
 
 
 def count(way, url, hold, table, steps, meanwhile=lambda: None):
-    """Calls `meanwhile` before each checkpoint, commit and next step."""
+    """Counts up to `steps`, with one transaction for each step. Calls
+    `meanwhile` before each checkpoint, before each commit, and after it."""
     async def count_async():
         async with globals()[way](url) as step, hold as job:
             while (n := await job.read_state() or 0) < steps:

@@ -17,10 +17,12 @@ import worlds
 worlds.PROGRAM = os.environ["LEASEHOLD_TEST_PROGRAM"]
 worlds.STORE = os.environ["LEASEHOLD_TEST_STORE"].replace("mariadb", "mysql")
 
-#: No successful call takes so many seconds, even on a busy machine.
+#: A timeout in seconds that no successful call reaches, even on a busy
+#: machine.
 LONG = 120
 
-#: A busy machine causes warnings, so scripts show only those of releases.
+#: The start of each test script. It shows only the log messages about
+#: releases, because a busy machine causes other warnings.
 PRELUDE = """\
 import asyncio, leasehold, logging, os, signal, sys, time
 logging.basicConfig(format="%(message)s")
@@ -66,7 +68,8 @@ class HolderTest(worlds.ProgramTest):
         return self.command("history", work, "-o", "json").json()["runs"][0]
 
     def successor(self, work="w"):
-        """The job of the next holder, after its block."""
+        """Holds and releases the unit as another holder, and returns that
+        holder's job."""
         with leasehold.open(self.world.url, holder="b") as leases:
             with leases.hold(work, timeout=LONG, poll=0.05) as job:
                 return job

@@ -135,7 +135,8 @@ class OverTime(HolderTest):
             moved = meanwhile(self.world.run, "handover", "w")
             self.assertFalse(job.sleep(LONG))
             self.assertEqual(job.stop_reason, "handover")
-            # The default grace is 10 s.
+            # The successor must still be waiting after the default grace of 10
+            # s, since the block has not ended.
             self.assertRaises(TimeoutError, waiter.result, 13)
             job.checkpoint("last")
         later = waiter.result(LONG)

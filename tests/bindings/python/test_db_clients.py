@@ -54,7 +54,8 @@ class Clients(HolderTest):
         # The callback raises between the checkpoint and the commit.
         self.assertRaises(ZeroDivisionError, count, 9,
                           lambda: 1 / (next(places) - 1))
-        # On SQLite, the open transaction would keep an operator waiting.
+        # On SQLite, `leasehold break` would wait for the open transaction, so
+        # the lease is lost by closing the client instead.
         self.assertRaises(leasehold.LeaseLost, count, 9,
                           self.leases.close if worlds.STORE == "sqlite"
                           else lambda: self.world.break_lease(way))

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""No attribute keeps an event loop waiting while the server is away."""
+"""Reading an attribute of a job does not stall the event loop while the server
+is down."""
 
 import asyncio
 import time
@@ -24,7 +25,9 @@ class Loops(HolderTest):
             job.checkpoint_in(self.db, state)
 
     async def look_during(self, away, back):
-        """The blocks end only after the outage, so none of them may fail."""
+        """Reads the states of jobs between the server commands `away` and
+        `back`. The `async with` blocks end only after the outage, so none of
+        them may fail."""
         async with AsyncExitStack() as stack:
             *readers, confirmed, doubtful, own_sql = [
                 await stack.enter_async_context(self.leases.hold(str(n)))

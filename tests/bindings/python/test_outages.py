@@ -10,10 +10,11 @@ from contextlib import closing, suppress
 
 from holders import LONG, HolderTest, meanwhile
 
-#: No window ends during a test.
+#: The ttl is so long that no window closes during a test.
 OPTIONS = {"ttl": 600, "store_timeout": 1}
 
-#: This is well below the minute for which a release is awaited.
+#: A limit in seconds, well below the minute for which a process would wait for
+#: a release.
 SOON = 30
 
 

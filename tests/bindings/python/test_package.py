@@ -37,7 +37,7 @@ class Package(unittest.TestCase):
             self.assertIsInstance(call, mock.AsyncMock)
 
     def test_a_relative_url_of_sqlalchemy_gets_a_warning(self):
-        # With these options, nothing opens the file.
+        # The unknown parameter makes `open` fail, so no file is created.
         for path, advice in (("///./no.db", "sqlite:./no.db"),
                              ("///no.db", "sqlite:no.db")):
             with self.assertLogs("leasehold") as log:

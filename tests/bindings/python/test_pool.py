@@ -88,8 +88,8 @@ class Scripts(HolderTest):
         with self.outage():
             self.world.write("down", "")
             pool.await_line("p/w | cancelled")
-            time.sleep(3)  # For the attempt in flight.
-        time.sleep(1)  # A repeat would come by now.
+            time.sleep(3)  # Let the attempt in flight fail.
+        time.sleep(1)  # Give a wrong retry time to arrive.
         self.world.write("up", "")
         pool.await_line("p/w | state 1")
 

@@ -143,7 +143,8 @@ class Recipes(HolderTest):
         for x in working:
             x.process.terminate()
         for x in working:
-            # Newer versions of uvicorn raise the signal again.
+            # After their shutdown, newer versions of uvicorn raise SIGTERM
+            # again, and die of it.
             self.assertIn(x.process.wait(LONG), (0, -signal.SIGTERM), x.log())
         self.await_progress()
         self.assert_all_serve()

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a service needs while its server is away: a start, a log, other work
-and an end."""
+"""While its server is down, a service can still start, log, do other work and
+exit."""
 
 import asyncio
 import contextlib
@@ -18,7 +18,8 @@ from holders import LONG, HolderTest, meanwhile
 PATCHES = ("from gevent import monkey; monkey.patch_all()",
            "import eventlet; eventlet.monkey_patch()")
 
-#: The server thaws only if the main thread runs while all others wait for it.
+#: A script for green threads. Its main thread thaws the server, which it can
+#: do only if the threads that wait for the server do not block it.
 GREEN = """
 import contextlib, leasehold, os, socket, subprocess, threading, time
 def server(verb):
@@ -184,7 +185,8 @@ class Services(HolderTest):
         with self.server_is("stop", "start"):
             leases.stop()
             ending = meanwhile(hold.__exit__, None, None, None)
-            # A second stop counts only after a second.
+            # Wait first, because a second stop request is ignored within a
+            # second of the first.
             self.assertRaises(TimeoutError, ending.result, 1.5)
             shutdown = meanwhile(leases.shutdown, None)
             self.assertRaises(TimeoutError, shutdown.result, 0.5)

@@ -15,7 +15,7 @@ elseif(GIT_URL)
   FetchContent_MakeAvailable(leasehold)
 elseif(QUICKSTART)
   find_package(leasehold 0.1 REQUIRED COMPONENTS actors ${STORE})
-  # Debian has no CMake package for it, so this uses leasehold's find module.
+  # Debian has no CMake package for CAF, so this uses leasehold's find module.
   find_package(CAF 0.17.6 REQUIRED COMPONENTS core)
   find_package(CAF REQUIRED COMPONENTS io)
   find_package(leasehold REQUIRED COMPONENTS actors)
