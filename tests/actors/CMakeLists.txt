@@ -55,7 +55,7 @@ endif()
 leasehold_add_test(actors_threads
   ARGS ${unsupported}
   SOURCES blocking_test.cpp busy_children_test.cpp busy_scheduler_test.cpp
-          embedding_test.cpp
+          embedding_test.cpp grouped_wakes_test.cpp
           fleet_calls_test.cpp function_worker_test.cpp lease_config_test.cpp
           lock_test.cpp pool_main_test.cpp
   LINK leasehold::actors leasehold::sql

@@ -1,9 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/caf_extensions/placement.hpp"
 
+#include "leasehold/caf_extensions/job_group.hpp"
+
 #include <condition_variable>
 #include <limits>
 #include <mutex>
+#include <vector>
 
 namespace leasehold::internal {
 
@@ -26,6 +29,45 @@ void run_until_idle(caf::resumable* job, executor* context) {
     ;
   caf::intrusive_ptr_release(job);
 }
+
+/// The context of an actor whose wakes of other actors are grouped.
+class wake_collector final : public job_receiver {
+public:
+  explicit wake_collector(caf::actor_system& sys)
+    : job_receiver(&sys), sys_(sys) {
+    // nop
+  }
+
+  /// Runs `job` until it is idle, and takes over one reference to it.
+  void run(caf::resumable* job) {
+    running = this;
+    for (auto has_more = true; has_more;) {
+      has_more = job->resume(this, most) == caf::resumable::resume_later;
+      schedule_together(sys_, std::exchange(woken_, {}));
+    }
+    running = nullptr;
+    caf::intrusive_ptr_release(job);
+  }
+
+  void receive(caf::resumable* what) override {
+    // An actor keeps its context, which another thread may use to deliver one
+    // of the actor's promises.
+    if (running != this)
+      return schedule_together(sys_, {what});
+    woken_.push_back(what);
+    if (woken_.size() == most)
+      schedule_together(sys_, std::exchange(woken_, {}));
+  }
+
+private:
+  /// Limits how many messages, and how many other wakes, a wake can wait for.
+  static constexpr std::size_t most = 64;
+
+  static inline thread_local const wake_collector* running = nullptr;
+
+  caf::actor_system& sys_;
+  std::vector<caf::resumable*> woken_;
+};
 
 class on_senders_thread : public placement {
 public:
@@ -68,13 +110,19 @@ struct job_slot {
 
 class on_own_thread : public placement {
 public:
-  explicit on_own_thread(caf::actor_system& sys) : sys_(sys) {
+  /// `wakes` may be null.
+  on_own_thread(caf::actor_system& sys, std::shared_ptr<wake_collector> wakes)
+    : sys_(sys), wakes_(std::move(wakes)) {
     // Run the loop in a detached actor, so that the actor system knows the
     // thread and waits for it.
-    sys.spawn<caf::detached + caf::hidden>([&sys, slot = slot_] {
-      while (auto* job = slot->take())
-        run_until_idle(job, scheduler_of(sys));
-    });
+    sys.spawn<caf::detached + caf::hidden>(
+      [&sys, slot = slot_, collector = wakes_] {
+        while (auto* job = slot->take())
+          if (collector)
+            collector->run(job);
+          else
+            run_until_idle(job, scheduler_of(sys));
+      });
   }
 
   // Closes the slot also if the actor's constructor threw, since `close` is
@@ -107,6 +155,8 @@ public:
 
 private:
   caf::actor_system& sys_;
+  /// Outlives the thread, because the actor still refers to its context.
+  std::shared_ptr<wake_collector> wakes_;
   std::shared_ptr<job_slot> slot_ = std::make_shared<job_slot>();
 };
 
@@ -134,7 +184,12 @@ void placement::close() {
 }
 
 placement_ptr own_thread(caf::actor_system& sys) {
-  return std::make_shared<on_own_thread>(sys);
+  return std::make_shared<on_own_thread>(sys, nullptr);
+}
+
+placement_ptr own_thread_with_grouped_wakes(caf::actor_system& sys) {
+  return std::make_shared<on_own_thread>(sys,
+                                         std::make_shared<wake_collector>(sys));
 }
 
 placement_ptr senders_thread(caf::actor_system& sys) {

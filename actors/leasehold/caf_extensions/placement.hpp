@@ -37,6 +37,11 @@ using make_placement = placement_ptr (*)(caf::actor_system&);
 /// would last, and make the system wait, until the last handle is gone.
 placement_ptr own_thread(caf::actor_system& sys);
 
+/// As `own_thread`, for an actor that answers many callers in a row. The actors
+/// that it wakes are scheduled together: when its mailbox is empty, or after at
+/// most 64 messages or 64 woken actors.
+placement_ptr own_thread_with_grouped_wakes(caf::actor_system& sys);
+
 /// Runs an actor on the thread that sends it a message. Use it only for actors
 /// that never wait, call no observer and set no timer.
 placement_ptr senders_thread(caf::actor_system& sys);
@@ -53,26 +58,26 @@ public:
   lent_thread& operator=(const lent_thread&) = delete;
 };
 
-/// Stands in for the scheduler during one call, and keeps what CAF schedules.
-class job_catcher : public executor {
+/// Stands in for CAF's scheduler, and gets each job that CAF would schedule.
+class job_receiver : public executor {
 public:
 #if LEASEHOLD_CAF_017
   using executor::executor;
 
   void exec_later(caf::resumable* what) override {
-    job = what;
+    receive(what);
   }
 #else
-  explicit job_catcher(caf::actor_system*) {
+  explicit job_receiver(caf::actor_system*) {
     // nop
   }
 
   void schedule(caf::resumable* what) override {
-    job = what;
+    receive(what);
   }
 
   void delay(caf::resumable* what) override {
-    job = what;
+    receive(what);
   }
 
   void start() override {
@@ -83,6 +88,19 @@ public:
     // nop
   }
 #endif
+
+  /// Takes over one reference to `what`.
+  virtual void receive(caf::resumable* what) = 0;
+};
+
+/// Keeps the job that CAF schedules during one call.
+class job_catcher final : public job_receiver {
+public:
+  using job_receiver::job_receiver;
+
+  void receive(caf::resumable* what) override {
+    job = what;
+  }
 
   caf::resumable* job = nullptr;
 };

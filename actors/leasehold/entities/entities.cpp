@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/entities.hpp"
 
+#include "leasehold/backend/actor_port.hpp"
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/entities/delivery.hpp"
 #include "leasehold/entities/host.hpp"

@@ -14,14 +14,6 @@ namespace leasehold {
 
 namespace internal {
 
-namespace {
-
-auto placement_for(const lease_options& options) {
-  return options.own_threads ? own_thread : nullptr;
-}
-
-} // namespace
-
 const char* lease::name() const {
   return "leasehold.lease";
 }
@@ -252,8 +244,10 @@ void lease::send_drop(const held& x) {
 }
 
 void lease::spawn_renewal() {
-  renewal_ = spawn_placed<renewal>(system(), placement_for(options_),
-                                   outbox_.store(), address(), options_);
+  // Its wakes are not grouped, because a down message must wait for nothing.
+  auto make_where = options_.own_threads ? own_thread : nullptr;
+  renewal_ = spawn_placed<renewal>(system(), make_where, outbox_.store(),
+                                   address(), options_);
   watches_.add(this, renewal_,
                [this](const caf::error&) { replace_renewal(); });
 }
@@ -297,7 +291,8 @@ spawned<lease_actor> spawn_lease(caf::actor_system& sys, backend_actor store,
     return fail(ec::nil_backend, {}, ec::config_invalid);
   if (auto err = check(options))
     return err;
-  auto make_where = internal::placement_for(options);
+  auto make_where
+    = options.own_threads ? internal::own_thread_with_grouped_wakes : nullptr;
   return lease_actor{internal::spawn_placed<internal::lease>(
     sys, make_where, std::move(store), completed(std::move(options)))};
 }

@@ -1,0 +1,92 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/caf_extensions/job_group.hpp"
+
+#include <atomic>
+#include <cstddef>
+#include <utility>
+
+namespace leasehold::internal {
+
+namespace {
+
+/// Takes over one reference to `job`.
+void schedule_job(caf::actor_system& sys, caf::resumable* job) {
+#if LEASEHOLD_CAF_017
+  sys.scheduler().enqueue(job);
+#else
+  sys.scheduler().schedule(job);
+#endif
+}
+
+/// Several threads may resume a group at once. Each takes the next job that
+/// has not started.
+class job_group final : public caf::ref_counted, public caf::resumable {
+public:
+  job_group(caf::actor_system& sys, std::vector<caf::resumable*> jobs)
+    : sys_(sys), jobs_(std::move(jobs)) {
+    // nop
+  }
+
+  job_group(const job_group&) = delete;
+  job_group& operator=(const job_group&) = delete;
+
+  // Jobs are left over only if the scheduler has stopped.
+  ~job_group() override {
+    for (auto i = next_.load(); i < jobs_.size(); ++i)
+      caf::intrusive_ptr_release(jobs_[i]);
+  }
+
+  resume_result resume(detail::executor* context,
+                       std::size_t max_messages) override {
+    is_queued_ = false;
+    for (auto i = next_++; i < jobs_.size(); i = next_++) {
+      if (i + 1 < jobs_.size() && !is_queued_.exchange(true)) {
+        ref();
+        schedule_job(sys_, this);
+      }
+      if (jobs_[i]->resume(context, max_messages) == resume_later)
+        schedule_job(sys_, jobs_[i]);
+      else
+        caf::intrusive_ptr_release(jobs_[i]);
+    }
+    return done;
+  }
+
+#if LEASEHOLD_CAF_017
+  void intrusive_ptr_add_ref_impl() override {
+    ref();
+  }
+
+  void intrusive_ptr_release_impl() override {
+    deref();
+  }
+#else
+  void ref_resumable() const noexcept override {
+    ref();
+  }
+
+  void deref_resumable() const noexcept override {
+    deref();
+  }
+#endif
+
+private:
+  caf::actor_system& sys_;
+  const std::vector<caf::resumable*> jobs_;
+  /// The index of the first job that no thread has taken.
+  std::atomic<std::size_t> next_{0};
+  /// The group is in the scheduler's queue, where an idle thread finds it.
+  std::atomic<bool> is_queued_{true};
+};
+
+} // namespace
+
+void schedule_together(caf::actor_system& sys,
+                       std::vector<caf::resumable*> jobs) {
+  if (jobs.size() == 1)
+    schedule_job(sys, jobs.front());
+  else if (!jobs.empty())
+    schedule_job(sys, new job_group{sys, std::move(jobs)});
+}
+
+} // namespace leasehold::internal
