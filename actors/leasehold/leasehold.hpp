@@ -3,7 +3,7 @@
 // The main header of the actor interface. A whole program:
 //
 //   lease_system sys;
-//   auto lease = open_lease(sys, "sqlite:///var/tmp/leases.db", "node-a");
+//   auto lease = open_lease(sys, "sqlite:leases.db", {.holder_id = "node-a"});
 //   return pool_main(sys, lease, {"eu", "us"}, worker_from(my_worker));
 //
 // Programs without actors include blocking.hpp or lock.hpp instead.

@@ -26,7 +26,7 @@ struct event_log_options {
 /// An observer of every kind that writes a line for each problem: a call that
 /// the store failed, a lost lease, a run or an entity that failed.
 ///
-///     lease_options.observer = pool_options.observer = log_events();
+///     auto log = log_events(); // for each `observer`, also `fleet.observer`
 ///
 /// Problems of one kind and code get at most ten lines a minute, and the next
 /// line counts those that were left out. No line has a state or a password.

@@ -17,7 +17,7 @@ struct pool_options {
   lease_actor lease;
 
   /// No two equal, and at least one unless the pool `outlives_units`. They can
-  /// change later: see work_list_of, add_work and remove_work.
+  /// change later: see work_list_of and replace_work_ids.
   std::vector<std::string> work_ids;
 
   worker_factory work;

@@ -7,7 +7,7 @@
 //     return caf::behavior{[self, job](step) { /* ... finish(...) */ }};
 //   })
 //
-// or a class of your own, with `end_with(this, job.hold)` in its constructor:
+// An earlier form takes a class whose constructor calls `end_with`:
 //
 //   worker_of<importer>("/var/spool/in")
 //

@@ -43,7 +43,8 @@ class Guide(NodeTest):
     def test_a_client_outlasts_a_kill_and_a_deploy_of_each_node(self):
         for name, address in HOSTS.items():
             add_host(f"{address} {name}")
-        # A step lasts until the client gets a line, or its input ends.
+        # Replace `sleep`, so that each step of the guide's job lasts until
+        # the client gets a line of input, or its input ends.
         self.world.script("read -r line || true", "sleep")
         for end in worlds.Pool.kill, worlds.Pool.stop:
             self.certificates()

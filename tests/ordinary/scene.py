@@ -197,7 +197,8 @@ class Scene(Stage):
         await_none(missing, "the cells are at their gates, or done")
 
     def set_up(self, later=()):
-        """Brings each cell to its moment under the holder "a"."""
+        """Lets the holder "a" work on each cell of the table of test cases,
+        up to the moment at which the event is to hit that cell."""
         if self.event.through_node:
             self.start_node()
         waiting = self.waiting_cells()

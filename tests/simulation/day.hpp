@@ -33,7 +33,7 @@ struct day_call {
 
 struct day_report {
   run_report run;
-  /// This is filled only for a day without events.
+  /// The calls to the store. It is empty if the day has a restart or the like.
   std::vector<day_call> calls;
 
   struct timing {

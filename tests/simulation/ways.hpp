@@ -76,7 +76,7 @@ inline constexpr ticks clock_lead = 40 * second;
 /// waiter or a list of active entities.
 bool is_bookkeeping(std::string_view work_id);
 
-/// Returns the records of the leases that are currently held for `how`.
+/// Returns the records that are held now by the way of holding a lease `how`.
 std::vector<backend::row> held_leases(environment& outside, const way& how);
 
 } // namespace leasehold::proof
