@@ -111,24 +111,13 @@ BOOST_AUTO_TEST_CASE(each_message_is_handled_also_beyond_an_actors_turn) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(a_full_group_starts_while_the_handler_still_runs) {
+BOOST_AUTO_TEST_CASE(woken_actors_run_while_the_handler_that_woke_them_blocks) {
   counter begun;
-  auto has_started = false;
-  auto begun_early = 0;
-  std::atomic<int> handled{0};
+  auto have_all_begun = false;
   wake(
-    "sharing", 100, 1,
-    [&] {
-      ++handled;
-      begun.add();
-    },
-    [&] {
-      has_started = begun.reaches(64);
-      begun_early = handled;
-    });
-  BOOST_TEST(has_started);
-  BOOST_TEST(begun_early == 64);
-  BOOST_TEST(handled == 100);
+    "sharing", 10, 1, [&] { begun.add(); },
+    [&] { have_all_begun = begun.reaches(10); });
+  BOOST_TEST(have_all_begun);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,6 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/caf_extensions/job_group.hpp"
 
+#if !LEASEHOLD_CAF_017
+#  include <caf/detail/cleanup_and_release.hpp>
+#endif
+
 #include <atomic>
 #include <cstddef>
 #include <utility>
@@ -18,6 +22,15 @@ void schedule_job(caf::actor_system& sys, caf::resumable* job) {
 #endif
 }
 
+/// Does with `job` what a scheduler that has stopped does with its queue.
+void discard_job(caf::resumable* job) {
+#if LEASEHOLD_CAF_017
+  caf::scheduler::abstract_coordinator::cleanup_and_release(job);
+#else
+  caf::detail::cleanup_and_release(job);
+#endif
+}
+
 /// Several threads may resume a group at once. Each takes the next job that
 /// has not started.
 class job_group final : public caf::ref_counted, public caf::resumable {
@@ -30,10 +43,11 @@ public:
   job_group(const job_group&) = delete;
   job_group& operator=(const job_group&) = delete;
 
-  // Jobs are left over only if the scheduler has stopped.
+  // Jobs are left over only if the scheduler has stopped. It may hold its lock
+  // now, so an actor that ends here must not wake its monitors.
   ~job_group() override {
     for (auto i = next_.load(); i < jobs_.size(); ++i)
-      caf::intrusive_ptr_release(jobs_[i]);
+      discard_job(jobs_[i]);
   }
 
   resume_result resume(detail::executor* context,

@@ -39,7 +39,7 @@ placement_ptr own_thread(caf::actor_system& sys);
 
 /// As `own_thread`, for an actor that answers many callers in a row. The actors
 /// that it wakes are scheduled together: when its mailbox is empty, or after at
-/// most 64 messages or 64 woken actors.
+/// most 64 messages, 64 woken actors or 10 ms.
 placement_ptr own_thread_with_grouped_wakes(caf::actor_system& sys);
 
 /// Runs an actor on the thread that sends it a message. Use it only for actors

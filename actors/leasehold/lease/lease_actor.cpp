@@ -244,7 +244,7 @@ void lease::send_drop(const held& x) {
 }
 
 void lease::spawn_renewal() {
-  // Its wakes are not grouped, because a down message must wait for nothing.
+  // Its wakes are not grouped, so that down messages leave at once.
   auto make_where = options_.own_threads ? own_thread : nullptr;
   renewal_ = spawn_placed<renewal>(system(), make_where, outbox_.store(),
                                    address(), options_);
