@@ -304,6 +304,9 @@ void child::answer(child_request request, child_events::answer_function reply) {
       result.stop_reason = "lost";
     else
       result.stop_reason = stop_reason_;
+  } else if (request.op == checkpoint_op::fail) {
+    // The exit code must change here, before reports and metrics see it.
+    has_reported_failure_ = true;
   } else if (events_.on_request) {
     events_.on_request(std::move(request), std::move(reply));
     return;
@@ -528,6 +531,9 @@ void child::finish() {
 }
 
 void child::report_exit() {
+  if (has_reported_failure_ && result_.how == child_exit::kind::exited
+      && result_.code == 0)
+    result_.code = 1;
   if (!left_over_.empty() && context_.options.on_left_over) {
     std::vector<std::string> names;
     for (auto& [pid, name] : left_over_)

@@ -144,6 +144,8 @@ private:
   /// The signal; 0 if it was not.
   int asked_to_stop_ = 0;
   bool is_stopping_ = false;
+  /// The command has asked that its exit code 0 count as 1.
+  bool has_reported_failure_ = false;
   std::string stop_reason_;
   /// The guard has said that nothing is left.
   bool is_over_ = false;

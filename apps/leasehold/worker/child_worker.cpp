@@ -236,9 +236,6 @@ private:
 
   void on_child_end(child_ended& end) {
     auto& how = end.how;
-    if (has_reported_failure_ && how.how == process::child_exit::kind::exited
-        && how.code == 0)
-      how.code = 1;
     if (plan_.is_stopping && was_stopped_by_others(how)) {
       how.stop_requested = plan_.is_stopping();
       if (how.stop_requested)
@@ -483,10 +480,6 @@ private:
   void answer(child_call asked) {
     if (asked.request.op == process::checkpoint_op::put)
       return put(std::move(asked));
-    if (asked.request.op == process::checkpoint_op::fail) {
-      has_reported_failure_ = true;
-      return asked.answer(success());
-    }
     if (asked.request.op == process::checkpoint_op::stop) {
       has_stopped_itself_ = true;
       return asked.answer(success());
@@ -585,8 +578,6 @@ private:
   /// `none` if it has not.
   ec overdue_ = ec::none;
   bool is_checking_ = false;
-  /// The command has asked that its exit code 0 count as 1.
-  bool has_reported_failure_ = false;
   /// The command has said that its exit code 0 is no success.
   bool has_stopped_itself_ = false;
   std::vector<child_call> delayed_;

@@ -231,6 +231,20 @@ class Run(RunTest):
                               command in self.command_of(pid)], i)
         self.assertEqual(self.world.run("run", "w", "--", "true").code, 0)
 
+    def test_a_failure_told_on_the_socket_is_the_commands_own(self):
+        got = self.world.run(
+            "run", "w", "--report", self.world.path("report"), "--",
+            sys.executable, "-c", """if True:
+            import os, socket
+            pool = socket.socket(socket.AF_UNIX)
+            pool.connect(os.environ["LEASEHOLD_SOCKET"])
+            pool.sendall(b'{"op":"fail"}\\n')
+            pool.recv(999)""")
+        report, = self.report()
+        self.assertEqual(
+            (got.code, report["cause"], report["child_exit_code"]),
+            (1, "exited", 1), got.err)
+
     def test_a_broken_lease_ends_the_work(self):
         # The window outlasts the test, so a renewal must notice the break.
         process = self.start(
