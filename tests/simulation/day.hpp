@@ -33,7 +33,8 @@ struct day_call {
 
 struct day_report {
   run_report run;
-  /// The calls to the store. It is empty if the day has a restart or the like.
+  /// The calls to the store. It is filled only if no restart or fault is
+  /// planned.
   std::vector<day_call> calls;
 
   struct timing {

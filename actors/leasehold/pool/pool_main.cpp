@@ -13,7 +13,7 @@ namespace leasehold {
 
 namespace {
 
-void complain(const std::string& text) {
+void print_error(const std::string& text) {
   std::fprintf(stderr, "%s\n", text.c_str());
 }
 
@@ -83,7 +83,7 @@ caf::expected<pool_result> run_to_end(caf::actor_system& sys,
 int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
               std::vector<std::string> work_ids, worker_factory work) {
   if (!lease) {
-    complain(render(lease.error()));
+    print_error(render(lease.error()));
     return 1;
   }
   pool_options options;
@@ -108,7 +108,7 @@ int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
   caf::anon_send_exit(*lease, is_cut_short ? caf::exit_reason::kill
                                            : caf::exit_reason::user_shutdown);
   if (!got)
-    complain(render(got.error()));
+    print_error(render(got.error()));
   return got && got->dead == 0 && !is_cut_short && !*has_stuck_work ? 0 : 1;
 }
 

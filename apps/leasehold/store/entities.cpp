@@ -64,7 +64,7 @@ public:
       }
   }
 
-  void read_complaints(fleet::type_health& x) {
+  void read_trouble_reports(fleet::type_health& x) {
     auto got = list(
       {.prefix = fleet::trouble_report_prefix(x.type), .with_state = true});
     std::erase_if(got.rows, [&](auto& row) {
@@ -185,7 +185,7 @@ health_reading read_type_health(backend::store& from,
   for (auto& type : types) {
     auto& x = in.result.types.emplace_back(fleet::type_health{type});
     in.read_alarms(x);
-    in.read_complaints(x);
+    in.read_trouble_reports(x);
   }
   return std::move(in.result);
 }
