@@ -72,8 +72,9 @@ BUGS = {
         "if (BUG || !job.hold ||"),
     "renewal_needs_the_scheduler": (
         "actors/leasehold/lease/lease_actor.cpp",
-        "return options.own_threads ?",
-        "return options.own_threads && !BUG ?"),
+        "options_.own_threads ?", "options_.own_threads && !BUG ?",
+        "actors/leasehold/lease/lease_actor.cpp",
+        "options.own_threads ?", "options.own_threads && !BUG ?"),
     "stop_token_needs_the_slot": (
         "actors/leasehold/worker/start.cpp",
         "control->request_stop();",
