@@ -2,7 +2,7 @@
 """What a job needs of its lease, whether the library holds it or a pool."""
 
 import os
-from typing import Callable, ContextManager, Literal, NamedTuple, Protocol
+from typing import Any, Callable, ContextManager, Literal, NamedTuple, Protocol
 
 from ._green import is_readable
 
@@ -110,7 +110,7 @@ def wait_for(run: Run, event: int, seconds: float = float("inf")) -> None:
         os.close(descriptor)
 
 
-def call_former_handler(former: object, number: int, frame: object) -> None:
+def call_former_handler(former: Any, number: int, frame: object) -> None:
     """Passes on a signal that has asked the work to stop. Python's default
     handler is left out, since its KeyboardInterrupt would cut the work off."""
     import signal
