@@ -32,8 +32,9 @@ void discard_job(caf::resumable* job) {
 }
 
 /// Several threads may resume a group at once. Each takes the next job that
-/// has not started.
-class job_group final : public caf::ref_counted, public caf::resumable {
+/// has not started. The group counts its references itself, because the thread
+/// sanitizer sees no synchronization inside CAF's library.
+class job_group final : public caf::resumable {
 public:
   job_group(caf::actor_system& sys, std::vector<caf::resumable*> jobs)
     : sys_(sys), jobs_(std::move(jobs)) {
@@ -50,14 +51,22 @@ public:
       discard_job(jobs_[i]);
   }
 
+  /// Puts the group into the scheduler's queue, unless it is there already.
+  void offer() {
+    if (is_queued_.exchange(true))
+      return;
+    ref();
+    schedule_job(sys_, this);
+  }
+
   resume_result resume(detail::executor* context,
                        std::size_t max_messages) override {
-    is_queued_ = false;
+    // This read shows the sanitizer that the constructor has finished.
+    if (is_queued_)
+      is_queued_ = false;
     for (auto i = next_++; i < jobs_.size(); i = next_++) {
-      if (i + 1 < jobs_.size() && !is_queued_.exchange(true)) {
-        ref();
-        schedule_job(sys_, this);
-      }
+      if (i + 1 < jobs_.size())
+        offer();
       if (jobs_[i]->resume(context, max_messages) == resume_later)
         schedule_job(sys_, jobs_[i]);
       else
@@ -85,12 +94,22 @@ public:
 #endif
 
 private:
+  void ref() const noexcept {
+    ++references_;
+  }
+
+  void deref() const noexcept {
+    if (--references_ == 0)
+      delete this;
+  }
+
   caf::actor_system& sys_;
   const std::vector<caf::resumable*> jobs_;
   /// The index of the first job that no thread has taken.
   std::atomic<std::size_t> next_{0};
   /// The group is in the scheduler's queue, where an idle thread finds it.
-  std::atomic<bool> is_queued_{true};
+  std::atomic<bool> is_queued_{false};
+  mutable std::atomic<std::size_t> references_{0};
 };
 
 } // namespace
@@ -100,7 +119,7 @@ void schedule_together(caf::actor_system& sys,
   if (jobs.size() == 1)
     schedule_job(sys, jobs.front());
   else if (!jobs.empty())
-    schedule_job(sys, new job_group{sys, std::move(jobs)});
+    (new job_group{sys, std::move(jobs)})->offer();
 }
 
 } // namespace leasehold::internal
