@@ -173,6 +173,8 @@ class Balanced(LoadTest):
             port = node.await_event("http_listening")["address"].split(":")[1]
             text = re.sub(rf"{name}:4800 check port \d+",
                           f"{node.address} check port {port}", text)
+        text += f"global\n  stats socket {self.world.path('lb.sock')}"
+        text += " level admin\n"
         self.world.spawn(
             ["haproxy", "-db", "-q", "-f", self.world.write("lb.cfg", text)],
             pass_fds=[listener.fileno()],
@@ -195,16 +197,38 @@ class Balanced(LoadTest):
         self.expect_no_loss([pool])
         self.assertEqual(nodes[1 - used].having("client_refused"), [])
 
+    def tell_balancer(self, command):
+        with socket.socket(socket.AF_UNIX) as admin:
+            worlds.wait_for(
+                lambda: admin.connect_ex(self.world.path("lb.sock")) == 0, 20,
+                "the load balancer listens")
+            admin.sendall(command.encode() + b"\n")
+            self.assertEqual(admin.makefile().read().strip(), "")
+
     # contract 428
     def test_with_spread_a_holder_visits_each_node(self):
         nodes = [self.watched_node(), self.watched_node()]
-        for url in (self.balancer(nodes),
-                    f"{nodes[0].url},127.0.0.1:1,{nodes[1].address}"):
-            pool = self.holder(url + "?spread=1s")
-            for node in nodes:
-                self.await_renewals(node)
-            self.assertEqual(pool.stop(), 0)
-            self.assertEqual(pool.having("store_down"), [])
+        pool = self.holder(
+            f"{nodes[0].url},127.0.0.1:1,{nodes[1].address}?spread=1s")
+        for node in nodes:
+            self.await_renewals(node)
+        self.assertEqual(pool.stop(), 0)
+        self.assertEqual(pool.having("store_down"), [])
+
+    # contract 428
+    def test_with_spread_a_node_that_joins_a_balancer_gets_work(self):
+        nodes = [self.watched_node(), self.watched_node()]
+        url = self.balancer(nodes)
+        self.tell_balancer("disable server leasehold/node-b")
+        pool = self.holder(url + "?spread=1s")
+        worlds.wait_for(lambda: self.renewals(nodes[0]) > 10, 20, "renewals")
+        self.assertEqual(self.metric(nodes[1], "operations_total"), 0)
+        self.tell_balancer("enable server leasehold/node-b")
+        # The balancer evens out connections, so the one that renews may stay.
+        worlds.wait_for(lambda: self.metric(nodes[1], "operations_total") > 1,
+                        20, nodes[1].told)
+        self.assertEqual(pool.stop(), 0)
+        self.assertEqual(pool.having("store_down"), [])
 
     # contract 428
     def test_without_it_the_first_address_gets_all(self):
