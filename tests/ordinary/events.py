@@ -2,6 +2,7 @@
 """How each kind of event is played. The caller then lets the work finish."""
 
 import contextlib
+import re
 
 from stage import TTL, await_none, sleep_until, worlds
 from table import MOMENTS
@@ -83,10 +84,6 @@ def handover(scene):
                                      if x.what == "interrupted"},
                "the singletons have heard of the handover")
     scene.open_gates(*MOMENTS)
-    served = {x.lease for x in scene.cells
-              if x.way.serves and x.moment != "waiting"}
-    await_none(lambda: served - {x["work_id"] for x in scene.history()
-                                 if x["holder_id"] == "b"}, "b serves")
     code = command.wait(3 * TTL)
     said = scene.read("the.handover.log").decode()
     # A lock leaves no trace, so `handover` can miss a successor that is done
@@ -96,6 +93,13 @@ def handover(scene):
     assert code == 0 or (code == 1 and problems and all(
         '"program-lock.' in x and "no other holder took over" in x
         for x in problems)), said
+    # If the run of a singleton succeeds first, `handover` reports that it has
+    # ended. Either holder may then begin the next run.
+    ended = singletons & set(re.findall(r"^(\S+) +ended ", said, re.M))
+    served = {x.lease for x in scene.cells
+              if x.way.serves and x.moment != "waiting"} - ended
+    await_none(lambda: served - {x["work_id"] for x in scene.history()
+                                 if x["holder_id"] == "b"}, "b serves")
 
 
 def rolling_restart(scene):
