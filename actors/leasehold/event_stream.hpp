@@ -183,6 +183,7 @@ using event_reader = std::function<void(const event_view&)>;
 ///
 ///     auto events = stream_events_to({count, print});
 ///     lease_options.observer = pool_options.observer = events;
+///     pool_options.fleet.observer = events;
 class event_stream final : public event_adapter, public fleet::observer {
 public:
   explicit event_stream(std::vector<event_reader> readers);

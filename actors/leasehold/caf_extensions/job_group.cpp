@@ -13,15 +13,6 @@ namespace leasehold::internal {
 
 namespace {
 
-/// Takes over one reference to `job`.
-void schedule_job(caf::actor_system& sys, caf::resumable* job) {
-#if LEASEHOLD_CAF_017
-  sys.scheduler().enqueue(job);
-#else
-  sys.scheduler().schedule(job);
-#endif
-}
-
 /// Does with `job` what a scheduler that has stopped does with its queue.
 void discard_job(caf::resumable* job) {
 #if LEASEHOLD_CAF_017
@@ -113,6 +104,14 @@ private:
 };
 
 } // namespace
+
+void schedule_job(caf::actor_system& sys, caf::resumable* job) {
+#if LEASEHOLD_CAF_017
+  sys.scheduler().enqueue(job);
+#else
+  sys.scheduler().schedule(job);
+#endif
+}
 
 void schedule_together(caf::actor_system& sys,
                        std::vector<caf::resumable*> jobs) {

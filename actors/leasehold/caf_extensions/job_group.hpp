@@ -9,6 +9,9 @@
 
 namespace leasehold::internal {
 
+/// Gives `job` to the scheduler of `sys`, and takes over one reference to it.
+void schedule_job(caf::actor_system& sys, caf::resumable* job);
+
 /// Gives `jobs` to the scheduler of `sys` as one job, and takes over one
 /// reference to each. Scheduled singly, each job would wake a thread, which
 /// costs more than most handlers take.

@@ -44,7 +44,7 @@ public:
     // of the actor's promises. And a lone wake is not worth a timer.
     if (running != this
         || (std::exchange(is_first_wake_, false) && !has_timer_))
-      return schedule_together(sys_, {what});
+      return schedule_job(sys_, what);
     if (add(what) == most)
       flush();
     if (!has_timer_.exchange(true))
