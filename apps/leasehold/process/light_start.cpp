@@ -100,8 +100,9 @@ int light_start::pass(int fd) {
   if (fd >= large_table && used_slots_ < low_slots.count
       && ::dup3(fd, low_slots.numbers[used_slots_], O_CLOEXEC) >= 0) {
     fd = low_slots.numbers[used_slots_++];
-    // The flag is never reset, because later descriptors may get low numbers
-    // although the table is large.
+    // Later starts also avoid copying the whole descriptor table. The flag is
+    // never reset, because a later `fd` may have a low number although the
+    // table is still large.
     low_slots.are_in_use = true;
   }
   pass_in_place(fd);

@@ -19,8 +19,8 @@ namespace leasehold::process {
 inline window_time pause_after_start(window_time took, window_time window,
                                      std::size_t waiting) noexcept {
   using namespace std::chrono_literals;
-  // A few starts do no harm, and should not be delayed because other programs
-  // keep the machine busy.
+  // With only a few commands waiting, there is no pause: so few starts cannot
+  // harm renewals, even if other programs keep the machine busy.
   if (waiting < 8)
     return 0ms;
   auto harmless = std::max<window_time>(window / 1000, 2ms);

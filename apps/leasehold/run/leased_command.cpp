@@ -186,9 +186,10 @@ term_report leased_command::end_term(const run_report& run,
     x.lost = is_loss;
     return x;
   }
-  // The supervisor stops a command shortly before its window closes. A lock
-  // that an operator's pause or handover has stopped is not lost, even if its
-  // release fails.
+  // The supervisor stops a command shortly before its window closes, so a
+  // stopped command suggests a lost lease. For `lock`, only a stop for that
+  // reason counts: a lock that an operator's pause or handover has stopped is
+  // not lost, even if its release fails.
   auto was_stopped = x.child->stop_requested || x.child->killed;
   auto was_cut_off = !killed_by_user
                      && (settings_.is_lock ? x.child->is_cut_off : was_stopped);

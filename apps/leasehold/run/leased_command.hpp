@@ -43,7 +43,8 @@ public:
 
   void on_lease_lost(std::string reason);
 
-  /// Combines the RUNNER's report with the command's, and resets the term.
+  /// Returns the report of the term that has just ended, made of the RUNNER's
+  /// report `run` and the command's outcome. Resets `term_` for the next term.
   term_report end_term(const run_report& run, bool killed_by_user);
 
 private:

@@ -264,7 +264,8 @@ private:
   }
 
   void on_event(const event_view& x) {
-    // The wait display reports the outages that an acquire meets.
+    // Acquires are left out, because the wait display already reports the
+    // outages that they meet.
     if (x.kind != event_kind::acquire && !done_)
       outages_.read(x);
     if (x.kind == event_kind::acquire && x.result.code == ec::none) {
@@ -320,9 +321,9 @@ private:
 
   // -- in the main thread -----------------------------------------------------
 
-  /// Deletes the record that `lock` has created, unless it has a state: then
-  /// `run` may use the name as well. Errors do not matter, since the lock may
-  /// have another holder by now.
+  /// Deletes the record that `lock` has created. A record with a checkpoint is
+  /// kept, because `run` may use the same work ID. Errors are ignored, since
+  /// the lock may have another holder by now.
   void forget_lock() {
     caf::scoped_actor self{lease_->home_system()};
     auto limit = 2 * settings_.store_timeout;
@@ -431,8 +432,8 @@ private:
   std::atomic<steady_clock::time_point> granted_at_{};
   steady_clock::time_point stopped_at_;
   int running_hooks_ = 0;
-  /// These two are set at the end of the last term. The main thread reads them
-  /// after the RUNNER or LEADER has replied.
+  /// `exit_code_` and `new_lock_` are set at the end of the last term. The main
+  /// thread reads them after the RUNNER or LEADER has replied.
   int exit_code_ = 0;
   token new_lock_;
   std::atomic<bool> done_{false};

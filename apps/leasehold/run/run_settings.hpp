@@ -36,7 +36,8 @@ struct run_settings {
   /// How much of `wait` has already passed.
   duration waited{0};
   int held_exit = 75;
-  /// Whether to wait even if an operator has paused the work at the start.
+  /// Whether `wait` also applies if the work is already paused by an operator
+  /// when we first ask for the lease.
   bool waits_for_resume = true;
 
   /// Run only if the last success began at least this long ago.

@@ -18,7 +18,7 @@ namespace {
 
 using exit_kind = process::child_exit::kind;
 
-/// The `cause` in the report.
+/// Returns the value of the field `cause` in the line for `--report`.
 std::string cause_of(const term_report& x) {
   if (x.lost)
     return "lost";

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What `leasehold checkpoint` does inside a run. Errors end the command through
-// `fail`; an int is its exit code.
+// What `leasehold checkpoint` does inside a run. These functions report errors
+// by calling `fail`. Those that return an int return the command's exit code.
 #pragma once
 
 #include "leasehold/process/checkpoint/checkpoint_client.hpp"

@@ -38,8 +38,9 @@ std::optional<int> plain_put(std::span<char* const> options) {
 
 std::optional<int> run_plain_checkpoint(std::span<char* const> words) {
   using namespace in_run;
-  // LEASEHOLD_TIMEOUT is the only global option that affects these forms, so it
-  // alone needs the full parser.
+  // If LEASEHOLD_TIMEOUT is set, leave the command line to the full parser. No
+  // other global option affects the forms of `checkpoint` that are handled
+  // here.
   if (words.size() < 3 || std::string_view{words[1]} != "checkpoint"
       || std::getenv("LEASEHOLD_TIMEOUT") != nullptr)
     return {};

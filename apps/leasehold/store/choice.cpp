@@ -167,7 +167,8 @@ std::string store_flags(const globals& flags) {
     result = " -c " + shell_word(flags.config);
   if (store_origin(flags) != "--store")
     return result;
-  // --store is needed too, because the file may name another store.
+  // The suggested command needs --store as well as --config, because the file
+  // may name another store.
   return has_password(flags.store) ? ""
                                    : result + " -s " + shell_word(flags.store);
 }

@@ -12,8 +12,9 @@
 
 namespace leasehold::app {
 
-/// For `connect`, a `store.password-command` runs at once: it may take longer
-/// than a call to the store can.
+/// Whether the caller will connect to the store or only describe it. For
+/// `connect`, a `store.password-command` runs in advance, because it may take
+/// longer than the timeout of a call to the store.
 enum class store_use : std::uint8_t { connect, describe };
 
 /// The store for a one-off command. The file's other store options apply even

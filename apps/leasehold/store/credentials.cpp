@@ -70,8 +70,9 @@ backend::credentials read_login_again(const std::string& path,
                              + " has no valid URL; run leasehold config check"};
   if (!is_same_server(fresh, running))
     throw std::runtime_error{name + " names another server; restart to use it"};
-  // The renewed copy may be meant for another database user, if a systemd
-  // drop-in has given this service a credential of its own.
+  // leasehold-renew.service gives every service a copy of the same URL, even a
+  // service that has a credential of its own from a systemd drop-in. Refuse a
+  // copy that would switch this service to another database user.
   if (!renewed.empty()
       && credentials_of(fresh).user != credentials_of(running).user)
     throw std::runtime_error{name + " names another user; restart to use it"};

@@ -26,8 +26,8 @@ public:
 
   health_reading result;
 
-  /// Finds the types by reading one record for each kind of record and type,
-  /// and skipping the others.
+  /// Returns the entity types that have records besides those of the entities.
+  /// It reads only the first record of each type and kind of record.
   std::set<std::string> types() {
     std::set<std::string> all;
     backend::list_query query{.prefix = std::string{entity_prefix}, .limit = 1};
@@ -43,8 +43,9 @@ public:
   }
 
   void read_alarms(fleet::type_health& x) {
-    // The results are sets, because an alarm has several markers while it is
-    // being rescheduled.
+    // A marker is a record that says when to check an entity's alarm. An alarm
+    // has several while it is being rescheduled, so count entities, not
+    // markers.
     auto overdue = find_overdue(x, fleet::marker_list::wake);
     auto failing = find_overdue(x, fleet::marker_list::retry);
     x.failing = static_cast<std::uint32_t>(failing.size());
@@ -52,8 +53,8 @@ public:
     x.overdue = static_cast<std::uint32_t>(overdue.size());
     if (x.failing == 0)
       return;
-    // Read the alarm itself, because its marker has only the time of the next
-    // attempt.
+    // Read the due time and the error from the alarm's own record. Its marker,
+    // which `find_overdue` has read, has only the time of the next attempt.
     for (auto& row :
          list({.work_id = fleet::alarm_work_id(x.type, x.example_id),
          .with_state = true})

@@ -15,9 +15,9 @@ std::string explain_outage(const std::string& detail) {
 }
 
 duration restart_allowance(const backend::store_source& source, duration ttl) {
-  // Allow two thirds of the ttl, at most a minute. That is twice the length of
-  // an ordinary outage, because a restarted server is at first busy with all
-  // the clients that log in.
+  // Wait for two thirds of the ttl, but at most a minute. This allows for more
+  // than the restart itself, because a restarted server is at first busy with
+  // all the clients that log in. SQLite has no server to wait for.
   return source.kind() == "sqlite" ? 0s : std::min<duration>(ttl * 2 / 3, 1min);
 }
 

@@ -83,9 +83,9 @@ void require_ok(const backend::store_source& source, const Result& got) {
     throw command_failed{report(source, got.code, got.also, got.detail)};
 }
 
-/// Lists the work ID or the prefix of `query`. If there is no such record, it
-/// reads the name as that of entities, "TYPE:ID", and lists those. With
-/// `needs_run`, the record of a unit that has never run counts as missing.
+/// Lists the work ID or the prefix of `query`. If no record matches, it treats
+/// that name as "TYPE:ID" and lists the matching entities. With `needs_run`,
+/// the record of a unit that has never run counts as missing.
 backend::listing list_work_or_entity(backend::store& from,
                                      backend::list_query query,
                                      bool needs_run = true);

@@ -8,9 +8,9 @@
 
 namespace leasehold::app {
 
-/// Gets each reading, and whether to log its warning. That is due when the
-/// warning first appears, after each further tenth of the quota, and once a
-/// day.
+/// A callback that gets each reading of the store's used space. `warns` says
+/// whether to log the reading's warning: when it first appears, after each
+/// further tenth of the quota, and once a day.
 using on_space = std::function<void(const internal::store_space&, bool warns)>;
 
 /// Reads how full the store is, on a thread of its own, until the result is

@@ -152,8 +152,8 @@ void document_writer::seconds(std::string_view key, std::int64_t microseconds) {
   if (microseconds < 0)
     *to++ = '-';
   auto* point = std::to_chars(to, to + 20, std::abs(microseconds / second)).ptr;
-  // Adding one second keeps the leading zeros of the fraction. The decimal
-  // point then overwrites that 1.
+  // Writing 1,000,000 plus the fraction keeps the fraction's leading zeros. The
+  // decimal point then overwrites the leading 1.
   std::to_chars(point, point + 7, second + std::abs(microseconds % second));
   *point = '.';
   for (to = point + 7; to > point + 2 && to[-1] == '0';)

@@ -149,7 +149,7 @@ private:
 nlohmann::ordered_json
 make_object(const std::function<void(document_writer&)>& write);
 
-/// An object with the fields that `write_fields` has for these arguments.
+/// Returns an object with the fields that `write_fields` writes for `xs`.
 template <class... Ts>
 nlohmann::ordered_json to_object(const Ts&... xs) {
   return make_object([&](document_writer& out) { write_fields(out, xs...); });

@@ -55,9 +55,9 @@ bool was_left_unused(const backend::row& x) {
          && x.details.reason == release_reason::unused;
 }
 
-/// Whether the record was last used as a lock, and not for a run. An unused
-/// release alone does not prove that: members also release a unit unused when
-/// they find it in its backoff.
+/// Whether the record was last used as a lock, and not for a run. A release
+/// without a run does not prove that by itself: a pool also gives a lease back
+/// without a run when the unit must still wait after a failure.
 bool shows_lock(const fleet::unit_report& x) {
   return x.record && was_left_unused(*x.record)
          && x.standing == unit_standing{};
@@ -225,8 +225,8 @@ cell previous_ending_cell(const fleet::unit_report& x, const canvas& on) {
     case exit_mode::expired:
       return ending_cell(run_ending::crashed, on);
     case exit_mode::abandoned:
-      // Without a history, a failure cannot be told from a stop, so use a word
-      // for both.
+      // Without a history, a failed run cannot be told from a stopped one, so
+      // use a word that covers both.
       return {"unfinished"};
     default:
       return {"none"};

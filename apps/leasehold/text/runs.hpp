@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // How runs and the condition of a unit are shown, to people and to programs.
-// Sentences contain text that other processes have stored: escape them.
+// The returned sentences contain text that other processes have stored, so
+// callers must escape them before printing.
 #pragma once
 
 #include "leasehold/fleet/overview.hpp"

@@ -21,7 +21,8 @@ enum class tone : std::uint8_t { plain, good, quiet, attention, bad };
 
 /// The capabilities of standard output.
 struct canvas {
-  /// States get a symbol only on a terminal.
+  /// Whether standard output is a terminal. Only then do states such as "held"
+  /// get a symbol.
   bool is_terminal = false;
   bool colors = false;
   bool utf8 = false;

@@ -108,8 +108,8 @@ void importer::jump_tokens(std::int64_t last_token) {
 }
 
 void importer::keep_tokens_ahead(std::int64_t last_token) {
-  // With tokens=clock there is no jump, because the clock should soon catch up
-  // with the tokens.
+  // With tokens=clock the token counter is not advanced, because the store's
+  // clock should soon catch up with the imported tokens.
   if (!to_.runs_ahead() && internal::is_ahead_of(last_token, now_us_)
       && last_token < now_us_ + internal::long_lead_us
       && !has_clock_tokens(source_))

@@ -33,7 +33,8 @@ struct import_report {
   /// When the export's records were last changed.
   std::int64_t latest_us = 0;
 
-  /// By how much the tokens have jumped.
+  /// How far `jump_tokens` has set the token counter beyond the export's last
+  /// token.
   std::int64_t jumped_by = 0;
 };
 

@@ -149,8 +149,8 @@ void transfer_progress::show(std::int64_t records) {
   if (!is_wanted_ || now < next_)
     return;
   next_ = now + std::chrono::milliseconds{200};
-  // The cursor returns to the start of the line, so that a message from the
-  // other end of a pipe starts there.
+  // The final "\r" returns the cursor to the start of the line. In a pipeline,
+  // a message of the other command then starts there, and not after this text.
   std::fputs(
     fmt::format("\r\x1b[K{} {} so far\r", count_of_records(records), verb_)
       .c_str(),

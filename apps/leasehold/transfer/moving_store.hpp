@@ -8,8 +8,9 @@
 
 namespace leasehold::app {
 
-/// The seals of imports begin with these, and end with a random number. The
-/// first says that the store was empty before.
+/// A seal is a word in the store that stops all grants. An import's seal is one
+/// of these prefixes and a random number. `filling_seal` means that the store
+/// was empty before the import.
 inline constexpr std::string_view filling_seal = "filling_";
 inline constexpr std::string_view merging_seal = "merging_";
 

@@ -38,8 +38,8 @@ constexpr auto renewal_poll = 100ms;
 // costs a statement.
 constexpr auto progress_interval = 1s;
 
-// That a lease serves as a lock is noted in the history only after this delay,
-// which saves the write for locks that are held more briefly.
+// The history notes that a lease serves only as a lock after this delay. A lock
+// that is released sooner saves that write.
 constexpr std::chrono::milliseconds lock_note_delay{100};
 
 process::child_reply refusal_of(const caf::error& err) {
@@ -288,8 +288,8 @@ private:
   }
 
   void begin_final_check() {
-    // The command has ended, so neither a time limit nor an operator's request
-    // may interrupt this wait.
+    // The command has ended. Mark the work as stopping, so that neither a time
+    // limit nor an operator's request interrupts the wait for the store.
     job_.control->request_stop();
     is_checking_ = true;
     remind(final_check_due{}, 1s);
@@ -413,8 +413,8 @@ private:
   }
 
   /// Marks the window as lost, so that the LEASE reports a loss like any other.
-  /// The exit mode makes the SLOT release the lease, which would otherwise stay
-  /// idle for a whole ttl.
+  /// The exit mode `abandoned` makes the SLOT release the lease, which nobody
+  /// could otherwise acquire for a whole ttl.
   void give_up() {
     store_note();
     result_.exit = exit_mode::abandoned;
@@ -541,8 +541,8 @@ private:
     if (tracker_.is_request_superseded())
       return reply(success());
     last_put_ = steady_clock::now();
-    // Viewers derive the progress from a small state, unless the history has an
-    // explicit value. If it has, keep that value up to date.
+    // Viewers can read the progress from a small JSON state, but prefer a value
+    // in the history. So once the history has one, update it from each state.
     if (!progress && note_.progress && state)
       progress = progress_in(*state);
     auto digest = state_tracker::digest_of(state);
@@ -578,7 +578,8 @@ private:
   /// `none` if it has not.
   ec overdue_ = ec::none;
   bool is_checking_ = false;
-  /// The command has said that its exit code 0 is no success.
+  /// Whether the command has reported a dry run or a stop by its own choice.
+  /// Its exit code 0 then does not count as a success.
   bool has_stopped_itself_ = false;
   std::vector<child_call> delayed_;
   bool is_progress_due_ = false;
@@ -628,7 +629,8 @@ void set_limits(process::child_spec& spec, duration ttl, duration grace) {
   spec.kill_before = std::clamp<duration>(ttl / 40, 50ms, 500ms);
   if (spec.stop_command.empty())
     return;
-  // The stop command runs last, and may have to reach another machine.
+  // The stop command runs after the child has ended, and may have to reach
+  // another machine. Stop and kill the child earlier, to leave time for that.
   auto reserve = std::min<duration>(ttl / 5, 10s);
   spec.stop_before += reserve;
   spec.kill_before += reserve;

@@ -26,7 +26,8 @@ enum class worker_phase : std::uint8_t {
   done,
 };
 
-/// The most severe outside reason to end so far.
+/// The most severe reason to end that the worker has received so far: a stop
+/// request, or the end of its lease.
 enum class worker_interrupt : std::uint8_t { none, stop, lease_end };
 
 struct worker_state {
@@ -62,10 +63,11 @@ enum class worker_effect : std::uint8_t {
   kill_child,
   /// Makes the supervisor look at the window, and stop the child if it is lost.
   enforce_window,
-  /// These two lead to `checked`; the second replaces the child's result.
+  /// `check` and `check_as_lost` lead to the event `checked`. `check_as_lost`
+  /// also records the run as lost, whatever the child's result was.
   check,
   check_as_lost,
-  /// These two lead to `renewed` or `not_renewed`.
+  /// Both polls lead to the event `renewed` or `not_renewed`.
   poll_window,
   poll_window_later,
   /// Leads to `saved`.

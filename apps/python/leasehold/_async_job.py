@@ -72,8 +72,8 @@ class AsyncJob(BaseJob):
             is_over = threading.Event()
             self._calls.put(([], [], lambda: None, is_over.set))
             while not (is_over.wait(1) or self._loss):
-                # Wait in steps: the thread ends with the block, and would then
-                # never set the event.
+                # Wait a second at a time. The thread that serves `_calls` ends
+                # with the job's block, and would then never set `is_over`.
                 pass
         self._replace_last_call(None)
         with self._cancelling_at_once():
@@ -195,8 +195,9 @@ class AsyncJob(BaseJob):
             self._cancel(self._loss)
             self._task = None
         else:
-            # When a suspended process continues, this timer fires before the
-            # task can run again.
+            # Check again shortly before the window closes. If the process is
+            # suspended past that time, this timer fires before the task can
+            # run again.
             self._timer = self._loop.call_later(left, self._cancel_if_lost)
 
     def _cancel_if_overdue(self) -> None:

@@ -53,8 +53,8 @@ class Client:
         self.handle = c_void_p()
         # For each run that has not ended, the ID of its thread.
         self.runs: dict[object, int] = {}
-        # `__del__` needs these, and cannot look them up in modules while the
-        # interpreter shuts down.
+        # `__del__` needs the attributes below, because it cannot look up names
+        # in modules while the interpreter shuts down.
         self._library, self._byref = c.library(), byref
         self._unreserve = partial(sqlite.reserved.pop, id(self), None)
         if path := sqlite_path(url):
@@ -140,7 +140,8 @@ class Clients:
         caller, end = _thread.get_ident(), time.monotonic() + seconds
         while set(runs.values()) - {caller} and time.monotonic() < end:
             time.sleep(0.01)
-        # The caller's own blocks can end only after this call.
+        # Do not close the client while the calling thread is inside a job's
+        # block, which can end only after this call has returned.
         if caller not in set(runs.values()):
             self.close(end)
 

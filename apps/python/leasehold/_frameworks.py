@@ -96,8 +96,8 @@ class Alchemy(Driver):
         is_scoped = hasattr(given, "session_factory")
         super().__init__(given() if is_scoped else given)
         self.connection: Any = None
-        # For an async session, this becomes its blocking form inside
-        # `run_sync`.
+        # The connection or session for blocking calls. For an async one, this
+        # is replaced by its blocking form inside `run_sync`.
         self._blocking = self.db
         self._ending: list[str] = []
 
@@ -140,8 +140,8 @@ class Alchemy(Driver):
         text, (work, token, state) = call.render(self.dialect, self.marks)
         hidden = (HiddenText(state) if isinstance(state, str)
                   else HiddenBytes(state))
-        # Passed in this way, the values get no SQLAlchemy types, which would
-        # convert them.
+        # The values are passed separately from the text, so that SQLAlchemy
+        # gives them no types, which would convert them.
         self.connection.execute(
             sys.modules["sqlalchemy"].text(text),
             {"work": work, "token": token, "state": hidden}).close()

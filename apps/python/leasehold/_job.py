@@ -194,7 +194,8 @@ class BaseJob:
     def _check_exit(self, patience: Patience) -> None:
         """Checks the last commit when the script exits inside its block. A
         pool sees only the exit code, so it must be told of a failure."""
-        # After a stop request, a rollback is no failure.
+        # After a stop request, a checkpoint that was rolled back is no
+        # failure, so do not wait for the store in order to check for one.
         if self.stop_requested:
             patience.end()
         try:

@@ -26,7 +26,8 @@ class LastCommit:
         self._grant, self._state = grant, state
         # The connection of the last checkpoint_in.
         self.driver: Driver | None = None
-        # What the end of the block has found on that connection.
+        # The status of that connection when the job's block ended, as
+        # `let_connection_go` has noted it.
         self.may_be_in_transaction = False
         self._had_connection = self._is_open = self._has_seen_rollback = False
 
@@ -60,7 +61,8 @@ class LastCommit:
             return False  # The work's own SQL has stored a later state.
         if (self._request.is_pooled and has_progress and self._is_open
                 and self.may_be_in_transaction):
-            # The pool releases the lease only after the script has ended.
+            # The script may still commit after the block, because the pool
+            # holds the lease until the script ends. Check again at that point.
             hooks.active.at_end_of_script(
                 partial(self._check_again, os.getpid(), is_stopped))
             return False
@@ -73,7 +75,8 @@ class LastCommit:
         state = self._state
         try:
             if self.may_be_in_transaction:
-                # A read waits for the end of an outage, but no lock blocks it.
+                # Read first, to wait out a real outage. Unlike the renewal
+                # below, a read is not blocked by the open transaction's lock.
                 state.read(patience)
                 if state.is_in_doubt or state.is_repeat:
                     patience.end()

@@ -27,9 +27,9 @@ OUTAGE_EXIT_CODE = 69
 RESEND_SECONDS = 30
 INTAKE_SECONDS = 0.1
 
-# A forked child, such as one of multiprocessing, gets back the signal handlers
-# that ours have replaced. Those signals are blocked until then, since Python
-# would drop them.
+# The signal handlers that ours have replaced, by signal. A forked child, such
+# as one of multiprocessing, gets them back. These signals are blocked during
+# the fork, since Python would drop any that arrive then.
 replaced: dict[int, Any] = {}
 forking = threading.local()
 
@@ -90,7 +90,8 @@ class PoolRequest(Request):
                 "leasehold: job.retire() needs current_job(retired_exit=N), "
                 "with a code from the pool's exit-codes.retired"))
         if run.exit == ABANDONED and not run.is_stopped_by_pool:
-            # The pool would count the exit code 0 as a success.
+            # The script has stopped without the pool asking it to. Exit with
+            # another code than 0, which the pool would count as a success.
             raise SystemExit(128 + run.signal)
 
 
@@ -136,8 +137,9 @@ def exchange(path: str, request: bytes, patience: Patience | None) -> bytes:
             if not is_readable(link.fileno(), patience.seconds):
                 return b""
         elif patience:
-            # Give the pool time to read this request before a hang-up is
-            # allowed, or it might handle the next request first.
+            # Ending the retries closes the connection. Give the pool time to
+            # read this request before that, or it might handle our next
+            # request first.
             if not is_readable(link.fileno(), INTAKE_SECONDS):
                 patience.at_end(partial(hang_up, link))
         return replies.readline()
@@ -230,8 +232,9 @@ class PoolRun:
         return left, reason or ("stop" if ON_STOP in self._passed else None)
 
     def read(self, patience: Patience | None) -> bytes:
-        # A read cannot overwrite anything, so it need not be ended by a
-        # hang-up, which would lose the answer.
+        # Once the retries have ended, ask once and keep the connection open.
+        # Closing it would lose the answer, and a late read, unlike a late
+        # write, cannot overwrite anything.
         ask = self._ask if patience and patience.is_over else self._ask_store
         if patience and patience.is_over and patience.seconds == float("inf"):
             patience = None

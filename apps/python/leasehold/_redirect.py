@@ -35,8 +35,8 @@ class Pool:
 
     def __init__(self, job: Job) -> None:
         self.job = job
-        # The requests "fail" and "stop", which change what the exit code 0
-        # means.
+        # Which of the requests "fail" and "stop" the script has sent. After
+        # either, its exit code 0 does not count as a success.
         self.endings: set[str] = set()
         self.exit_handlers: list[Callable[[], None]] = []
 

@@ -45,7 +45,7 @@ class Patience:
 
     def __init__(self, is_over: bool = False,
                  seconds: float = float("inf")) -> None:
-        # After this time, a read returns without its answer.
+        # A read gives up after this many seconds without an answer.
         self.seconds = seconds
         self.is_over = is_over
         self.is_hurried = False  # A second Ctrl-C has come.

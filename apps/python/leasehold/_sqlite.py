@@ -15,9 +15,11 @@ from typing import Any
 from ._errors import Error, error
 from ._library import library
 
-#: The real path of the file of each open client, if there are two copies.
+#: For each open client, the real path of its database file. This is filled
+#: only if the process has two copies of SQLite.
 reserved: dict[int, str] = {}
-#: Files that the library may still have open, after a close too.
+#: The files that leasehold's copy of SQLite may have open, even after their
+#: clients were closed.
 known: set[str] = set()
 
 

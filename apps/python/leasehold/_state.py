@@ -9,8 +9,8 @@ from typing import Iterator
 from ._errors import Error, Unavailable, error
 from ._run import Grant, Patience, Run
 
-#: So many states of checkpoint_in are remembered, to tell them from states
-#: that the user's own SQL has stored.
+#: How many of the states that checkpoint_in has sent are remembered, to tell
+#: them from states that the user's own SQL has stored.
 REMEMBERED_STATES = 100_000
 
 #: How long reading `job.state` may block an event loop.
@@ -20,7 +20,8 @@ BRIEF_SECONDS = 0.25
 #: this long. The waits of all jobs on a loop would otherwise add up.
 PAUSE_SECONDS = 1
 
-#: For each such store, the end of its pause.
+#: For each store that has not answered within BRIEF_SECONDS, the time at which
+#: brief reads may be tried again.
 paused_until: dict[str, float] = {}
 
 
@@ -33,7 +34,8 @@ class State:
         self.is_stale = False  # The last write was no plain checkpoint.
         self.is_in_doubt = False  # That write has not been seen in the store.
         self.is_repeat = False  # It has the same state as the one before.
-        # The state of that write, until it is seen in the store.
+        # The state that checkpoint_in last sent, until it is seen in the
+        # store.
         self.uncommitted: bytes | None = None
         self.has_seen_own_sql = False  # The user's SQL has stored a state.
         self.is_pretended = False  # The known state is one of a dry run.

@@ -55,7 +55,8 @@ def routine_of(grant: Grant, table: str | None) -> str:
 def refusal_in(problem: Exception) -> str:
     """Returns why the routine has refused the call. The result is empty for
     any other error, such as a deadlock, which is the caller's to handle."""
-    # Only the first line is used, because the others may show the state.
+    # Use only the first line of the error, because later lines may quote the
+    # checkpoint's state.
     line = str(problem).partition("\n")[0]
     if FENCED in line:
         return FENCED

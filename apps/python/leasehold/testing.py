@@ -18,8 +18,8 @@ from ._run import ABANDONED
 
 __all__ = ["Store"]
 
-#: The socket's path is a hint, because a child process that tries to use it
-#: shows the path in its error.
+#: A socket path that does not exist. Its name is advice to the user, who sees
+#: it in the error of a child process that tries to connect.
 NO_SOCKET = "/nowhere/start-a-child-process-with-leasehold-run"
 
 

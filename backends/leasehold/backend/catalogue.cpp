@@ -39,8 +39,9 @@ constexpr std::string_view last_character = "\xF4\x8F\xBF\xBF";
 
 constexpr std::size_t marker_time_digits = 18;
 
-// Limits `unique` to 18 digits, so that the work ID of a marker has room for
-// max_alarm_name_bytes.
+// A marker is a record that says when to check an entity's alarm. The number
+// `marker_name::unique` in its work ID is cut to 18 digits, which leaves room
+// for an entity type and ID of `max_alarm_name_bytes` together.
 constexpr std::uint64_t marker_unique_limit = 1'000'000'000'000'000'000;
 
 std::string type_record(std::string_view type, std::string_view tag) {
@@ -87,8 +88,9 @@ bool has_history_of_place(const backend::row& record) {
       is_noted = is_noted || is_note_of_place(note);
     }
   }
-  // A place may have no runs, because a pool releases its places as unused,
-  // which adds nothing to the history.
+  // The record of a semaphore's place may have an empty history, because a pool
+  // releases its places as unused, which adds no run. Such a record counts as a
+  // place if it has no state.
   return has_runs ? is_noted : !record.state_bytes;
 }
 
@@ -183,7 +185,8 @@ bool is_waiter(const backend::row& record) {
   if (id.size() <= waiter_suffix_bytes)
     return false;
   id.remove_prefix(id.size() - waiter_suffix_bytes);
-  // A waiter is acquired once, stores nothing, and is never released.
+  // A waiter is the record of a holder that waits for a place of a semaphore.
+  // It is acquired once, stores nothing, and is never released.
   return id.starts_with(waiter_tag)
          && id.find_first_not_of("0123456789abcdef", waiter_tag.size())
               == std::string_view::npos

@@ -20,8 +20,8 @@ namespace leasehold::fleet {
 enum class record_kind : std::uint8_t {
   /// A unit, an election, a singleton, a lock or a plain lease.
   work,
-  // The work IDs of these three kinds are not reserved, so ordinary work can
-  // have the same ones.
+  // The work IDs of the next three kinds have no reserved prefix, so ordinary
+  // work can have work IDs of the same form.
   place,
   place_waiter,
   shard,
@@ -175,8 +175,8 @@ enum class marker_list : std::uint8_t { wake, retry };
 /// "leasehold.entity/order#wake/".
 std::string marker_prefix(std::string_view type, marker_list list);
 
-/// The parts of a marker's work ID. It means: check the alarm of entity `id` at
-/// `at_us`.
+/// The parts of a marker's work ID. A marker says that the alarm of the entity
+/// `id` is to be checked at `at_us`.
 struct marker_name {
   marker_list list = marker_list::wake;
   std::int64_t at_us = 0;

@@ -18,7 +18,8 @@ struct past_runs {
   std::int64_t success_began_us = 0;
   std::int64_t success_ended_us = 0;
 
-  /// When the last grant began or, if it was handed over, ended.
+  /// When the lease was last granted or, if that run was handed over, when the
+  /// run ended.
   std::int64_t attempted_us = 0;
 
   /// The schedule ID of the last grant that had one.

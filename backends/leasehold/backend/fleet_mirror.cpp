@@ -11,8 +11,9 @@ namespace leasehold::internal {
 
 namespace {
 
-// A write gets its time before it commits, so each query reaches this far back.
-// A commit that takes longer is missed, which costs a full list.
+// A row's update time is set before its commit, so each query for changes
+// starts this long before the previous list. A change whose commit takes longer
+// is missed, and all rows must then be read again.
 constexpr std::int64_t commit_allowance_us = 250'000;
 
 constexpr int lists_after_refusal = 600;

@@ -42,8 +42,8 @@ struct task {
   bool is_done = false;
   int lost_races = 0;
 
-  /// Where `seen` comes from. A cached record is enough only for a write,
-  /// because etcd then checks its revision.
+  /// Where `seen` comes from. A cached (`remembered`) record may be stale. Only
+  /// a write may rest on it, because etcd then checks the record's revision.
   enum class basis : std::uint8_t { none, remembered, read };
   basis rests_on = basis::none;
   observed_entry seen = {};

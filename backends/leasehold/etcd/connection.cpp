@@ -109,8 +109,8 @@ void connection::give_identity() {
     return;
   auto key = cluster_->keys.identity();
   auto name = hex_digits(system_random()->next());
-  // The empty write to `freed` makes etcd check that we may write. It checks
-  // permissions only for steps that are not nested.
+  // etcd checks permissions only for steps that are not nested. The empty write
+  // to the key `freed` is such a step, and makes etcd check that we may write.
   auto got = read(transaction{}
                     .nest(transaction{}.if_revision_is(key, 0).put(key, name))
                     .get({key})

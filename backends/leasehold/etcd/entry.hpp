@@ -50,7 +50,7 @@ struct key_names {
 /// steps. Stored tokens depend on this value, so it must never change.
 inline constexpr std::size_t records_per_transaction = 100;
 
-/// What the key `lease` holds.
+/// The value of a record's main key, `key_names::lease`.
 struct entry {
   /// The record without its state and its past runs, which have keys of their
   /// own.
@@ -114,7 +114,8 @@ entry read_entry(const key_value& found);
 transaction deletion_of(const key_names& keys, const std::string& work_id,
                         std::int64_t revision);
 
-/// Removes what the key `runs` holds from a record, and returns it.
+/// Removes the history from a record, and returns it as the value for the key
+/// `key_names::runs`.
 std::string take_runs(backend::record& from);
 
 void read_runs(std::string_view bytes, backend::record& to);

@@ -70,8 +70,8 @@ std::int64_t timer_pool::find(std::int64_t lasts_us, moment at) const {
 
 std::chrono::seconds timer_pool::length_for(std::int64_t lasts_us) noexcept {
   using namespace std::chrono_literals;
-  // With a slack of 1/32 of the ttl, a process has at most about 32 timers for
-  // each ttl.
+  // The timer lasts at least 1/32 longer than needed, so that later writes can
+  // share it. A process then has at most about 32 timers for each value of ttl.
   const duration lasts{lasts_us};
   return std::chrono::ceil<std::chrono::seconds>(
     lasts + std::max<duration>(lasts / 32, 500ms));

@@ -56,8 +56,8 @@ void require_majority(const std::shared_ptr<cluster>& all, const host& own,
     auto fingerprint = &to == &own || agreeing * 2 > hosts
                          ? std::nullopt
                          : fingerprint_at(all, to, found, stop);
-    // The key `identity` may have been written between the two reads, so read
-    // ours again.
+    // If the fingerprints differ, the key `identity` may have been written
+    // between the two reads. So read the fingerprint of `found` again.
     if (fingerprint && fingerprint != found.fingerprint)
       found.probe(limit_clock::now() + all->timeout, stop);
     if (fingerprint == found.fingerprint)

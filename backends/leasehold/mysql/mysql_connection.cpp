@@ -47,9 +47,10 @@ bool is_client_error(unsigned number) {
          || (number >= 5000 && number <= 5999);
 }
 
-/// Initializes libmariadb, which makes the whole process ignore SIGPIPE; a
-/// library must not do that. Only writes through OpenSSL can raise the signal,
-/// so the old handling is restored unless such a write would end the process.
+/// Initializes libmariadb. That makes the whole process ignore SIGPIPE, which a
+/// library must not do, so the old handling is restored. The exception is an
+/// encrypted connection whose writes, through OpenSSL, could then raise SIGPIPE
+/// and end the process.
 void start_library(bool is_encrypted) {
   static std::once_flag once;
   std::call_once(once, [is_encrypted] {
@@ -160,8 +161,8 @@ void mysql_connection::drop() noexcept {
   session_.reset();
 }
 
-// Two lock timeouts fit into a call, so a locked row gets two attempts. The
-// exception is a very short call, because the limit is at least one second.
+// The limit is 40% of a call's timeout, so that a call can try a locked row
+// twice. A very short call cannot, because the limit is at least one second.
 duration mysql_connection::lock_limit() const noexcept {
   auto seconds = std::chrono::duration_cast<std::chrono::seconds>(
     options_.timeout * 4 / 10);
@@ -195,8 +196,8 @@ mysql_reply mysql_connection::failed(std::size_t position) {
   auto result = refused_reply(number, cleaned(message));
   result.sent = true;
   result.position = position;
-  // Group Replication may report a conflict with another server's commit this
-  // way. It is handled as a deadlock.
+  // Group Replication may report a conflict with another server's commit as
+  // error 1180 with the inner code 149. Treat that as a deadlock (error 1213).
   if (number == 1180 && result.message.find("149") != std::string::npos)
     result.number = 1213;
   return result;
@@ -261,8 +262,8 @@ mysql_reply mysql_connection::inspect_server(limit_clock::time_point end,
                                              std::string& limits) {
   using std::chrono::milliseconds;
   using std::chrono::seconds;
-  // The server times out before the client. Its error has a known outcome,
-  // unlike a cut connection.
+  // Make the server time out before the client does. After the server's error
+  // we know the statement's outcome; after cutting the connection we do not.
   auto limit
     = std::chrono::duration_cast<milliseconds>(options_.timeout * 8 / 10);
   auto result

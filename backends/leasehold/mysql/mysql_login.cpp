@@ -188,9 +188,10 @@ mysql_login log_in_at(socket_address address,
   return result;
 }
 
+/// Returns the addresses to try in order, or none if libmariadb is to choose.
 /// libmariadb would stay with the first address that accepts a connection, even
-/// if that server is frozen. So while `others` attempts are still running, this
-/// one starts at another address. Empty if libmariadb is to choose.
+/// if that server is frozen. So if `others` earlier attempts are still running,
+/// the list starts at another address.
 std::vector<socket_address>
 addresses_to_try(const mysql_connection_options& options, int others) {
   if (others == 0

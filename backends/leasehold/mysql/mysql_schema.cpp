@@ -134,8 +134,9 @@ bool is_denied(const mysql_reply& res) {
 
 failure add_details(mysql_connection& connection, const mysql_options& options,
                     const schema_report& report, limit_clock::time_point end) {
-  // A wait for the table blocks all later statements, including renewals. So
-  // attempts are as short as the server allows, with pauses.
+  // While `alter table` waits for its lock, it blocks all later statements on
+  // the table, including renewals. So each attempt waits as briefly as the
+  // server allows, and a pause follows it.
   constexpr auto pause = std::chrono::seconds{1};
   auto sql = "set session lock_wait_timeout = 1; alter table "
              + options.table.quoted(quote_of(dialect::mysql));
@@ -181,7 +182,9 @@ failure upgrade(mysql_connection& connection, const mysql_options& options,
     return {};
   for (auto& stmt : all) {
     res = connection.run(stmt, end);
-    // A user without rights to procedures does not see that they exist.
+    // A user without rights to procedures cannot see them, so they may well
+    // exist. Ignore the denial, unless the tables were just created or
+    // upgraded.
     if (is_denied(res) && !is_old && !are_new)
       break;
     if (!res.ok() && res.number != 1304) // it exists
@@ -194,9 +197,9 @@ failure upgrade(mysql_connection& connection, const mysql_options& options,
 
 } // namespace
 
-// A server that is too old runs most statements, but not the one that acquires.
-// The version alone does not decide, because compatible servers have their own
-// numbering.
+// A server that is too old runs most of our statements, but not the one that
+// acquires leases. Its version number alone does not prove that it is too old,
+// because compatible servers have their own numbering.
 mysql_reply check_version(mysql_connection& connection,
                           limit_clock::time_point end) {
   auto result = connection.connect(end);

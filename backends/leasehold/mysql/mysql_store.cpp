@@ -14,10 +14,11 @@ namespace leasehold::internal {
 
 namespace {
 
-// The limits of a chunk. Its bytes are sent as hex, at twice their size, and
-// must fit the smallest max_allowed_packet that servers commonly have, 1 MiB.
-// States that do not fit the varchar(8192) of a checkpoint packet travel alone,
-// in binary.
+// A chunk, the operations that are sent in one packet, has at most 256 rows and
+// 256 KiB. Its bytes are sent as hex, at twice their size, and must fit the
+// smallest max_allowed_packet that servers commonly have, 1 MiB. A state of
+// more than 4096 bytes does not fit the varchar(8192) of a checkpoint packet as
+// hex, so it is sent alone, in binary.
 constexpr chunk_limits limits{256, std::size_t{256} * 1024, 4096};
 
 /// A JSON array with one array per operation: its index, its work ID, and the
@@ -301,8 +302,9 @@ private:
         options_.issued.note(result.number);
       result.expires_us = granted.integer("expires_at");
       result.free_since_us = granted.integer("free_since");
-      // The state is also omitted if the lease has already been taken over,
-      // which fetching it will report.
+      // A state that the reply omits is fetched later. It is omitted if it is
+      // large, or if the lease has already been taken over; the fetch then
+      // reports that takeover.
       if (auto bytes = read_prior(granted, result.previous))
         incomplete.emplace_back(index_at(granted), bytes);
     }

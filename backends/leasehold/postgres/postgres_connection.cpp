@@ -150,8 +150,9 @@ reply postgres_connection::connect(limit_clock::time_point end) {
 }
 
 std::string postgres_connection::settings(duration left) {
-  // The server times out before the client. Its error has a known outcome,
-  // unlike a cut connection, and an abandoned statement must not run later.
+  // Make the server time out before the client does. Its error tells us the
+  // outcome, which a cut connection does not, and a statement that the client
+  // has given up on cannot run later.
   auto milliseconds = [](duration x) {
     return std::to_string(std::max<long long>(
       1, std::chrono::duration_cast<std::chrono::milliseconds>(x).count()));
@@ -165,8 +166,8 @@ std::string postgres_connection::settings(duration left) {
     result += "', " + value + (is_pooled_ ? ", true)" : ", false)");
   };
   set("statement_timeout", "'" + milliseconds(left * 8 / 10) + "'");
-  // Two lock timeouts fit into a call, so a batch can continue without its
-  // locked rows.
+  // A wait for a lock takes at most 40% of the call's time, so that a batch has
+  // time to be sent again without its locked rows.
   set("lock_timeout", "'" + milliseconds(left * 4 / 10) + "'");
   // These settings force index scans. A plan that was cached while the table
   // was small must still be fast when it is large.
@@ -324,8 +325,9 @@ reply postgres_connection::finish(limit_clock::time_point end) {
   if (session_->is_unreplicated())
     return lost(true, "the wait for a synchronous standby was cancelled; look "
                       "for the standby in pg_stat_replication");
-  // A session that is about to end reports that as an error of its own, and
-  // the transaction may have been committed before it.
+  // With these errors the server is ending the session, or does not know the
+  // outcome. The transaction may have been committed, so treat them like a lost
+  // connection.
   auto& state = result.sqlstate;
   if (result.state == reply::status::refused
       && (state.empty() || state.starts_with("57P") || state.starts_with("08")

@@ -25,7 +25,7 @@ inline constexpr std::size_t protocol_signature_reach = 4096;
 namespace order_word {
 enum : std::uint8_t {
   signature,
-  // These five are what `read_task` reads.
+  // `read_task` reads the five words from `owner` to `user`.
   owner,
   kill_at,
   reserve,
