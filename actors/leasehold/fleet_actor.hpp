@@ -44,8 +44,9 @@ private:
   std::shared_ptr<subscription> own_;
 };
 
-/// As the message fleet::watch_holder, but `whom` may be typed, and the watch
-/// can be cancelled. Keep the result. Fails with invalid_argument.
+/// Sends `whom` the same messages as a fleet::watch_holder request would, but
+/// `whom` may be typed, and the watch can be cancelled. The watch ends when the
+/// result's last copy is destroyed. Fails with invalid_argument.
 template <class Handle>
 spawned<holder_watch> follow_holder(const fleet_actor& control,
                                     std::string work_id, const Handle& whom,

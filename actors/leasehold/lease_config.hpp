@@ -10,8 +10,9 @@ namespace leasehold {
 
 namespace detail {
 
-/// Adds the group `leasehold` to a configuration. As a base class, it also
-/// shows that the group is leasehold's and not the application's.
+/// Adds the option group `leasehold` to a configuration. leasehold reads that
+/// group only from a configuration that derives from this class, since another
+/// one may use the name for its own purposes.
 struct lease_settings {
   explicit lease_settings(caf::config_option_set& options);
 };

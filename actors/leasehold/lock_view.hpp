@@ -29,8 +29,8 @@ public:
     return !given_up() && !lost();
   }
 
-  /// Marks the start of a release: the lock is no longer held, even if that
-  /// fails.
+  /// Marks the start of a release. From then on the lock counts as not held,
+  /// even if the release fails.
   void give_up() noexcept {
     given_up_.store(true, std::memory_order_release);
   }

@@ -12,7 +12,8 @@ namespace {
 
 /// Describes `run` as the predecessor of the next run, when history marks
 /// (entries without a run) lie between the two. `kept` is the exit mode in the
-/// record. Marks preserve it unless the run's lease has lapsed.
+/// record. That is still the run's exit mode, since marks preserve it, unless
+/// the run's lease has lapsed.
 prior predecessor(const run_record& run, exit_mode kept) {
   auto has_lapsed = run.ended_us > run.seen_us
                     || run.ending == run_ending::crashed
@@ -24,9 +25,9 @@ prior predecessor(const run_record& run, exit_mode kept) {
                                                 : release_reason::none};
 }
 
-/// Whether the counts must come from the record's last failure, which a record
-/// keeps in any case. A process that keeps a shorter history may have cut off
-/// all other entries that had counts.
+/// Whether the failure counts must come from the record's last failure, which
+/// is stored apart from the history (`is_detached`). A process that keeps a
+/// shorter history may have cut off all other entries that had counts.
 bool needs_last_failure(const std::vector<run_record>& lines,
                         const backend::row& record) {
   return std::ranges::all_of(lines, [&](const run_record& x) {
@@ -36,8 +37,9 @@ bool needs_last_failure(const std::vector<run_record>& lines,
   });
 }
 
-/// Lowers the counts for the runs in `losses`. Later entries have counted each
-/// as a crash, until its holder reported that it only lost its lease.
+/// Takes the runs in `losses` out of the failure counts. Each of them seemed to
+/// have crashed, and later history entries counted it so, before its holder
+/// reported that it had only lost its lease.
 void take_back_losses(unit_past& past, const std::vector<run_record>& losses,
                       bool is_at_mark) {
   for (auto& lost : losses)
@@ -191,8 +193,8 @@ backend::list_query past_query(std::string_view work_id) {
 
 backend::operation release_with_history_mark(const token& tok, exit_mode found,
                                              const run_note& note) {
-  // A release with a reason counts as neither a success nor a failure, in any
-  // version.
+  // The release gets a reason, because all versions of leasehold then count it
+  // as neither a success nor a failure.
   auto op = backend::operation::release(
     tok, is_declarable(found) ? found : exit_mode::abandoned);
   op.reason = release_reason::stop;

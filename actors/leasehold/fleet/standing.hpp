@@ -26,8 +26,9 @@ struct unit_past {
   std::size_t lines = 0;
   /// The token of the newest history entry.
   std::int64_t newest = 0;
-  /// What to tell the next run about its predecessor, if marks follow the last
-  /// run. The store would report the writer of the last mark instead.
+  /// What to tell the next run about its predecessor, if marks (history entries
+  /// without a run) follow the last run. The store would name the writer of the
+  /// last mark as the predecessor instead.
   std::optional<prior> found = {};
   /// When the lease of the last crash lapsed.
   std::int64_t crashed_us = 0;
@@ -70,8 +71,8 @@ struct unit_past {
 unit_past past_of(const backend::row& record, std::int64_t now_us);
 
 /// For a run outside a pool, which knows no schedule: if a due time has come
-/// since the last attempt, makes it the time that is tried. Returns whether one
-/// has come.
+/// since the last attempt, sets `past.standing.tried_us` to that time, so that
+/// the run counts for it. Returns whether such a time has come.
 bool catch_up_due_time(unit_past& past, std::int64_t now_us);
 
 /// The run in the unit's history that has succeeded for this due time, if any.

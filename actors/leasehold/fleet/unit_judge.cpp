@@ -20,8 +20,8 @@ namespace leasehold::fleet {
 
 namespace {
 
-// Limits the names from all rosters, since a few bytes can encode any number of
-// them.
+// The most work IDs to decode from all members' rosters together. A few bytes
+// of a roster can encode any number of work IDs.
 constexpr std::size_t most_named_units = 200'000;
 
 bool expects_runs(const run_note& x) {
@@ -189,8 +189,8 @@ std::optional<run_note> unit_judge::expectation(unit_report& x,
   }
   auto run = std::find_if(x.runs.begin(), end,
                           [](auto& each) { return expects_runs(each.note); });
-  // The note of a run for a named time lacks the schedule, so use the newest
-  // scheduled run instead.
+  // A run for a time that an operator has named does not note the schedule, so
+  // use the note of the newest scheduled run instead.
   if (x.standing.owed_us != 0)
     if (auto own = std::find_if(
           run, end, [](auto& each) { return each.note.next_us != 0; });
@@ -200,8 +200,9 @@ std::optional<run_note> unit_judge::expectation(unit_report& x,
   const auto* live = lister;
   if (auto pool = lister == nullptr ? pools_.find(result.pool) : pools_.end();
       pool != pools_.end() && !result.pool.empty()) {
-    // Earlier versions record no removals. So a unit that their complete
-    // rosters do not name counts as removed.
+    // Members of earlier versions do not record that a unit was removed. So the
+    // unit counts as removed if their rosters (published lists of work IDs) are
+    // complete and do not name it.
     if (pool->second.second && listed.list == 0)
       return std::nullopt;
     x.is_unlisted = pool->second.second;
@@ -211,7 +212,8 @@ std::optional<run_note> unit_judge::expectation(unit_report& x,
     return run_note{.pool = live->pool};
   if (live == nullptr || (live->rerun.count() == 0 && live->next_us == 0))
     return result;
-  // A due time that is still open may be older than the pool's latest.
+  // The unit may still owe a run for a due time that is older than the pool's
+  // latest one.
   auto open_us = result.next_us == 0 ? 0 : due_time_of(x, result).at_us;
   result = {};
   result.pool = live->pool;

@@ -91,7 +91,7 @@ std::string schedule_conflict(const view& all, const member& who) {
     return printable(x.holder_id) + " has "
            + (x.schedule.empty() ? "none" : printable(x.schedule));
   };
-  // Earlier versions do not name their schedule.
+  // Members of earlier versions do not publish which schedule they use.
   auto is_known = [](const member& x) {
     return x.schedule_id != 0 || x.rerun.count() != 0;
   };

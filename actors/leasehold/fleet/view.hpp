@@ -31,7 +31,7 @@ struct member_problem {
 
 /// One running pool of one process. Its counts are up to one poll old.
 struct member {
-  /// The work ID and the fencing token of its record.
+  /// The work ID and the fencing token of the member's own record in the store.
   std::string id{};
   std::int64_t number = 0;
 
@@ -42,7 +42,7 @@ struct member {
 
   std::uint32_t weight = 1;
 
-  /// 0 = no limit.
+  /// The most units that the member may hold at once; 0 means no limit.
   std::uint32_t max_held = 0;
 
   /// How many units its pool has, how many it holds, and how many more it would
@@ -80,12 +80,13 @@ struct member {
   /// The member takes no new units, and leaves when its runs have ended. In a
   /// FLEET's reply to another process, this shows only as `drained`.
   bool stopping = false;
-  /// As in the pool's options. A FLEET's reply to another process leaves out
-  /// the fields from here to `is_succeeding`.
+  /// These two are copies of the pool's options. A FLEET's reply to another
+  /// process leaves out the fields from here to `is_succeeding`.
   duration late_after{0};
   bool only_triggered = false;
-  /// How many failures in a row seem to be this member's own fault, so that it
-  /// takes work last; else 0.
+  /// The number of failures in a row that seem to be this member's own fault; 0
+  /// if it is not to blame. A member with such failures leaves free units to
+  /// the other members first.
   std::uint32_t own_failures = 0;
   /// No run has failed on this member, or the last failure came within an hour
   /// of a success.
@@ -117,9 +118,10 @@ enum class wish_kind : std::uint8_t {
   /// The pools that holder `subject` was running at `since_us` take only units
   /// that nobody else takes.
   drain,
-  /// A member runs each of `units` now, unless a run has begun since the token
-  /// in its transfer. For a single unit, `subject` is its work ID. A unit may
-  /// also be the marker record of an entity's alarm that is to be tried now.
+  /// A member runs each of `units` now, unless a run has begun with a higher
+  /// token than the unit's `transfer::number`. For a single unit, `subject` is
+  /// its work ID. To retry an entity's alarm now, `units` names the alarm's
+  /// marker (see alarm_record::marker).
   trigger,
 };
 
@@ -208,7 +210,7 @@ std::string schedule_conflict(const view& all, const member& who);
 struct holder_info {
   std::string work_id{};
 
-  /// These three are empty or 0 while nobody holds it.
+  /// These three fields are empty or 0 while nobody holds the lease.
   std::string holder_id{};
   std::string contact{};
   std::int64_t number = 0;

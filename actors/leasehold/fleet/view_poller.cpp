@@ -84,7 +84,8 @@ void view_poller::take(const internal::look_reply& reply, bool is_poll) {
   last_code_ = got.records.code;
   last_detail_ = got.records.detail;
   if (last_code_ != ec::none) {
-    // Lists that time out must not keep the session busy without a break.
+    // Count the next poll from the end of this failed one. Otherwise lists that
+    // time out would keep the store's session busy without a break.
     if (poll_at_ != not_planned && is_poll)
       poll_at_ = got.ended + poll_;
     on_read_({got, is_poll, nullptr});

@@ -16,8 +16,8 @@ class view_poller {
 public:
   struct news {
     const snapshot& got;
-    /// The read was a poll, and not just for `check`. A poll includes the
-    /// members, unless the poller's prefix is that of the wishes.
+    /// The read was a regular poll, and not one that only `check` asked for. A
+    /// poll also reads the members, unless the poller lists only wishes.
     bool is_poll;
     /// The previous wishes, if the wishes have changed; else null.
     const std::vector<wish>* former;

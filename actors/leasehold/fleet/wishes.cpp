@@ -15,7 +15,8 @@ bool has_drained_pool(const view& all, std::string_view holder_id) {
   });
 }
 
-/// Whether it is a drain whose member has restarted since, which ends it.
+/// Whether the wish `x` is a drain that has ended, because the drained holder
+/// has restarted since the wish was made.
 bool is_spent(const view& all, const wish& x) {
   if (x.kind != wish_kind::drain || x.stop)
     return false;
@@ -82,8 +83,8 @@ bool is_invited(const view& all, std::string_view work_id,
   if (found == nullptr || obstacle(all, work_id, holder_id) != nullptr)
     return false;
   auto& x = found->units.find(work_id)->second;
-  // A handover from a drained holder needs no exception from the shares, since
-  // the other members' shares grow by that holder's share.
+  // A holder need not exceed its share to take a unit from a drained holder,
+  // because the drained holder's share is already divided among the others.
   return !x.to.empty()
          || !(has_drained_pool(all, x.from)
               || has_drained_pool(all, holder_id));

@@ -10,7 +10,8 @@
 
 namespace leasehold::fleet {
 
-/// Whether two members share their units.
+/// Whether two members divide the same work between them: they have the same
+/// pool name or, if both are unnamed, the same units.
 bool are_peers(const member& x, const member& y);
 
 bool is_drained(const view& all, const member& who);

@@ -36,8 +36,8 @@ unit_standing without_open_run(const unit_past& past) {
     if (last.due_us == x.tried_us && last.next_us != 0)
       settle_missed(x, last.due_us, last.next_us);
     else
-      // Only a pool knows the next due time, so leave it to the pool to settle
-      // this one.
+      // Settling the cancelled due time needs the next one, which only a pool
+      // knows. So just note it as missed, and let the pool settle it.
       x.covered_us = x.missed_us = x.tried_us;
   }
   if (!x.is_quarantined)

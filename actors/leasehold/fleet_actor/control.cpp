@@ -141,7 +141,8 @@ pause(backend::store& store, const pause_request& request, const waiter& wait) {
       }
     };
     await_ends(request.finish);
-    // The pause may have been resumed or replaced meanwhile.
+    // Turn the pause into one that stops the remaining runs, unless somebody
+    // has withdrawn or replaced it during the wait.
     if (request.stop && !written.stop && !running.empty()
         && steps.is_still_in_force(written)) {
       written.stop = true;

@@ -99,7 +99,7 @@ private:
     };
   }
 
-  // -- on the thread of the function ------------------------------------------
+  // -- called on the thread that runs the blocking function -------------------
 
   /// Has the actor run `step`, and blocks this thread until the actor calls
   /// `proceed`.

@@ -203,8 +203,9 @@ private:
     auto held = is_held(*x, now_us);
     if (x->holder_id != open.from
         && x->details.reason != release_reason::unused) {
-      // A holder other than the named successor may be about to give the lease
-      // back, so it counts only after a second.
+      // A new holder other than the named successor may be about to give the
+      // lease back. So the unit counts as moved to such a holder only once it
+      // has held the lease for a second.
       if (open.to.empty() || open.to == x->holder_id || !held
           || duration{now_us - x->acquired_us} >= 1s)
         conclude(x->previous_exit == exit_mode::expired

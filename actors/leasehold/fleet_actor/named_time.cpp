@@ -12,9 +12,9 @@ namespace {
 
 using internal::due_text;
 
-/// Resolves a date for a unit without a schedule, to the due time for which it
-/// has last run on that day. A job that another job triggers has the due times
-/// of that job.
+/// For a unit without a schedule: returns the due time of its last run for the
+/// day that begins at `time_us`, or else `time_us`. Such a unit has due times
+/// if a scheduled job triggers it, and passes its own due times on.
 std::int64_t time_on_day(std::int64_t time_us,
                          const std::vector<run_record>& runs) {
   constexpr auto day_us = duration{std::chrono::days{1}}.count();
@@ -39,7 +39,8 @@ read_named_time(const std::string& text, const member& who,
     return "this machine cannot read the schedule " + printable(who.schedule)
            + "; install its time zone (the package tzdata)";
   auto got = internal::parse_due(text, &*times);
-  // The run of that day may have had the due time of an earlier schedule.
+  // If the user has named a date, prefer the due time of a run on that day
+  // under an earlier schedule, which the present schedule does not have.
   if (auto* own_us = std::get_if<std::int64_t>(&got);
       own_us != nullptr && is_date)
     for (auto& run : runs)
@@ -110,8 +111,9 @@ veto name_time(const trigger_request& request, const view& all,
       why.code != ec::none)
     return why;
   auto past = past_of(record, all.now_us);
-  // The present holder may yet change what is checked here. So its run counts
-  // as the next run, which ends the trigger.
+  // The unit is held, and its holder may yet change what is checked here. So
+  // lower the trigger's token: the present run then counts as the answer to the
+  // trigger, and no member starts another run on the basis of this check.
   if (is_held(record, all.now_us))
     call.number = record.number - 1;
   call.discards = request.discards && past.unfinished_us != 0;

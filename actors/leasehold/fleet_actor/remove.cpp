@@ -77,10 +77,11 @@ private:
       return pos->second;
     if (record == nullptr || !judge.may_be_run(id))
       return nullptr;
-    // No roster names the unit, but a member may have more units than its
-    // roster. A member with the unit's last list would have recorded a removal,
-    // so it still has the unit. For a unit in trouble, that recording may have
-    // failed.
+    // No roster (a member's published list of work IDs) names the unit, but a
+    // roster may be incomplete. If a member still runs with the list that had
+    // the unit last, assume that it has the unit, or it would have recorded the
+    // removal. Do not assume that for a unit in trouble, where the recording
+    // may have failed.
     auto pos = std::ranges::find_if(all.members, [&found](const member& x) {
       return x.pool == found.pool && x.list == found.list;
     });
@@ -131,8 +132,9 @@ private:
   }
 
   /// Makes the members read the records of the removed units, by a trigger that
-  /// starts no run because its tokens are 0. A member that lists such a unit
-  /// beyond its roster then takes the removal back.
+  /// starts no run because its tokens are 0. A member that still has such a
+  /// unit, although its published roster had no room for the name, then takes
+  /// the removal back.
   void tell_members() {
     hint_.by = by_;
     hint_.reason = "no run starts; members look at a declared removal";

@@ -78,8 +78,9 @@ void session::each_unit(const std::string& prefix,
 }
 
 void session::write(wish& x, duration period, const std::string& warning) {
-  // Write again if the lock has lapsed meanwhile: a pool that has seen it lapse
-  // may still delete the record under that token.
+  // Write again if the lease on the wish's record has lapsed before the write.
+  // A pool that has seen that lease lapse may still delete the record, unless
+  // it gets a new token.
   for (int tries = 0; tries < 3; ++tries) {
     auto tok = lock(x);
     auto locked_us = tok.expires_us() - writer_ttl.count();

@@ -27,7 +27,8 @@ struct borrowed_lease {
   prior found;
 };
 
-/// The steps that the calls of control.hpp share. All throw blocking::failure.
+/// The store operations that the operators' calls in control.hpp have in
+/// common. They report errors by throwing blocking::failure.
 class session {
 public:
   session(backend::store& store, waiter wait)
@@ -70,7 +71,8 @@ public:
 
   void withdraw(const wish& x);
 
-  /// Sleeps between two polls, and longer if they read more `rows`.
+  /// Sleeps between two polls. The more `rows` a poll reads, the longer the
+  /// sleep.
   void rest(std::size_t rows = 0);
 
   /// Whether a wish that was written is still in force, unchanged.

@@ -186,7 +186,9 @@ private:
       // Extend the timeout while runs are going on: the remaining units may be
       // waiting for the room that those runs take up.
       until_us = std::max<std::int64_t>(until_us, seen_us_ + limit_us);
-      // Another caller may have replaced the wish, and then withdrawn it.
+      // Check now and then that the trigger is still in the store, and have it
+      // written again if not. Another caller may have replaced it with its own,
+      // and then withdrawn that.
       if (polls % 20 == 0
           && std::ranges::none_of(to_view(steps_.list(view_query())).wishes,
                                   is_alike))

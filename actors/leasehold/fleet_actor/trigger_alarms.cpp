@@ -5,7 +5,8 @@ namespace leasehold::fleet {
 
 namespace {
 
-// The marker of a failing alarm is in the list `wake` only while the alarm's
+// Each alarm has a marker: a second record that files it by time in a list. The
+// marker of a failing alarm is in the list `wake` only while the alarm's
 // backoff is shorter than this. Later it is in the list `retry`.
 constexpr duration longest_early_pause = std::chrono::seconds{15};
 

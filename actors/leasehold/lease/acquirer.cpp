@@ -130,8 +130,8 @@ void acquirer::attempt(std::uint64_t id) {
   auto& x = acquisitions_.at(id);
   x.in_flight = true;
   arm(id, x);
-  // Send a paused release of this unit first, or the attempt would find the
-  // lease still held by this process.
+  // If a release of this unit waits for a retry, send it first. Otherwise the
+  // attempt would find the lease still held by this process.
   repeater_.hurry_release(x.request.work_id);
   unanswered attempted;
   if (auto node = unanswered_.extract(x.request.work_id))
@@ -354,7 +354,8 @@ bool acquirer::retries_without_rule(std::uint64_t id,
       || pos->second.due_ignored != ec::none)
     return false;
   no_rules_ = got.also == ec::schema_outdated ? got.also : got.code;
-  // Try due rules again in a minute, since the table may be upgraded.
+  // Leave out optional due rules for a minute. Then try them again, since the
+  // store's table may have been upgraded.
   no_rules_until_ = self_->clock().now() + 1min;
   attempt(id);
   return true;
@@ -477,7 +478,7 @@ bool acquirer::is_first(std::uint64_t id, const acquisition& x) {
 acquirer::time_point acquirer::next_poll_time(const acquire_request& request,
                                               duration left) {
   auto now = self_->clock().now();
-  // Free from the first millisecond after the expiry on.
+  // The lease counts as free from one millisecond after its expiry.
   auto expiry
     = now + std::clamp(left, duration::zero(), max_duration) + duration{1ms};
   auto poll = now + request.poll;

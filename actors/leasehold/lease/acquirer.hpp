@@ -82,8 +82,8 @@ private:
     /// The store has granted the lease, but left the large state out of its
     /// reply.
     bool lacks_state = false;
-    /// The ID of the read at the state_fetcher while the grant waits for its
-    /// state; otherwise 0.
+    /// While the grant waits for its state: the ID that the state_fetcher has
+    /// given to the read of that state. Otherwise 0.
     state_fetcher::serial fetch = 0;
     /// The lease was reported free during the attempt, whose result may be
     /// stale.
@@ -123,8 +123,8 @@ private:
 
   void attempt(std::uint64_t id);
 
-  /// Sends an attempt for the acquisition `id`. With `id` 0 no caller waits for
-  /// the attempt, so a grant is given back.
+  /// Sends an attempt for the acquisition `id`. An `id` of 0 means that no
+  /// caller waits for the attempt, so any grant that it gets is given back.
   void submit(std::uint64_t id, const std::string& work_id,
               unanswered attempted, bool resolves_doubt);
 

@@ -16,8 +16,9 @@ using namespace std::chrono_literals;
 // notifications. Waiters further back poll less often.
 constexpr duration next_waiter_poll = 100ms;
 
-/// Has one store request in flight at a time. The queue of waiters only makes
-/// the order fair: the leases of the places alone limit how many holders work.
+/// Implements contender_actor, with one store request in flight at a time. The
+/// waiters for a semaphore queue up in the store, but only to make their order
+/// fair. The number of holders is limited by the leases of the places alone.
 class contender : public contender_actor::base {
 public:
   contender(caf::actor_config& cfg, const lease_actor& lease,

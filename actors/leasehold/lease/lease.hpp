@@ -157,8 +157,8 @@ private:
 
   caf::result<confirmation> checkpoint(checkpoint_request& request);
 
-  /// The record of the last checkpoint that the lease's HOLD shares. Null if
-  /// the lease is unknown, or its HOLD has ended.
+  /// Returns the `last_checkpoint` object that the lease's HOLD keeps for the
+  /// LEASE and the SLOT. Null if the lease is unknown, or its HOLD has ended.
   static last_checkpoint* last_checkpoint_of(const held* entry);
 
   void record_checkpoint(const token& tok, std::uint32_t digest);

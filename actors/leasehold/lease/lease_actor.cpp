@@ -221,7 +221,8 @@ void lease::give_up(const pending_releases::selection& these) {
 
 void lease::prune() {
   auto known = [this] { return held_.size() + acquirer_.unresolved(); };
-  // The threshold doubles, which amortizes the scan.
+  // Scan only when the number of entries has doubled since the last scan, so
+  // that the cost for each entry stays constant.
   if (known() < prune_at_)
     return;
   std::erase_if(held_, [](const auto& x) {
@@ -244,7 +245,8 @@ void lease::send_drop(const held& x) {
 }
 
 void lease::spawn_renewal() {
-  // Its wakes are not grouped, so that down messages leave at once.
+  // RENEWAL does not use `own_thread_with_grouped_wakes`, which would delay the
+  // down messages that it causes when a lease is lost.
   auto make_where = options_.own_threads ? own_thread : nullptr;
   renewal_ = spawn_placed<renewal>(system(), make_where, outbox_.store(),
                                    address(), options_);

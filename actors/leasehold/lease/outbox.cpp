@@ -136,8 +136,9 @@ void outbox::keep_note(backend::operation op) {
   std::pair key{op.number, op.work_id};
   if (unsent_notes_.size() < most)
     unsent_notes_.insert_or_assign(std::move(key), std::move(op));
-  // Retry on a timer, because this holder may have nothing else to send.
-  // Without the note, a loss counts as a crash, and the unit may be given up.
+  // Retry the note on a timer, because this holder may have nothing else to
+  // send. Without the note in the history, a lost lease counts as a crash, and
+  // pools may give the unit up.
   if (note_retry_.size() == 0 && !is_closed_) {
     note_retry_.set(0, self_->clock().now() + std::chrono::seconds{2});
     note_retry_.arm(self_, lease_impl{self_});
@@ -299,7 +300,7 @@ void outbox::close() {
     requests_.fail_all(ec::unknown_outcome, why);
     fail_waiting(ec::cancelled, why);
   } catch (const std::exception&) {
-    // The remaining callers run into their own timeouts.
+    // The callers that got no answer because of the exception will time out.
   }
   for (auto& each : lanes_)
     each.queue.clear();

@@ -18,7 +18,8 @@
 namespace leasehold::internal {
 
 using lease_impl = lease_actor::extend_with<typed_actor<
-  // From the LEASE itself: send the outbox; a deadline has come.
+  // From the LEASE itself: `flush` makes it send the operations in the outbox,
+  // and `wake` says that a deadline has come.
   caf::result<void>(flush), caf::result<void>(wake),
   // From BACKEND: other processes have released leases.
   caf::result<void>(freed),

@@ -85,8 +85,8 @@ private:
   /// How long this release is still worth waiting for.
   duration time_left(const lease_window_ptr& window) const;
 
-  /// Announces the releases for which their own callers have waited for a
-  /// while.
+  /// Calls `announce` for each release that has kept its caller blocked for at
+  /// least `silent_wait`.
   void announce_awaited();
 
   void review();

@@ -66,8 +66,9 @@ bool repeater::may_repeat(const call& x) const {
   if (outbox_.is_closed() || self_->clock().now() >= x.until
       || (x.repeats && x.repeats->is_given_up))
     return false;
-  // A lease that its holder has marked as lost before the end of the window may
-  // still be released until that end.
+  // A release or a forget may be retried until the window's end time, even if
+  // the holder has marked the lease as lost before then. Other calls need a
+  // lease that is still held.
   return ends_lease(x.op) ? x.window->until_end() > 0s : x.window->held();
 }
 
@@ -106,8 +107,9 @@ void repeater::explain_fence(serial id, backend::outcome got,
     on_outcome(id, result, sent);
   };
   auto& op = calls_.at(id).op;
-  // A forget or an unused release leaves no trace in the history, and no work
-  // depends on it. So it counts as done.
+  // The history cannot show whether a forget, or the release of a lease whose
+  // work never started, has taken effect. No work depends on the answer, so the
+  // call counts as successful.
   if (op.kind == backend::op_kind::forget
       || op.reason == release_reason::unused)
     return conclude({});

@@ -83,8 +83,8 @@ private:
 
   void send(serial id);
 
-  /// Extends the window and the time for retries, after an interim renewal of
-  /// the lease whose checkpoint `x` is.
+  /// Called after a renewal of the lease for which the checkpoint `x` is
+  /// waiting. Extends the lease's window, and the time for retries.
   void prolong(call& x, const send_time& sent);
 
   /// Reads the history to learn why a repeated release was fenced. Either the

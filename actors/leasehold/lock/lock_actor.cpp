@@ -172,8 +172,9 @@ private:
 
   void on_grant(grant& won) {
     owned_ = won.tok;
-    // A unit of work may have the same name, and a lock must preserve its
-    // record. An expired record without state is taken to be a lock's.
+    // If a unit of work has the lock's name, the release must keep that unit's
+    // record and not delete it. A record whose lease has expired and that has
+    // no state is assumed to be left from a lock.
     auto& found = won.found;
     auto is_work = found.exit != exit_mode::none
                    && (found.exit != exit_mode::expired || found.state);
@@ -336,11 +337,12 @@ private:
   std::uint64_t times_taken_ = 0;
 
   /// The serial number of the latest release, which is the key of its timeout
-  /// in `deadlines_`. store_requests explains why a timeout of CAF's is not
-  /// used.
+  /// in `deadlines_`. CAF's own request timeouts are not used, because each of
+  /// them wakes the thread of CAF's clock twice.
   std::uint64_t release_ = 0;
   alarms<std::uint64_t> deadlines_;
-  /// Shared with the LEASE, which goes on with a release after its deadline.
+  /// Controls the retries of the release. It is shared with the LEASE, which
+  /// keeps retrying after this actor's timeout for the release has passed.
   repeats_ptr repeats_;
 
   /// The callers that wait for the release.

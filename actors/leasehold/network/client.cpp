@@ -212,9 +212,9 @@ bool client::exchange(deadline end) {
   // The longer the timeout of a call, the longer a node may be silent.
   auto max_silence = std::clamp<duration>(
     nodes_->options.timeout, 3 * heartbeat_interval, longest_silence);
-  // Only the client that listens for notifications has `stop_`. If there is no
-  // other address to try, it waits longer, because notifications are not worth
-  // a new handshake with an overloaded node.
+  // `stop_` is set only in the client that listens for notifications. If there
+  // is no other address to try, that client tolerates a longer silence, because
+  // notifications are not worth a new handshake with an overloaded node.
   if (stop_ >= 0 && has_one_address())
     max_silence = longest_silence;
   auto now = limit_clock::now();

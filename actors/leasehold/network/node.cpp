@@ -206,7 +206,8 @@ private:
       endpoint from;
       auto fd = accept_from(listener_.get(), from);
       if (fd.get() < 0) {
-        // Out of descriptors or memory: wait for the next tick.
+        // If the process is out of descriptors or memory, stop accepting
+        // connections until the next `tick`.
         if (errno != EAGAIN && errno != ECONNABORTED)
           accepting_.change(0);
         return;
@@ -414,7 +415,8 @@ private:
     outgoing what{notice};
     for (auto id : subscribers_)
       with_peer(id, [&](peer& x) {
-        // Notifications are hints, so a slow reader can do without.
+        // Skip a client with a large backlog. Notifications are only hints, so
+        // it works without them.
         if (x.link.unsent_bytes() < mebibyte)
           for (auto sink : x.sinks)
             x.link.session().send(sink, {}, what);

@@ -79,8 +79,9 @@ void node_report::note_outcomes(const std::string& peer, const request& asked,
 void node_report::note_fence(const std::string& peer,
                              const backend::operation& op) {
   constexpr std::size_t most = 1024;
-  // `leasehold break` may send a second fence without a note, to shorten its
-  // wait. Do not report that one again.
+  // `leasehold break` revokes a lease with a fence, and may send a second fence
+  // without a note to shorten its wait. Do not report the same revocation
+  // twice.
   if (broken_.erase(op.work_id) > 0 && op.note.empty())
     return;
   if (broken_.size() == most)

@@ -87,7 +87,8 @@ public:
       for (std::size_t i = 0; i < positions.size(); ++i)
         result[positions[i]]
           = why.ok() ? std::move(reply.outcomes[i]) : result_of(why);
-      // Later operations must not overtake those that may still arrive.
+      // After an outage, fail the remaining operations without sending them.
+      // They must not overtake this request, which may still reach the store.
       if (is_outage(why.code))
         outage = {ec::unavailable, ec::none, why.detail};
     }
@@ -209,9 +210,9 @@ private:
           auto share = connect(first + i,
                                now + (end - now) / static_cast<int>(count - i),
                                i + 1 == count);
-          // Every command of the program starts with a read. Probe first, to
-          // notice a hanging database while there is still time for the next
-          // node.
+          // Before a read on a new connection, send a probe with a shorter
+          // deadline. It reveals a hanging database while there is still time
+          // to try the next node. Every `leasehold` command starts with a read.
           if (!writes && !is_last())
             round_trip(list_request{probe_query()}, share);
         }

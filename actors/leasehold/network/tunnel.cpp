@@ -84,7 +84,8 @@ bool tunnel::flush() {
       x->output.erase(0, static_cast<std::size_t>(done));
   }
   for (auto [x, other] : {std::pair{&outer_, &inner_}, {&inner_, &outer_}}) {
-    // What a side has sent before it closed still reaches the other.
+    // When one side has closed, the tunnel ends, but only after the bytes from
+    // that side have been written to the other.
     if (other->is_closed && (x->output.empty() || !x->watch))
       return false;
     auto reads = !other->is_closed && other->output.size() < max_tunnel_backlog;

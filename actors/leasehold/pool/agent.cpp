@@ -33,8 +33,8 @@ constexpr duration greedy_gather = 250ms;
 constexpr std::uint32_t greedy_first_units = 8;
 
 // For this long, a unit that has failed here lowers `member::room`, the number
-// of further units that this member would take. So other members interrupt no
-// work to hand it to a broken machine.
+// of further units that this member would take. That keeps other members from
+// interrupting their work to hand it to a broken machine.
 constexpr duration failure_memory = 5min;
 
 // A member that keeps failing takes work last. This long after its last
@@ -90,7 +90,7 @@ agent::agent(port& io, dispatcher& permits, settings how)
   self_.knows_repairs = true;
 }
 
-// -- the life of the pool -----------------------------------------------------
+// -- starting and stopping the pool -------------------------------------------
 
 void agent::start() {
   running_ = true;
@@ -117,8 +117,8 @@ void agent::count_remaining() {
   self_.held = static_cast<std::uint32_t>(std::ranges::count_if(
     permits_.units, [](auto& x) { return x.state.has_grant(); }));
   self_.room = 0;
-  // Members of earlier versions ignore `stopping`. A low `max_held` makes them
-  // take over this member's share too.
+  // Members of earlier versions ignore this member's `stopping` flag. So also
+  // publish a low `max_held`, which makes them take over its share.
   self_.max_held = std::max(self_.held, 1u);
 }
 
@@ -199,7 +199,7 @@ void agent::on_freed(const std::vector<std::string>& work_ids) {
     view_poller_.refresh();
 }
 
-// -- its slots ----------------------------------------------------------------
+// -- calls about the pool's slots ---------------------------------------------
 
 void agent::admit(unit& x) {
   if (is_own_first_place(self_, *x.id)) {
@@ -336,7 +336,7 @@ void agent::interrupt(unit& x, veto why) {
     orders::interrupt{x.index, {x.number, why.code, std::move(why.detail)}});
 }
 
-// -- what the store says ------------------------------------------------------
+// -- handling the store's answers ---------------------------------------------
 
 void agent::on_read(const view_poller::news& what) {
   if (!running_)
@@ -345,8 +345,8 @@ void agent::on_read(const view_poller::news& what) {
     on_failure(what.got.records);
     return;
   }
-  // Reads alone may miss an outage, since a store may answer them while writes
-  // fail. So the writes of the member record count too.
+  // Tell the planner also about failed writes of the member record. Reads alone
+  // may miss an outage, since a store may answer them while writes fail.
   planner_.note_outage(membership_.outage_at());
   planner_.note_time(view_poller_.store_now());
   if (what.former != nullptr) {
@@ -599,8 +599,8 @@ void agent::give_surplus() {
         && x.given_in != plan_.epoch
         && pause_of(view_poller_.seen(), *x.id) == nullptr)
       movable.push_back(&x);
-  // The youngest runs have the least to lose, and after a restart they are the
-  // ones that came from the restarted member.
+  // Hand over the youngest runs first. They have the least progress to lose,
+  // and after another member's restart they are the ones that came from it.
   std::ranges::sort(movable, std::greater{}, &unit::number);
   movable.resize(std::min<std::size_t>(movable.size(), plan_.surplus));
   for (auto* x : movable) {
@@ -612,7 +612,7 @@ void agent::give_surplus() {
   }
 }
 
-// -- time ---------------------------------------------------------------------
+// -- following the timetable, handovers and triggers --------------------------
 
 void agent::follow_timetable() {
   if (!how_.wanted.current_timetable

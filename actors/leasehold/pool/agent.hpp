@@ -38,7 +38,7 @@ public:
 
   agent(port& io, dispatcher& permits, settings how);
 
-  // -- the life of the pool ---------------------------------------------------
+  // -- starting and stopping the pool -----------------------------------------
 
   void start();
 
@@ -80,10 +80,11 @@ public:
     removals_.on_removed(work_id);
   }
 
-  // -- its slots --------------------------------------------------------------
+  // -- calls about the pool's slots -------------------------------------------
 
-  /// Queues a unit for a permit, unless a wish or the planner holds it back, or
-  /// its work ID is that of the first place of the pool's semaphore.
+  /// Queues a unit for a permit to try its lease, unless a wish or the planner
+  /// holds it back. A unit is not queued either if it has the same work ID as
+  /// place 1 of the pool's semaphore: see is_own_first_place.
   void admit(unit& x);
 
   /// The due rule to send with an acquire of this unit that begins now.

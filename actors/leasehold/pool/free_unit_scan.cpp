@@ -12,13 +12,15 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// While the pool has room, scans that find no free unit back off, until all
-// members together read one row in this interval. That pause is at most half
-// the takeover delay, but never shorter than `settings::idle`.
+// While the pool has room, the pause between scans doubles whenever a scan
+// finds no free unit. It grows to at most `per_row` times the waiting units
+// times the members, which limits the rate at which all members together read
+// rows. The pause is also at most half the takeover delay, but it is never
+// shorter than `settings::idle`.
 constexpr duration per_row = 50us;
 
-// The members' counts of held units can hide a free unit, so scan at this
-// interval even if all units seem held.
+// The numbers of held units that the members publish may be out of date or
+// wrong. So scan at this interval even if they say that all units are held.
 constexpr duration routine_interval = 60s;
 
 } // namespace

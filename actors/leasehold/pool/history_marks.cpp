@@ -28,8 +28,9 @@ void planner::probe_history() {
     auto code = outcomes[outcomes.front().ok() ? 1 : 0].code;
     auto tok = internal::token_access::make(id, how_.holder_id,
                                             outcomes.back().number, 0);
-    // Between the two acquires, a member of an earlier version may have deleted
-    // or taken the lapsed scratch record. The probe has then shown nothing.
+    // The probe acquires a scratch record twice, first with a lease that lapses
+    // at once. In between, a member of an earlier version may have deleted or
+    // taken that record. The probe then says nothing about the history.
     auto has_past
       = code == ec::none && outcomes.back().previous.exit != exit_mode::none;
     io_.list(
@@ -84,9 +85,10 @@ void planner::execute_with_retries(std::vector<backend::operation> ops,
 void planner::acquire_for_history_marks() {
   if (is_stopping)
     awaiting_history_mark_.clear();
-  // With `missed: skip` and max_held, wait for the pending reads first. If
-  // other units began in time for this due time, a unit has only been waiting
-  // for a permit, and must not be recorded as skipped.
+  // With `missed: skip` and max_held, write no marks until the pending reads
+  // are done. They may show that other units began in time for this due time. A
+  // late unit has then only been waiting for a permit, and must not be recorded
+  // as skipped.
   auto awaits_reads = how_.has_queue && how_.pool.missed == missed_mode::skip
                       && !reads_.empty();
   if (awaiting_history_mark_.empty() || writing_ > 0 || awaits_reads)

@@ -75,9 +75,10 @@ void list_audit::take_own(const backend::row& record, std::int64_t now_us) {
 bool list_audit::is_replaced(const dropped_unit& x) const {
   if (x.holder_id == self_.holder_id || x.list == self_.list)
     return true;
-  // If the unit last ran on this machine, its list counts as replaced if that
-  // list got the unit after the last run under this member's list. That also
-  // covers a rollback to an earlier list.
+  // If the unit last ran on this machine, compare the times. The list that had
+  // the unit counts as replaced if it got the unit after the last run under
+  // this member's list (`known_us_`). That is also true after a rollback, when
+  // this member's list is the older one.
   if (internal::machine_of(x.holder_id)
       == internal::machine_of(self_.holder_id))
     return x.since_us > known_us_;

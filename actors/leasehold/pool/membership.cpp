@@ -44,9 +44,9 @@ void membership::update(const member& self, const snapshot& got, bool tidies) {
   // and join again.
   if (left > ttl_ + clock_tolerance)
     return leave();
-  // Writing the record renews it, even if it has lapsed. A member whose own
-  // record has lapsed deletes no others, since their members need time to renew
-  // them too.
+  // Writing the record renews it, even if it has lapsed. If this member's own
+  // record has lapsed, it does not delete the lapsed records of other members,
+  // because they too may only need time to renew theirs.
   if (self_ != reported_ || left <= ttl_ * 2 / 3)
     report();
   if (tidies && left > duration::zero())

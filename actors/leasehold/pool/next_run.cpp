@@ -15,12 +15,13 @@ namespace {
 // With `missed: skip`, a run may begin this long after its due time, but at
 // most half an interval after it.
 constexpr duration start_tolerance = 1min;
-// When the store's clock goes back, due times that were passed over become due
-// again, but only within this distance. A clock that is far behind for a moment
-// must not reopen old ones.
+// When the store's clock goes back, the due times that it had passed over
+// become due again, but only if the first of them is at most this far after the
+// schedule's next time. A clock that is far behind for a moment must not make
+// old due times due again.
 constexpr duration reopening_reach = 7 * 24h;
-// After the deadline, a run that was stopped is resumed only within this time
-// of its stop.
+// Once the pool's `deadline` for a due time has passed, a run that was stopped
+// is resumed only within this time of its stop.
 constexpr duration resume_tolerance = 5min;
 constexpr std::uint32_t most_counted_skips = 100;
 
@@ -74,7 +75,7 @@ private:
     return true;
   }
 
-  // -- failures ---------------------------------------------------------------
+  // -- applying the failure policy --------------------------------------------
 
   bool apply_policy() {
     if (x_.state != 0 && x_.failures != 0 && facts_.state == 0) {
@@ -224,7 +225,7 @@ private:
     return false;
   }
 
-  // -- time -------------------------------------------------------------------
+  // -- applying `rerun` or the schedule ---------------------------------------
 
   bool follow_rerun() {
     has_ended_round_ = x_.has_given_up && x_.attempts == 0;
@@ -409,8 +410,9 @@ private:
     return false;
   }
 
-  /// Puts a unit on the schedule whose history names no pending due time. Its
-  /// record may still show that an earlier version has run it by this schedule.
+  /// Puts a unit on the schedule if the unit's history names no pending due
+  /// time. The store decides whether the unit is due, because its record may
+  /// show that an earlier version of leasehold has already run it.
   bool begin(const schedule& times) {
     if (facts_.refused_us == due_us_) {
       if (!facts_.has_history)
@@ -460,11 +462,12 @@ private:
                                      : " instead of " + rfc3339(before)));
   }
 
-  /// Moves the pending due time to the next due time of a changed schedule. But
-  /// if a new due time has passed since the unit's last history entry, the unit
-  /// runs for that time, provided that the pool had the unit by then. If it had
-  /// not, the old pending time stays when it is nearer to the passed time than
-  /// to the next.
+  /// Handles a changed schedule by moving the unit's pending due time, normally
+  /// to the new schedule's next due time. There is an exception if a due time
+  /// of the new schedule has passed since the unit's last history entry. If the
+  /// pool had the unit by then, the unit runs for that passed time. Otherwise
+  /// the old pending time stays, provided that it is nearer to the passed time
+  /// than to the next one.
   bool change(const schedule& times) {
     auto has_passed = due_us_ > facts_.past.seen_us;
     auto time_us = has_passed && was_known() ? due_us_

@@ -28,7 +28,8 @@ struct interrupt {
   internal::slot_interrupt what;
 };
 
-/// Gives a unit that has failed for good a new SLOT, for a trigger.
+/// Gives a new SLOT to a unit that has failed for good, because an operator has
+/// triggered it.
 struct revive {
   std::string work_id;
 };

@@ -9,7 +9,9 @@ std::optional<plan_state> next_plan_state(plan_state x, plan_event event) {
     return is_legal ? std::optional{after} : std::nullopt;
   };
   auto is_read = x.stage == reading;
-  // A read or a mark in flight leads to a new decision anyway.
+  // While the unit's record is being read, or a mark (a history entry without a
+  // run) is being written, the stage need not be reset to `unknown`: the
+  // planner decides anew afterwards anyway.
   auto is_busy = is_read || x.stage == marking;
   auto in_doubt = is_busy ? x.stage : unknown;
   switch (event) {

@@ -11,17 +11,18 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// Up to so many records are read one by one, and more in pages.
+// If at most this many records are to be read, each gets a query of its own.
+// More are read in pages.
 constexpr std::size_t few_records = 8;
 // The pause between two polls of the waiting units is this long for each row
 // that was read, up to `longest_watch_pause`. It is never shorter than the
 // pool's `poll`.
 constexpr duration per_watched_row = 2ms;
 constexpr duration longest_watch_pause = 30s;
-// If the store's clock seems to go back by less than this, the cause may be a
-// slow answer.
+// The planner assumes that the store's clock has gone back only if it seems to
+// go back by more than this. A smaller step may just be a slow answer.
 constexpr duration least_clock_step = 10s;
-// See run_rules::report_time, which is the ttl within these limits.
+// The limits for run_rules::report_time, which is otherwise equal to the ttl.
 constexpr duration least_report_time = 5s;
 constexpr duration most_report_time = 30s;
 
@@ -70,7 +71,7 @@ bool planner::needs_entries() const {
          || how_.track.takes_work_last();
 }
 
-// -- what the agent asks ------------------------------------------------------
+// -- calls from the agent -----------------------------------------------------
 
 bool planner::allows(const unit& x) {
   if (!needs_entries() && !entries_.contains(*x.id))
@@ -220,8 +221,9 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
     if (!is_retired)
       facts.details = record->details;
     lacks_history_ = !record->history;
-    // A record keeps its entries from before the history was turned off. So
-    // also check that the last failure here has left an entry.
+    // A record keeps its old entries after the store's history is turned off.
+    // So the store also counts as dropping history if the unit's last failure
+    // on this member has left no entry.
     if (grant != nullptr && !grant->is_new)
       drops_history_
         = record->history
@@ -237,8 +239,9 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
     if (facts.past.last && is_success(facts.past.last->ending))
       known.rests_until = long_ago;
   }
-  // A retired unit is treated as having no history, so that it gets no marks.
-  // Its work learns of the retirement instead.
+  // A retired unit is treated as having no history, so that the planner writes
+  // no entries (marks) for it. The unit's worker learns of the retirement
+  // instead.
   facts.has_history = !lacks_history_ && !drops_history_ && !is_retired;
   if (!facts.has_history)
     facts.past = {};

@@ -140,8 +140,8 @@ void pool::on_exit() {
   scan_.reset();
   agent_.reset();
   io_.reset();
-  // Send slot_stop, and not an exit message. That would end a SLOT before its
-  // worker ends or its acquire is answered, and nobody would release the lease.
+  // Send slot_stop, because an exit message would end a SLOT before its worker
+  // ends or its acquire is answered. Nobody would then release the lease.
   for (auto& x : slots_) {
     if (x.actor)
       post_anon(x.actor, slot_stop{});
@@ -364,8 +364,8 @@ void pool::obey(const fleet::orders::revive& order) {
   agent_->follow_trigger(work_id);
 }
 
-// The message has no sender: if an observer throws in the slot, CAF 1.1 would
-// end the sender too.
+// The recall is sent anonymously. If it had a sender and an observer threw in
+// the SLOT, CAF 1.1 would end that sender, the POOL, too.
 void pool::obey(const fleet::orders::recall& x) {
   post_anon(slots_[x.index].actor, slot_recall{ec::lease_held});
 }

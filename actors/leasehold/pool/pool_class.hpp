@@ -67,7 +67,7 @@ private:
   /// the semaphore.
   static constexpr auto place_alarm = std::numeric_limits<std::uint32_t>::max();
 
-  // -- its runs, permits and places: pool.cpp ---------------------------------
+  // -- the pool's runs, permits and semaphore places: pool.cpp ----------------
 
   caf::result<pool_result> run();
 
@@ -110,7 +110,7 @@ private:
   void proceed();
   void finish_if_all_ended();
 
-  // -- its list of units, and their SLOTs: work_list.cpp ----------------------
+  // -- the pool's list of units, and their SLOTs: work_list.cpp ---------------
 
   caf::result<added_work> add(const add_work& request);
   caf::result<removed_work> remove(const remove_work& request);

@@ -30,7 +30,8 @@ constexpr duration audit_page_pause = 20ms;
 constexpr duration recheck_pause_per_unit = 10ms;
 constexpr std::size_t most_digests = 64;
 
-// Up to so many records are read one by one, and more in pages.
+// If at most this many records are to be read, each gets a query of its own.
+// More are read in pages.
 constexpr std::size_t few_removals = 8;
 
 } // namespace
@@ -148,11 +149,11 @@ void removals::note_losses(const std::vector<other_list>& gone) {
   for (const auto& other : gone)
     std::erase_if(dropped_, [&](auto& entry) {
       auto& x = entry.second;
-      // The unit counts as lost, and no removal is recorded, unless this
-      // member's list has replaced that of the vanished members. For a unit
-      // that the audit has found, only their orderly exit shows such a deploy.
-      // Members that last wrote their records before this one started count as
-      // replaced in any case.
+      // If the vanished members may have listed the unit, it counts as lost,
+      // and no removal is recorded. The exception is that this member's list
+      // has replaced theirs. If the list_audit has found the unit, that also
+      // requires that they left before their records lapsed. Members that last
+      // wrote their records before this one started always count as replaced.
       auto is_replaced
         = (is_former_list(other, x) && (x.list == 0 || other.has_left_in_order))
           || other.updated_us < how_.self.started_us;
@@ -186,7 +187,7 @@ void removals::queue_unclaimed(bool have_lists_changed) {
   }
 }
 
-// -- the audit ----------------------------------------------------------------
+// -- finding units that were removed during a restart (list_audit) ------------
 
 void removals::plan_audit(const view& all) {
   const auto& self = how_.self;
@@ -197,9 +198,10 @@ void removals::plan_audit(const view& all) {
     if (x.pool != self.pool || x.digest != self.digest || x.list == 0
         || x.started_us >= self.started_us)
       continue;
-    // Adopt the list ID of an older member with the same units. After reloads,
-    // that ID differs from the one computed here. That member's audit serves
-    // this one too, unless it is stopping or has this member's holder ID.
+    // Adopt the list ID of an older member with the same units. If that member
+    // has reloaded its list, its ID differs from the one computed here. This
+    // member then needs no audit of its own, unless the older member is
+    // stopping or has the same holder ID.
     list_ = x.list;
     is_needed = is_needed && (x.stopping || x.holder_id == self.holder_id);
   }

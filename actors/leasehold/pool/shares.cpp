@@ -56,7 +56,8 @@ std::uint32_t surplus_of(const member& self, const member_list& members,
   if (self.held <= own.share)
     return 0;
   std::uint32_t room = 0;
-  // Nothing moves merely because of how shares are rounded.
+  // Hand units over only if this member is above its exact share rounded up, or
+  // a receiver is below its exact share rounded down.
   auto is_uneven = self.held > own.most;
   for (std::size_t i = 0; i < members.size(); ++i) {
     auto& x = *members[i];

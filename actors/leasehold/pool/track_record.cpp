@@ -16,7 +16,8 @@ namespace {
 constexpr std::uint32_t least_own_failures = 3;
 constexpr std::size_t least_failed_units = 5;
 constexpr duration success_memory = std::chrono::hours{1};
-// For so long, a member that has left is expected back.
+// A member that has left still counts as a peer for this long, since it may
+// only be restarting.
 constexpr duration longest_restart = std::chrono::minutes{5};
 constexpr duration longest_poll = std::chrono::seconds{10};
 // How long a member's own failures count against it. It is longer than a day,
@@ -116,8 +117,9 @@ void track_record::review(const view& all, const member& self, moment now) {
     = !equal_peers_.empty() || std::ranges::any_of(all.members, [&](auto& x) {
         return x.holder_id != self.holder_id && are_peers(x, self);
       });
-  // If enough units have failed only here, they count too, since the other
-  // members may be too busy to prove in time that those units can succeed.
+  // Units that have failed here and on no healthy member also count against
+  // this member, if there are enough of them. The other members may be too busy
+  // to prove in time that those units can succeed.
   auto failed = is_succeeding() ? 0 : failed_only_here();
   auto count = static_cast<std::uint32_t>(
     streak_.succeeded_elsewhere

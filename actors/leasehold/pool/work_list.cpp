@@ -221,7 +221,8 @@ void pool::start_slot(std::uint32_t index) {
 void pool::on_slot_down(std::uint32_t index) {
   auto& x = slots_[index];
   x.actor = nullptr;
-  // A new slot must not inherit its pause or its place in the queue.
+  // A new SLOT for this unit must not inherit the old SLOT's pause, or its
+  // place in the queue for permits.
   alarms_.clear(index);
   auto& unit = permits_.units[index];
   unit.has_slot = false;
@@ -243,8 +244,9 @@ void pool::on_slot_down(std::uint32_t index) {
   } else if (!stopping_
              && (has_crashed
                  || (returns && unit.state.phase == unit_phase::stopped))) {
-    // The unit was added again and has not retired or died since; or its slot
-    // crashed, for example in an observer, and the unit must not be orphaned.
+    // Start a new SLOT in two cases. Either the unit was added again during its
+    // removal, and has not retired or failed for good since. Or its SLOT has
+    // crashed, for example in an observer.
     start_slot(index);
     return;
   } else {
