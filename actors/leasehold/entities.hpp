@@ -67,8 +67,8 @@ struct entity_options {
   /// The relative size of this process's share of the shards, up to 1000.
   std::uint32_t weight = 1;
 
-  /// Gets the events of shards, as it would of a pool's units, and those of
-  /// entities that fail. Null means log_events().
+  /// Gets the events of shards, which are reported like the units of a pool,
+  /// and the events of entities that fail. Null means log_events().
   pool_observer_ptr observer{};
 
   /// Null means the system's random source.
@@ -89,9 +89,9 @@ struct entity_options {
 spawned<region_actor> spawn_entities(caf::actor_system& sys,
                                      entity_options options);
 
-/// The rest of a `main`: waits until one of `regions` ends, or for TERM, INT or
-/// QUIT, and stops them all. After a second signal, the stop does not wait for
-/// open requests.
+/// Serves as the rest of `main`: waits until one of `regions` ends or the
+/// signal TERM, INT or QUIT arrives, and then stops all regions. After a second
+/// signal, the stop does not wait for open requests.
 ///
 /// Returns 0 after a single signal or a stop. Otherwise it returns 1, and
 /// writes any error to standard error.
@@ -227,8 +227,8 @@ entity_time set_entity_alarm(const assignment& job,
   return set_entity_alarm(job, detail::saturated(delay));
 }
 
-/// In an entity: when its alarm comes, if it has one. While the alarm is being
-/// handled, that is its own time.
+/// In an entity: returns the time of its alarm, if it has one. While an alarm
+/// is being handled, it returns the time of that alarm.
 /// @throws std::invalid_argument if `job` is not that of an entity, or if its
 ///         type lacks entity_options::reads_alarms.
 std::optional<entity_time> next_entity_alarm(const assignment& job);

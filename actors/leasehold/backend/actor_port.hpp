@@ -65,7 +65,8 @@ public:
   void list(backend::list_query query, on_listing then) override {
     auto id = ++last_id_;
     lists_.emplace(id, std::move(then));
-    // A fallback: the store normally reports its own timeout first.
+    // This timer is a fallback: the store normally reports its own timeout
+    // first.
     set_alarm(id, now() + limit_ + std::chrono::seconds{1});
     post(self_, list_request{std::move(query),
                              internal::limit_for(self_, store(), limit_)})

@@ -85,9 +85,9 @@ private:
   bool expects_flush_ = false;
   batch_wait wait_;
   alarms<int> alarm_;
-  /// The request IDs of late grants whose release was not confirmed. That
-  /// release may still take effect, so a repeated acquire must not get the same
-  /// grant back.
+  /// The request IDs of acquires that were granted after their deadline, and
+  /// whose release was then not confirmed. That release may still take effect,
+  /// so a repeat of such an acquire must not get the same grant back.
   std::set<std::int64_t> spent_requests_;
 };
 

@@ -38,8 +38,8 @@ public:
     std::size_t total = 0;
   };
 
-  /// No failure takes the limit below `floor`, so that a few locked records do
-  /// not hold up the others.
+  /// No failure takes the limit below `floor`. Otherwise, calls that time out
+  /// on a few locked records would hold up the calls for all other records.
   explicit flow_limit(duration store_timeout, std::size_t floor = 16)
     : target_(std::min<duration>(store_timeout / 8, std::chrono::seconds{1})),
       floor_(floor) {

@@ -59,8 +59,8 @@ protected:
             meets(last.get(), terms))
           return look_reply{last};
         auto promise = make_response_promise<look_reply>();
-        // The read begins with a message to itself, so that the requests which
-        // are already in the mailbox share its snapshot.
+        // This actor starts the read by sending itself a `flush`, so that the
+        // requests which are already in its mailbox share the same snapshot.
         if (!open_ && for_next_.empty())
           post(this, internal::flush{}).send(snapshot_reader_impl{this});
         (meets(open_.get(), terms) ? for_open_ : for_next_)
@@ -132,7 +132,8 @@ private:
     alarm_.clear();
     if (x->has_members)
       last_whole_ = x;
-    // A store that refuses to list the members may still list the wishes.
+    // A store that refuses to list the members may still list the wishes. So
+    // such a refusal goes only to the callers that need the members.
     auto code = x->records.code;
     auto suits_all = !x->has_members || code == ec::none || is_outage(code);
     if (suits_all)

@@ -13,16 +13,17 @@ class host;
 /// `whom` alive.
 void await_at_exit(const std::shared_ptr<host>& whom);
 
-/// Waits for pending releases if this thread is inside `exit`. A release that
-/// the destructor of a static object begins comes after the usual wait.
+/// Waits for pending releases if this thread is inside `exit`. The destructor
+/// of a static object may begin a release after the exit handler has already
+/// waited.
 void await_if_exiting();
 
 /// Whether `whom` has releases that this thread should and can wait for.
 bool is_worth_awaiting(host& whom);
 
 /// While this object exists, an `exit` on its thread does not wait for
-/// releases. A callback that ends the process after a loss must end the work at
-/// once.
+/// releases. So a callback that calls `exit` after a lease is lost ends the
+/// process, and with it the work, at once.
 class prompt_exit {
 public:
   prompt_exit();

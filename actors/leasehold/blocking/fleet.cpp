@@ -47,7 +47,8 @@ result<void> client::watch_holder(
   const std::function<void(const fleet::holder_info&)>& changed,
   std::stop_token stop) {
   auto owner = impl_;
-  // Read once first to report mistakes, which the watch would retry for ever.
+  // Look the holder up once first, so that an error other than an outage
+  // reaches the caller. The watch would retry after such an error for ever.
   if (auto got = find_holder(work_id); !got.ok() && !is_outage(got.why().code))
     return got.why();
   caf_scope scope;

@@ -230,8 +230,8 @@ bool held_lease::wait_for(duration pause) const {
   if (!impl_)
     return false;
   auto over = [this] { return stop_requested(); };
-  // Nobody signals the end of the window: it is a point in time, and it moves
-  // with each renewal.
+  // No notification comes when the lease's window closes, and each renewal
+  // moves that time. So wait at most until the window's end, and check again.
   while (pause > duration::zero() && !over()) {
     auto part = std::min(pause, window_left());
     impl_->hold->wait(impl_->stop, part, over);
@@ -317,8 +317,8 @@ result<held_lease> client::acquire(std::string_view work_id,
   // No timeout: a LEASE answers each call, even when the LEASE ends, and a call
   // that waits for a lease may wait for days.
   auto answer = owner->begin_call<grant>(std::move(request));
-  // Register the callback after the request, or a stop might find nothing to
-  // cancel.
+  // Register the callback only after the acquire is sent. Otherwise a stop
+  // could send its `cancel_acquire` before there is an acquire to cancel.
   std::stop_callback on_stop{
     options.stop, [&] {
       caf_scope callback_scope;

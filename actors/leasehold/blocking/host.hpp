@@ -168,7 +168,8 @@ public:
     return answer;
   }
 
-  /// After `end`, any error means that the client is gone.
+  /// Converts `err` to a failure. Once the host is closed, every error is
+  /// reported as "the client is gone".
   failure translate(const caf::error& err) const {
     return closed() ? client_is_gone() : to_failure(err);
   }

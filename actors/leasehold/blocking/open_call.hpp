@@ -50,7 +50,8 @@ public:
 
   virtual std::optional<answer> wait_for(duration limit) = 0;
 
-  /// Stops the retries. The call is answered when the attempt in flight is.
+  /// Stops the retries. The call then ends as soon as the attempt in flight is
+  /// answered.
   virtual void give_up() = 0;
 
   answer wait();

@@ -85,8 +85,8 @@ open_run::open_run(client& leases, std::string_view work_id,
   if (options.stop.stop_requested())
     x.finishing.request_stop();
   x.on_stop.emplace(options.stop, [&x] {
-    // Set the stop here and not only through the RUNNER, so that the work sees
-    // it by the time that the caller's stop request returns.
+    // Ask the work to stop directly, and not only through the RUNNER, so that
+    // the work sees the stop by the time the caller's `request_stop` returns.
     if (x.has_begun)
       x.signals->control->request_stop(release_reason::stop);
     run_stopper{x.runner}();
@@ -239,9 +239,9 @@ public:
 
   std::optional<answer> wait_for(duration limit) override {
     auto got = x_.handoff->wait_for_answer(limit);
-    // Wait for the HOLD's end even beyond `limit`. Before that, the LEASE may
-    // not know of the release, and a close of the client would overtake it.
-    // This wait does not depend on the store.
+    // Wait until the HOLD has ended, even beyond `limit`. Until then the LEASE
+    // may not know of the release, so closing the client could overtake the
+    // release. This wait does not depend on the store.
     while (!got && !run_.ended().stop_requested())
       got = x_.handoff->wait_for_answer(std::chrono::milliseconds{1});
     if (got) {
@@ -274,8 +274,8 @@ private:
       return run_.check().why();
     auto is_lost = got.lost != ec::none;
     auto why = is_lost ? loss_of(got) : to_result(got).why();
-    // For failed work, the report has the work's code and not that of the
-    // release, whose outcome is therefore unknown.
+    // If the work has failed, the report carries the work's error code in place
+    // of the release's. So the outcome of the release is unknown.
     if (why.code == ec::work_failed || why.code == ec::cancelled)
       why.code = ec::unknown_outcome;
     why.detail

@@ -33,13 +33,14 @@ public:
   /// next three must follow the rules of acquire_options::on_lost.
   std::stop_token decided() const noexcept;
 
-  /// Triggered by a stop, and whenever `ended` is.
+  /// Triggered when the work is asked to stop, or when `ended` is triggered.
   std::stop_token stopping() const noexcept;
 
-  /// Triggered by a loss, also after a stop; and by `finish`.
+  /// Triggered when the lease is lost, even if the work was asked to stop
+  /// before. `finish` triggers it too.
   std::stop_token ended() const noexcept;
 
-  /// Triggered at the time limit, and whenever `ended` is.
+  /// Triggered at the run's time limit, or when `ended` is triggered.
   std::stop_token overdue() const noexcept;
 
   /// Whether the run has reached its time limit. It then ends with work_failed.

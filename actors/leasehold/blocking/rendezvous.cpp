@@ -76,8 +76,8 @@ leasehold::work_context* rendezvous::wait_for_job(const std::stop_token& stop) {
 
 run_report rendezvous::refusal() {
   std::lock_guard guard{mtx_};
-  // If the job was offered and declined, its release may look like a success.
-  // Report the stop instead.
+  // If the waiting thread has declined the job, the lease was released unused,
+  // and the report of that may look like a success. Return `cancelled` then.
   if (answer_ && (answer_->code != ec::none || !was_offered_))
     return *answer_;
   return leasehold::internal::failed_run(ec::cancelled,

@@ -75,7 +75,8 @@ struct run_stopper {
   }
 };
 
-/// The result that preserves the previous exit mode of an unused lease.
+/// The result for a lease that is released before its work began. It keeps the
+/// exit mode `finished` or `retired` if the previous run has left one.
 work_result unused_result(const prior& found);
 
 /// The loss of the lease in `got` as a failure. The work may have reported

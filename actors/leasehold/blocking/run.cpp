@@ -56,8 +56,9 @@ run_report run_here(host& owner, std::string_view work_id,
     return handoff->refusal();
   caf_scope scope;
   auto runner = handoff->start(owner, work_id, options);
-  // The kill also ends a run that is still going on. After a normal exit
-  // message the RUNNER would wait for releases, which is left to the client.
+  // Kill the RUNNER on return, which also ends a run that is still going on.
+  // After a normal exit message the RUNNER would wait for its releases, but
+  // waiting for those is the client's job.
   scope_exit end_runner{
     [runner] { caf::anon_send_exit(runner, caf::exit_reason::kill); }};
   auto* job = handoff->wait_for_job(stop);
@@ -202,8 +203,8 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
   caf::scoped_actor self{owner->system()};
   // No timeout, because a pool may run for days.
   auto answer = post(self, leasehold::run_pool{}).request(pool, caf::infinite);
-  // Register the callback after the request, or a stop might find nothing to
-  // stop.
+  // Register the callback only after the request is sent. Otherwise a stop
+  // could reach the pool before the pool runs.
   std::stop_callback on_stop{options.stop, [&] {
                                caf_scope callback_scope;
                                post_anon(pool, stop_pool{});

@@ -111,9 +111,9 @@ public:
   /// request IDs never get this high.
   static constexpr std::uint64_t tracked = std::uint64_t{1} << 59;
 
-  /// The ID of the last tracked request that the gate has let pass. CAF's error
-  /// for a request does not say whether the receiver ended before it handled
-  /// the request, or had delegated it.
+  /// The ID of the last tracked request that the gate has let pass. It tells
+  /// whether a worker that has ended had begun a request. CAF's error for the
+  /// request is the same whether the worker never saw it or had delegated it.
   std::uint64_t last_tracked() const noexcept {
     return last_tracked_.load(std::memory_order_acquire);
   }

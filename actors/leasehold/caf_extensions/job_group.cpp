@@ -13,7 +13,8 @@ namespace leasehold::internal {
 
 namespace {
 
-/// Does with `job` what a scheduler that has stopped does with its queue.
+/// Cleans `job` up without running it, as a stopped scheduler does with the
+/// jobs in its queue.
 void discard_job(caf::resumable* job) {
 #if LEASEHOLD_CAF_017
   caf::scheduler::abstract_coordinator::cleanup_and_release(job);
@@ -35,8 +36,9 @@ public:
   job_group(const job_group&) = delete;
   job_group& operator=(const job_group&) = delete;
 
-  // Jobs are left over only if the scheduler has stopped. It may hold its lock
-  // now, so an actor that ends here must not wake its monitors.
+  // Jobs are left over only if the scheduler has stopped. The scheduler may
+  // still hold its lock, so `discard_job` ends their actors without scheduling
+  // the actors that monitor them.
   ~job_group() override {
     for (auto i = next_.load(); i < jobs_.size(); ++i)
       discard_job(jobs_[i]);

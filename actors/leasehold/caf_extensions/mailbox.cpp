@@ -33,8 +33,9 @@ void send_marker(const caf::strong_actor_ptr& whom,
   constexpr auto no_request = gate::tracked - 1;
   std::shared_ptr<void> on_drop{nullptr,
                                 [fn = std::move(then)](void*) { fn(); }};
-  // Only the marker refers to its sender. So dropping the marker destroys the
-  // sender, and with it `on_drop`, which calls `then`.
+  // The marker is a dummy response whose sender is a new inbox. Nothing else
+  // refers to that inbox. So when `whom` drops the marker, the inbox is
+  // destroyed, and with it `on_drop`, which calls `then`.
   internal::deliver(
     whom,
     {internal::inbox::make(*whom->home_system,
@@ -69,8 +70,8 @@ public:
     if (auto* wrapped = dynamic_cast<gated_mailbox*>(current))
       return *wrapped;
     auto* result = new gated_mailbox{self, current};
-    // A concurrent sender may still use the old mailbox, which the new one
-    // reads.
+    // A concurrent sender may still enqueue into the old mailbox. That is safe,
+    // because the wrapper takes its messages from the old mailbox.
     std::atomic_ref{current}.store(result, std::memory_order_release);
     return *result;
   }

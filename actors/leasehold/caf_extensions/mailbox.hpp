@@ -52,8 +52,8 @@ inline bool is_plain_message_from(caf::actor_id sender,
 bool is_mail_for(caf::actor_id receiver, const caf::mailbox_element& x);
 
 /// Calls `then` when `whom` has handled all that is in its mailbox now, or has
-/// ended. The marker for this is a response to a request that was never made,
-/// which an actor drops without calling a handler.
+/// ended. To find out, it sends `whom` a marker: a response to a request that
+/// was never made, which an actor drops without calling a handler.
 /// @pre !is_blocking(whom), since a blocking actor would keep the marker.
 void send_marker(const caf::strong_actor_ptr& whom, std::function<void()> then);
 

@@ -13,7 +13,8 @@ namespace {
 
 thread_local bool is_thread_lent = false;
 
-/// Hands the actors that a job wakes to the scheduler.
+/// Returns an execution context that hands every actor which a job wakes to
+/// CAF's scheduler.
 executor* scheduler_of(caf::actor_system& sys) {
 #if LEASEHOLD_CAF_017
   return sys.dummy_execution_unit();
@@ -115,7 +116,8 @@ public:
 
 private:
   caf::actor_system& sys_;
-  /// Outlives the thread, because the actor still refers to its context.
+  /// Keeps the collector alive after the thread has ended, because the actor
+  /// still points to it as its execution context.
   std::shared_ptr<wake_collector> wakes_;
   std::shared_ptr<job_slot> slot_ = std::make_shared<job_slot>();
 };

@@ -53,8 +53,9 @@ caf::strong_actor_ptr make_stand_in(caf::actor_system& sys, caf::error refusal,
   });
 }
 
-/// Identifies a request of a relay. `subject` says whom it is about, and
-/// `count` tells the requests about one subject apart.
+/// Identifies a request that a `relay` has sent. The caller chooses both parts:
+/// `subject` names what the request is about, such as an entity, and `count`
+/// tells the requests about one subject apart.
 struct relay_key {
   std::uint64_t subject = 0;
   std::uint16_t count = 0;

@@ -15,7 +15,8 @@
 
 namespace leasehold::internal {
 
-/// The context of an actor whose wakes of other actors are grouped.
+/// An execution context for one actor. It collects the other actors which that
+/// actor wakes, and schedules them together.
 ///
 /// CAF counts a collected actor as scheduled, so no other sender can wake it,
 /// not even with a down message. A timer therefore schedules the collected
@@ -40,8 +41,9 @@ public:
   }
 
   void receive(caf::resumable* what) override {
-    // An actor keeps its context, which another thread may use to deliver one
-    // of the actor's promises. And a lone wake is not worth a timer.
+    // Schedule `what` at once in two cases. The call may come from another
+    // thread, which uses this context to deliver one of the actor's promises.
+    // Or it is the first wake of this run, which is not worth starting a timer.
     if (running != this
         || (std::exchange(is_first_wake_, false) && !has_timer_))
       return schedule_job(sys_, what);
@@ -57,7 +59,8 @@ public:
   }
 
 private:
-  /// Limits how many messages, and how many other wakes, a wake can wait for.
+  /// The woken actors are scheduled at the latest when this many are collected,
+  /// or when the actor that woke them has handled this many messages.
   static constexpr std::size_t most = 64;
   static constexpr auto longest_delay = std::chrono::milliseconds{10};
 

@@ -209,7 +209,8 @@ private:
     auto addr = whom.address();
     auto& slot = cbs_[addr];
     slot.dispose();
-    // A leftover entry would keep the actor's memory allocated.
+    // The callback erases its own entry, whose address would otherwise keep the
+    // memory of the ended actor allocated.
     auto once = [this, addr, fn = std::move(fn)](const caf::error& reason) {
       cbs_.erase(addr);
       fn(reason);

@@ -122,8 +122,8 @@ entity_effect activation::advance(host_time now) {
 
 host_time activation::next_advance(host_time now) const {
   auto result = queue_.first_deadline();
-  // Times in the past need no timer: if they have not moved the entity on, it
-  // is waiting for a message.
+  // `due_` and `quiet_at_` need no timer once they have passed. If the entity
+  // has not advanced in spite of that, it is waiting for a message.
   for (auto when : {due_, quiet_at_})
     if (when > now)
       result = std::min(result, when);
@@ -245,8 +245,8 @@ void activation::acquire() {
   what.ticket = shared_.first_ticket + serial;
   what.repeats = acquire_repeats::in_doubt;
   due_ = host_time::max();
-  // ENTITY_ROUTERs of earlier versions do not validate IDs, and an invalid ID
-  // must stay out of the roster.
+  // ENTITY_ROUTERs of earlier versions do not validate IDs. An invalid ID must
+  // stay out of the roster, the stored list of the HOST's active entities.
   if (identifier_problem(what.work_id).empty())
     rostered_ = shared_.roster.add(id);
   shared_.requests.ask<grant>(host.options.lease, next_key(), std::move(what),

@@ -132,7 +132,8 @@ private:
     bool has_failed = false;
     /// The entity's record is deleted instead of released.
     bool forgets = false;
-    /// As in the run_report of the release.
+    /// The exit mode that the release has recorded, and the release's error
+    /// code.
     exit_mode recorded = exit_mode::none;
     ec release_code = ec::deadline_exceeded;
   };
@@ -268,7 +269,7 @@ private:
   std::unique_ptr<assignment> job_;
   token tok_;
   lease_window_ptr window_;
-  /// For lease_window::held_cheaply.
+  /// The cache that lease_window::held_cheaply keeps between its calls.
   mutable std::int64_t safe_tick_ = 0;
   std::shared_ptr<work_control> control_;
   exit_mode found_exit_ = exit_mode::none;

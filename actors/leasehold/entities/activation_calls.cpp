@@ -23,11 +23,11 @@ constexpr duration alarm_quiet = 1s;
 
 } // namespace
 
-// -- its queue ----------------------------------------------------------------
+// -- the entity's queue of requests -------------------------------------------
 
 duration activation::patience() const {
-  // Within this time, a worker that hangs is replaced and the lease of a dead
-  // holder lapses.
+  // This is long enough for a worker that hangs to be replaced, and for the
+  // lease of a dead holder to lapse.
   return std::min(3 * shared_.host.options.timeout + shared_.store.how.ttl,
                   max_duration);
 }
@@ -198,7 +198,7 @@ void activation::finish_call(answered_call call) {
     alarm_->when_stored(std::move(send));
 }
 
-// -- its alarm ----------------------------------------------------------------
+// -- the entity's alarm -------------------------------------------------------
 
 void activation::on_alarm_asked() {
   if (state_.has_worker() && control_->link->has_asked_alarm)

@@ -48,8 +48,8 @@ void activation::forget_worker() {
   if (worker_)
     shared_.workers.erase(std::exchange(worker_, nullptr).id());
   gate_ = nullptr;
-  // Change the key, so that a late answer of the worker is not taken for an
-  // answer of the LEASE.
+  // Change the relay_key that answers must match, so that a late answer of the
+  // worker is not taken for an answer of the LEASE.
   next_key();
 }
 
@@ -106,8 +106,9 @@ void activation::conclude(const entity_state& before) {
       finish_call({queue_.pop(), {}, fail(ec::work_failed, why)});
     refuse_waiting(why, code);
   }
-  // After work_threw, the lease would be left to lapse. But the worker is gone,
-  // so release the lease and spare the next request that wait.
+  // With work_threw, the lease would be left to lapse, and the next request
+  // would have to wait for that. The worker is gone, so report work_failed,
+  // with which the lease is released.
   if (x.result.code == ec::work_threw)
     x.result.code = ec::work_failed;
   inspect();
@@ -120,7 +121,7 @@ void activation::end_session() {
   shared_.shards.end_session(home, end_->reported, end_->exit_reason);
 }
 
-// -- the record ---------------------------------------------------------------
+// -- the release or deletion of the entity's record ---------------------------
 
 void activation::return_grant() {
   job_.reset();
@@ -136,8 +137,8 @@ void activation::inspect() {
   auto& host = shared_.host;
   auto& x = *end_;
   auto& link = *control_->link;
-  // Wait for these reads as long as for a release, which an outage would delay
-  // just as much.
+  // The reads below may take as long as a release may, since an outage would
+  // delay both alike.
   due_ = host.now() + longest_release_wait;
   if (host.is_hurried || !window_->held())
     return;
@@ -285,8 +286,8 @@ void activation::rest() {
       tok_.work_id(), code_of(keeper->failure()),
       "its alarm could not be read or stored: "
         + describe_error(keeper->failure()));
-    // Drop the queued alarm markers. The marker_scan hands them over again
-    // after a pause.
+    // Drop the due alarms from the entity's queue. The marker_scan, which finds
+    // due alarms, delivers them again after a pause.
     queue_.remove_if(false, [](auto& each) { return each.marker != nullptr; });
   }
   due_ = {};

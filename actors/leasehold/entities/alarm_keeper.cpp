@@ -75,8 +75,8 @@ void alarm_keeper::check(const due_marker_ptr& marker) {
   plan_.drop_slack();
   if (!is_loaded_ && !is_busy_ && marker->is_of_backlog && how_.follows_success)
     peek(marker->tok);
-  // Confirm any new time first, since the worker may have moved the alarm
-  // between requests.
+  // Confirm any new alarm time before the check, since the worker may have
+  // moved the alarm while it was handling no request.
   confirm();
 }
 
@@ -146,8 +146,9 @@ void alarm_keeper::cancel() {
 
 void alarm_keeper::let_go() {
   take_new_time();
-  // If `has_begun` is still set, the alarm's marker was handed back before the
-  // handler was called. Clear the flag, or the next run would count a crash.
+  // If `has_begun` is still set, the due alarm was taken out of the entity's
+  // queue before its handler was called. Clear the flag, or the next run would
+  // count a crash of the handler.
   if (plan_.exact().has_begun) {
     plan_.set_begun(false);
     checked_.reset();
@@ -168,8 +169,9 @@ void alarm_keeper::call(backend::operation op, F then) {
                                 then](const backend::outcome& got) {
     auto is_last
       = kind == backend::op_kind::forget || kind == backend::op_kind::release;
-    // Drop the token after a deletion or release even if that has failed. It
-    // may still reach the store, so the token must not write anything more.
+    // Drop the token after a deletion or release, even after a failed one. A
+    // failed call may still reach the store, so nothing more may be written
+    // with this token.
     if (is_last || (!got.ok() && !is_outage(got.code)))
       self->tok_ = {};
     if (got.ok())
@@ -270,8 +272,8 @@ void alarm_keeper::on_read(const backend::outcome& got) {
         && !plan_.has_new_time() && !plan_.exact().times.empty())
       count_failure(now_us,
                     "its process or its lease ended during the handler");
-    // Replace a marker that is long overdue, since somebody may have deleted
-    // it.
+    // Replace the alarm's marker (the record by which a scan finds the alarm)
+    // if it is long overdue, since somebody may have deleted that record.
     if (checked_.expired()
         && fleet::marker_in(marker_.work_id()).at_us
              < now_us - fleet::alarm_lateness.count())
@@ -367,8 +369,9 @@ void alarm_keeper::on_answer(const backend::outcome& got) {
   auto is_contended = is_released(got.code) || got.code == ec::lease_held;
   if (!is_contended && !is_outage(got.code))
     return give_up(to_error(got));
-  // Report contention as `unavailable`. The worker would take the original
-  // codes to be about its own lease.
+  // If the keeper gives up because it cannot get or keep the alarm's record, it
+  // reports `unavailable`. The worker would take a code such as `lease_held` to
+  // be about the entity's own lease.
   if (!how_.window->held()
       || now - failing_since_ > store_.how.ttl + 2 * alarm_record_ttl)
     return give_up(

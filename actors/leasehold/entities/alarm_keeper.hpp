@@ -102,7 +102,7 @@ public:
     return checked_us_;
   }
 
-  // -- the end of a request, with its marker if it was the alarm --------------
+  // -- the end of a request; `marker` is set if the request was the alarm -----
 
   void confirm(due_marker_ptr marker = nullptr);
 
@@ -116,7 +116,7 @@ public:
 
   void when_stored(on_stored then);
 
-  // -- the record -------------------------------------------------------------
+  // -- holding and releasing the alarm's record -------------------------------
 
   /// Acquires the alarm's record now, so that it can still be changed after
   /// `seal`.
@@ -139,9 +139,9 @@ private:
   bool call_store();
 
   /// Reads the alarm's record without an acquire, using the token that is a
-  /// part of the marker's name. Most alarms of a backlog are then only read and
-  /// deleted. Nothing notes that their handler was called, so only a second
-  /// crash counts as an attempt.
+  /// part of the marker's name. Most alarms of a backlog then cost only a read
+  /// and a deletion. But the record does not note that the handler is called,
+  /// so the first crash of the handler is not counted as an attempt.
   void peek(const token& marker);
 
   void acquire();

@@ -19,8 +19,9 @@ constexpr retry_policy alarm_retries{1s, 10min, 0.2};
 // list `retry`.
 constexpr std::uint32_t failures_until_retry_list = 4;
 
-// Each failed request leaves one more time in the alarm's record. Beyond this
-// number, times are dropped, and the latest time stands in for them.
+// Each failed request may leave one more time in the alarm's record. Beyond
+// this many times, the second latest is dropped. The latest time stands in for
+// it, so the alarm may come late but is not lost.
 constexpr std::size_t max_alarm_times = 16;
 
 constexpr std::size_t max_alarm_error_bytes = 400;

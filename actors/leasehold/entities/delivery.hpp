@@ -12,7 +12,9 @@
 
 namespace leasehold::internal {
 
-/// Why one more request would exceed entity_options::max_pending, or nothing.
+/// Explains why one more request would exceed entity_options::max_pending, or
+/// returns an empty string if it would not. `of_shard` and `of_entity` count
+/// the unanswered requests.
 inline std::string overload(std::size_t of_shard, std::size_t of_entity,
                             std::size_t max_pending) {
   auto is_shard_full = of_shard >= max_pending;

@@ -115,8 +115,8 @@ caf::actor entity_router::make_handle(caf::actor_system& sys,
     [self, timeout, to = caf::actor_cast<entity_router_impl>(std::move(owner)),
      id = std::move(id),
      kept = std::move(kept)](inbox& handle, envelope& what, executor* from) {
-      // Ignore responses and exit messages: a handle outlives its entity, and
-      // does not end with any other actor.
+      // Ignore responses and exit messages. The handle must stay usable after
+      // its entity, or any other actor, has ended.
       if (what.id.is_response() || what.content.match_elements<caf::exit_msg>())
         return;
       auto x = std::make_unique<call>(handle.handle(), id, std::move(what));

@@ -20,8 +20,8 @@
 namespace leasehold::internal {
 
 using entity_router_impl = typed_actor<
-  // `stop_entities` comes when its REGION ends, and `slot_stop` when its LEASE
-  // ends after that.
+  // `stop_entities` comes when the router's REGION ends. `slot_stop` comes when
+  // the LEASE ends after the REGION.
   caf::result<void>(stop_entities), caf::result<void>(slot_stop),
   // From HOSTs.
   caf::result<void>(host_found), caf::result<void>(entity_replies),
@@ -213,7 +213,7 @@ private:
   std::vector<std::pair<std::uint32_t, std::string>> unblocked_;
   fleet::moment probe_at_ = fleet::long_ago;
   flush_timer<entity_router_impl> flushes_;
-  /// Only the requests in flight are still awaited.
+  /// The router takes no more requests, and waits only for those in flight.
   bool is_closing_ = false;
   bool has_region_ = true;
 };

@@ -139,7 +139,7 @@ struct entity_rules {
     return effect::kill_worker;
   }
 
-  // -- steps ------------------------------------------------------------------
+  // -- helpers that choose an effect or change the phase ----------------------
 
   static effect for_alarm(queue_head head) {
     if (head == queue_head::unchecked_alarm)

@@ -22,7 +22,7 @@ enum class entity_phase : std::uint8_t {
   granted,
   idle,
   busy,
-  /// Its worker was asked to stop.
+  /// The entity's worker was asked to stop.
   stopping,
   /// The worker is gone. The entity waits for the store's answers, which decide
   /// whether its record is released or deleted.
@@ -44,16 +44,17 @@ struct entity_state {
   /// it ends.
   bool is_singleton = false;
 
-  /// Its worker was given the first request of the queue, and owes the answer.
+  /// The entity's worker was given the first request of the queue, and owes the
+  /// answer.
   bool has_call = false;
 
-  /// Its worker is about to end by itself, so it gets no further request.
+  /// The worker is about to end by itself, so it gets no further request.
   bool is_leaving = false;
 
-  /// Its worker has ended, but store_then may still answer.
+  /// The worker has ended, but store_then may still answer its last request.
   bool is_down = false;
 
-  /// How often its worker was asked to stop: 0, 1, or 2 with the kill.
+  /// How often the worker was told to stop: 1 is a request, and 2 is the kill.
   std::uint8_t stops = 0;
 
   bool has_worker() const {
@@ -71,7 +72,7 @@ enum class queue_head : std::uint8_t {
   /// The next step waits for the record of the alarm.
   blocked,
   unchecked_alarm,
-  /// The marker of an alarm that has been moved or cancelled.
+  /// An alarm that is not due after all, because it was moved or cancelled.
   needless_alarm,
 };
 
@@ -84,7 +85,8 @@ struct recheck {
   queue_head head = queue_head::none;
   /// The time limit or the pause of the entity's phase is over.
   bool is_due = false;
-  /// Its shard is closed, or the SLOT of a singleton has asked it to stop.
+  /// The entity's shard is closed, or the SLOT of a singleton has asked it to
+  /// stop.
   bool must_leave = false;
   /// The HOST was stopped with stop_mode::now.
   bool is_hurried = false;
@@ -154,7 +156,8 @@ enum class entity_effect : std::uint8_t {
   conclude,
   return_grant,
   release,
-  /// Finish the alarm and the last answer, and forget the run.
+  /// Send the answer that has waited for the release, let go of the alarm's
+  /// record, and forget the run.
   rest,
 };
 

@@ -83,8 +83,9 @@ void entity_table::settle() {
     return first;
   };
   auto may_seek_room = [this] {
-    // An entity that has ended may have restarted and taken its room again. So
-    // also retry if more entities wait for room than are ending.
+    // An entity that was stopped to make room may have restarted, and taken
+    // that room again. So also let a waiting entity seek room if more entities
+    // wait than are ending.
     return shared_.has_room()
            || awaiting_room_.size() > shared_.count(entity_phase::stopping,
                                                     entity_phase::releasing);

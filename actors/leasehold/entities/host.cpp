@@ -420,9 +420,9 @@ void entity_host::end_if_done() {
   if (!is_ending_ || !parts_->entities.empty() || parts_->shards.has_sessions()
       || (clients.unanswered() > 0 && !host.is_hurried))
     return;
-  // Tell the clients, and wait for them. If the process exited at once, they
-  // would not learn the outcomes of buffered replies or of requests on their
-  // way.
+  // Tell the clients (the ENTITY_ROUTERs) that the HOST is ending, and wait for
+  // them. If the process exited at once, they would miss the replies that are
+  // still buffered, and get none for requests that are on their way.
   if (left_at_ == fleet::not_planned) {
     left_at_ = host.io.now();
     clients.announce_end();

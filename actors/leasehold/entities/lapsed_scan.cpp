@@ -25,8 +25,9 @@ constexpr duration scan_delay = 1s;
 // has given up its shards.
 constexpr duration roster_poll = 5min;
 
-// A lease that is still held after this many expiry times has a live holder,
-// and is left alone.
+// The scan tries this often to acquire and release an entity's lease, and waits
+// for the lease to expire in between. A lease that is still held then has a
+// live holder, and is left alone.
 constexpr int max_orphan_refusals = 3;
 
 // No further lapsed roster page is taken over while this many entities await
@@ -80,7 +81,7 @@ void lapsed_scan::tick() {
   store_.io.wake_at(rosters_due_);
 }
 
-// -- releasing them -----------------------------------------------------------
+// -- releasing entities whose leases have lapsed ------------------------------
 
 void lapsed_scan::add(const std::string& id, std::function<void()> done) {
   auto is_new = !orphans_.contains(id);
@@ -129,7 +130,7 @@ std::uint32_t lapsed_scan::shard_of(std::string_view id) const {
                          static_cast<std::uint32_t>(orphans_of_shard_.size()));
 }
 
-// -- finding them -------------------------------------------------------------
+// -- finding entities whose leases have lapsed --------------------------------
 
 void lapsed_scan::read_rosters() {
   store_.list({.prefix = fleet::roster_prefix(store_.how.type)},

@@ -15,9 +15,9 @@ namespace leasehold::internal {
 /// Releases entities whose leases have lapsed. An older version's sweep would
 /// take them for dead work, and delete their state.
 ///
-/// It finds them in the lapsed pages of rosters (see entity_roster). Only after
-/// a holder without a roster does it read all records of the type, in one pass
-/// for all shards of such holders.
+/// It finds them in the lapsed pages of rosters (see entity_roster). If a
+/// shard's previous holder kept no roster, it reads all records of the type
+/// instead, in one pass for all such shards.
 class lapsed_scan {
 public:
   /// `is_active` says whether an entity is active in this process.

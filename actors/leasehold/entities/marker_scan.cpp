@@ -12,7 +12,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// Markers are read this long before their time.
+// A marker is the record by which a due alarm is found. Markers are read this
+// long before their alarms are due.
 constexpr duration marker_lookahead = 2s;
 
 // The first page is small, since most reads only find that nothing is due.
@@ -25,7 +26,8 @@ constexpr std::size_t max_read_markers = 4096;
 // left for a later pass to find.
 constexpr std::size_t max_kept_markers = 65'536;
 
-// The pause after a failed read, and before a marker comes again.
+// The pause after a failed read or deletion, and before a marker that its
+// entity has not dealt with is delivered again.
 constexpr duration marker_pause = 1s;
 
 // A handler that has not answered after this time is assumed to be waiting for

@@ -23,7 +23,7 @@ struct due_marker {
   bool is_spent = false;
   /// Many other alarms were being handled when this marker's turn came.
   bool is_of_backlog = false;
-  /// An operator wants its failing alarm tried before its time.
+  /// An operator has asked that this failing alarm be tried again right now.
   bool is_triggered = false;
 };
 

@@ -57,7 +57,8 @@ entity_roster::entry entity_roster::add(const std::string& id) {
 void entity_roster::remove(entry x) {
   if (x.where == nullptr)
     return;
-  // The store keeps the ID until the next write, which does no harm.
+  // The stored page keeps the removed ID until the page is next written. That
+  // stale ID does no harm.
   x.where->lines[x.index].clear();
   x.where->free.push_back(x.index);
   if (x.where->size() == 0)

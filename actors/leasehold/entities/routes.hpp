@@ -23,10 +23,11 @@ struct route {
   /// Grows with each new `host`.
   std::uint64_t epoch = 0;
 
-  /// Why there is no `host`, for people.
+  /// A human-readable explanation of why there is no `host`.
   std::string problem = "the store has not said who holds it";
 
-  /// config_invalid if only other settings can solve that problem.
+  /// The second error code for requests that fail with `problem`. It is
+  /// config_invalid if only a change of the settings can solve the problem.
   ec also = ec::none;
 
   /// Since when the holder has been asked for its HOST without success.

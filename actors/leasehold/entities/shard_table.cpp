@@ -62,8 +62,9 @@ void shard_table::open(hosted_shard& x, shard_offer& offer) {
     });
   lapsed_.add_shard(x.index, now.job.found);
   now.counts.number = now.job.tok.number();
-  // Report at once, so that the next holder learns that this holder keeps a
-  // roster, even after a crash.
+  // Store the shard's report at once. It says that this holder keeps a roster
+  // (a stored list of its active entities), which the next holder must learn
+  // even if this one crashes.
   report(x, 0s);
 }
 
@@ -93,7 +94,8 @@ void shard_table::end_if_drained(hosted_shard& x) {
     return host_.io.wake_at(x.session->ends_at);
   work_result result;
   result.reason = x.session->job.control->stop_reason();
-  // `abandoned` makes the next holder look for lapsed entities.
+  // If entities may be left with unreleased leases, release the shard as
+  // `abandoned`. That makes the next holder look for lapsed entities.
   if ((lapsed_.remove_shard(x.index) || !x.entities.empty())
       && x.session->job.window->held())
     result.exit = exit_mode::abandoned;

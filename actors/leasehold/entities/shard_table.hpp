@@ -42,7 +42,7 @@ struct shard_session {
   /// The shard's counts as of the last report.
   fleet::shard_report counts;
   bool is_reported = false;
-  /// For lease_window::held_cheaply.
+  /// The cache that lease_window::held_cheaply keeps between its calls.
   mutable std::int64_t safe_tick = 0;
 };
 

@@ -32,9 +32,9 @@ void store_calls::guess_time(const token& granted) {
 void store_calls::note_time(std::int64_t store_us, fleet::moment sent) {
   if (store_us <= 0)
     return;
-  // The store has read its clock between `sent` and now, which bounds how far
-  // that clock is ahead. Keep the estimate if it is within those bounds, and
-  // else take the lower one.
+  // The store has read its clock between `sent` and now. That gives a lower and
+  // an upper bound for how far its clock is ahead of ours. Keep the estimate if
+  // it lies between them, and otherwise use the lower bound.
   auto least = duration{store_us} - io.now();
   auto known = clock_ahead_.load();
   if (!std::exchange(knows_time_, true) || known < least

@@ -28,11 +28,12 @@ void trouble_reporter::report(std::uint32_t shard,
   if (io_.now() < x.repeat_at)
     return;
   x.repeat_at = io_.now() + trouble_report_interval;
-  // A singleton with ":" or "#" in its work ID gets no record, whose name would
-  // seem to belong to another type.
+  // No trouble record is stored for a singleton with ":" or "#" in its work ID,
+  // because the record's name would seem to belong to another type.
   auto has_record = type_.find_first_of(":#") == type_.npos;
-  // A singleton's trouble is logged only if it has no record. `reach` takes no
-  // observer, so its user could not turn the log off.
+  // A singleton's trouble is logged only if it cannot be stored in a record.
+  // The log is avoided because `reach` takes no observer, so the user could not
+  // turn it off.
   if (what.work_id != type_ || !has_record)
     observer_->on_entity_failed(what.work_id, ec::not_delivered, what.problem);
   if (!has_record)

@@ -41,7 +41,8 @@ blocking::result<resume_report> resume(backend::store& store,
                                        const resume_request& request,
                                        const waiter& wait = wait_unless());
 
-/// Withdraws only the pause that was made with `is_exact`.
+/// Withdraws the pause of `work_id` that was made with pause_request::is_exact.
+/// A pause of the same text as a prefix stays.
 blocking::result<resume_report>
 resume_exactly(backend::store& store, const std::string& work_id,
                const waiter& wait = wait_unless());

@@ -71,8 +71,9 @@ void add_failure(unit_standing& x, const run_record& run) {
   add_to(x.failures, x.crashes);
   if (run.note.attempt != 0 || run.note.next_us != 0) {
     auto holder = holder_digest(run.holder_id);
-    // Track whether all attempts have failed on one holder. A crash on another
-    // holder may turn out to be a lost lease, so it does not count for that.
+    // `failed_on` names the holder on which all attempts have failed, or is 0
+    // if there were several. A crash on another holder does not reset it, since
+    // that crash may turn out to be only a lost lease.
     if (x.attempts == x.crashed_attempts.size())
       x.failed_on = holder;
     else if (x.failed_on != holder && run.ending != run_ending::crashed)
@@ -92,8 +93,8 @@ void add_success(unit_standing& x, const run_record& run) {
   x.is_named = false;
   if (x.owed_us == 0)
     x.tried_us = 0;
-  // A run for a named time does not make up for a later due time that was
-  // missed.
+  // A success for a time that an operator has named does not make up for a
+  // later due time that was missed.
   if (is_for_named_time(note) && note.due_us < x.missed_us)
     x.has_given_up = was_given_up;
   else

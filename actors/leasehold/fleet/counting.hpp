@@ -19,9 +19,9 @@ inline bool is_for_named_time(const run_note& x) {
   return x.due_us != 0 && x.next_us == 0;
 }
 
-/// Updates `x` for a run, as far as that has come. `x` holds the counts from
-/// the run's note, or else those from before the run. Returns whether the run
-/// has failed.
+/// Adds the outcome of `run`, which may still be going on, to the counts `x`.
+/// Pass in the counts from the run's note, or those from before the run if the
+/// note has none. Returns whether the run has failed.
 bool count_run(unit_standing& x, const run_record& run);
 
 /// Takes back the failure that was counted for a run which seemed to have
@@ -34,9 +34,10 @@ inline bool includes_crashes(const unit_standing& x) {
   return !x.crashes.empty() || !x.crashed_attempts.empty();
 }
 
-/// Whether a triggered run is to go on, or a failed run is to be retried.
-/// Attempts for a later time than the pending due time do not count; they occur
-/// after the store's clock has gone back.
+/// Whether the unit needs another run, because a triggered run is unfinished or
+/// a failed run is to be retried. Failed attempts for a later time than the
+/// pending due time are ignored; they occur after the store's clock has gone
+/// back.
 inline bool awaits_attempt(const unit_standing& x) {
   return x.is_triggered
          || (x.attempts != 0 && (x.owed_us == 0 || x.tried_us <= x.owed_us));

@@ -18,7 +18,8 @@ struct due_time {
 
 due_time due_time_of(const unit_report& x, const run_note& expected);
 
-/// How long a pool may leave a unit waiting that runs at this interval.
+/// How long after its due time a unit may wait before it counts as late, if it
+/// runs every `interval_us`.
 std::int64_t slack_of(const run_note& expected, std::int64_t interval_us);
 
 /// How long after its due time a unit that is running counts as late.

@@ -82,8 +82,8 @@ public:
 
 using observer_ptr = std::shared_ptr<observer>;
 
-/// When the units of a pool run. The fields are those of `options`, and the
-/// last two those of slot_timing.
+/// The settings that decide when the units of a pool run. `rerun` and `backoff`
+/// are as in slot_timing, and the other fields as in `options`.
 struct timetable {
   std::optional<fleet::schedule> schedule{};
   missed_mode missed = missed_mode::once;
@@ -129,8 +129,8 @@ struct options {
   /// The name of the semaphore that has those places; empty = `name`.
   std::string semaphore{};
   /// A unit is late if it has not succeeded this long after it was due. With 0,
-  /// it is late if it has not begun after a tenth of its interval, but after at
-  /// least 10 s and at most an hour.
+  /// it is late if it has not begun within a tenth of its interval; that
+  /// allowance is at least 10 s and at most an hour.
   duration late_after{0};
   /// No run begins or is retried for a due time once this much time has passed
   /// since, except after a trigger. A run that was just stopped or handed over

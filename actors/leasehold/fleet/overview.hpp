@@ -54,7 +54,8 @@ inline bool is_trouble(unit_condition x) noexcept {
 /// this.
 inline constexpr duration least_lateness = std::chrono::seconds{10};
 
-/// The upper limit of that delay, unless the pool has `late_after`.
+/// Work is late at most this long after it was due, however long its interval
+/// is, unless its pool sets `late_after`.
 inline constexpr duration most_lateness = std::chrono::hours{1};
 
 /// What the holder of a shard of entities reported last; 0 without a holder.
@@ -138,8 +139,9 @@ public:
   /// roster names.
   bool may_be_run(const std::string& work_id) const;
 
-  /// Whether a row is judged as work, and not as a record of leasehold's own.
-  /// `hides_places` also leaves out the places that no running pool uses.
+  /// Whether a row is judged as work, and not as a record of leasehold's own. A
+  /// place of a semaphore that no running pool uses counts as work, unless
+  /// `hides_places` is set.
   bool is_work(const backend::row& record, bool hides_places = false) const;
 
   /// The problems that members have published, and one for each two pools that

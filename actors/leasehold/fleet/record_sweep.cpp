@@ -77,7 +77,7 @@ private:
                     then = std::move(then)](auto& got) { then(got); });
   }
 
-  // -- which records go -------------------------------------------------------
+  // -- choosing the records to delete -----------------------------------------
 
   bool is_old(const backend::row& x, std::int64_t now_us) const {
     return !is_held(x, now_us)
@@ -108,8 +108,8 @@ private:
            && is_swept(x.work_id, rec, plan_.query, now_us);
   }
 
-  /// Whether it is one of leasehold's own records (a place, a waiter or an
-  /// alarm) that holds no checkpoint, run or alarm.
+  /// Whether `x` is one of leasehold's own records (a semaphore's place or
+  /// waiter, or an entity's alarm) and holds no checkpoint, run or alarm.
   static bool is_empty(const backend::row& x, std::int64_t now_us) {
     auto kind = kind_of(x);
     if (kind == record_kind::place && !x.state_bytes)
@@ -132,7 +132,8 @@ private:
   bool is_unclaimed(const backend::row& x, std::int64_t now_us) const {
     auto lines = lines_of(x, now_us);
     // Keep shards, and records that have a state but no history. Without a
-    // history, an unused grant hides whether a pool wrote the state.
+    // history, the record shows only its last grant. If that grant was unused,
+    // nothing tells whether a pool wrote the state.
     if (kind_of(x) == record_kind::shard || (lines.empty() && x.state_bytes))
       return false;
     auto status = list_status_of(lines);
@@ -151,7 +152,7 @@ private:
     return is_under_prefix(x) && is_unclaimed(x, now_us);
   }
 
-  // -- how they go ------------------------------------------------------------
+  // -- deleting the chosen records --------------------------------------------
 
   void take(backend::listing& page) {
     is_last_page_ = page.rows.size() < page_rows;

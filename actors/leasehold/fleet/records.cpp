@@ -185,8 +185,10 @@ std::optional<wish> decode_wish(const backend::row& record) {
 std::string group_lines(const member& x, const std::string& group,
                         bool has_direct_peers) {
   line_writer out{std::string{group_line_start} + group + '\n'};
-  // With direct peers, clear the client's roster. A member that uses the store
-  // directly then keeps publishing its own, by which nodes recognize that pool.
+  // With `has_direct_peers`, members that use the store directly run the same
+  // pool. Clear the client's roster (its list of work IDs), so that one of
+  // those members keeps publishing its own. Nodes recognize the pool by that
+  // roster.
   if (has_direct_peers)
     out("roster", std::string{});
   else

@@ -31,7 +31,8 @@ inline std::string name_or_operator(const std::string& by) {
 }
 
 /// The holder ID under which a wish is written. For a trigger or a handover it
-/// is the subject, by which a node can tell whose work each call is about.
+/// is `wish::subject`, so that a node can tell from the holder ID whose work a
+/// call is about. For other wishes it is the operator's name.
 std::string writer_of(const wish& x);
 
 /// Whether `work_id` is the record of a trigger or a handover of this subject.

@@ -77,8 +77,8 @@ backend::operation acquire_listed(const backend::row& record,
 }
 
 bool is_unchanged(const backend::row& record, const backend::outcome& grant) {
-  // A user's own store need not report since when the lease was free. The exit
-  // modes are compared then.
+  // A store that a user has written may not report `free_since_us`. In that
+  // case, compare the exit mode that the grant found with the listed one.
   return grant.free_since_us != 0
            ? grant.free_since_us == record.expires_us
            : grant.previous.exit != exit_mode::none
@@ -100,7 +100,8 @@ backend::operation end_grant(const backend::row& record,
     op.reason = release_reason::unused;
     return op;
   }
-  // Earlier versions ignore an entry with this ending, unless it has a detail.
+  // `scheduled` is used because earlier versions ignore a history entry with
+  // that ending, unless it has a detail.
   mark->ending = run_ending::scheduled;
   if (auto past = past_of(record, grant.now_us);
       past.standing != unit_standing{})

@@ -20,8 +20,9 @@ struct list_status {
   bool is_removed = false;
   /// The unit has run outside of any pool since its removal.
   bool has_later_run = false;
-  /// From the newest history entry that a pool wrote. `list` is 0 if an earlier
-  /// version wrote that entry.
+  /// These three fields come from the newest history entry that a pool wrote or
+  /// that records a removal. `list` is a digest of that pool's list of units;
+  /// it is 0 if an earlier version wrote the entry.
   std::string pool = {};
   std::string holder_id = {};
   std::uint32_t list = 0;
@@ -30,9 +31,10 @@ struct list_status {
 /// `lines` are as `lines_of` returns them.
 list_status list_status_of(std::span<const run_record> lines);
 
-/// Whether a member of an earlier version may list units of this pool that no
-/// roster names. Such a member would not take back a removal that was recorded
-/// by mistake.
+/// Whether `pool` has a member that runs an earlier version, and whose units
+/// are not all named in a roster (a published list of work IDs). Such a member
+/// may still have a unit whose removal was recorded by mistake, and would not
+/// take that removal back.
 bool has_earlier_lister(std::span<const member> members, std::string_view pool);
 
 /// Whether the unit's history disagrees with `is_removed`, and can take an

@@ -272,9 +272,10 @@ struct correction_report {
   bool is_spent = false;
 };
 
-/// Records that units were taken off their pool's list, where no member has
-/// done so. The commands that show the fleet then expect no more runs of them,
-/// until a member lists them again.
+/// Records that units were taken off their pool's list. It is for removals that
+/// the pool's members have not recorded themselves. The commands that show the
+/// fleet then expect no more runs of these units, until a member lists them
+/// again.
 struct removal_request {
   /// The units to declare removed: these work IDs and, if `prefix` or `pool` is
   /// set, all units that match both. That match leaves out units that a member

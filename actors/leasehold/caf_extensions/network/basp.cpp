@@ -372,8 +372,8 @@ std::optional<packet> basp_session::read(std::string_view& input) {
                    && !hdr.has(basp::header::named_receiver_flag))) {
       violation("it addressed an actor that is not published");
     }
-    // The rest is CAF's own housekeeping, which needs no answer: heartbeats,
-    // monitors, and a question to its spawn service.
+    // Any other frame is CAF's own housekeeping and needs no answer:
+    // heartbeats, monitor messages, and a question to CAF's spawn service.
   }
 }
 
