@@ -5,7 +5,8 @@
 
 if(CMAKE_SCRIPT_MODE_FILE)
   set(commit "")
-  # Unpacked sources may be inside the repository of another project.
+  # Ask git only if the sources have their own .git. Unpacked sources may be
+  # inside the repository of another project, whose commit git would report.
   if(EXISTS "${source}/.git")
     execute_process(COMMAND git -C "${source}" rev-parse -q --verify --short=12 HEAD
       OUTPUT_VARIABLE commit OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)

@@ -51,7 +51,8 @@ function(leasehold_libraries_of result name suffix)
   set(${result} ${found} PARENT_SCOPE)
 endfunction()
 
-# A linker script, for makefiles that say -lleasehold_sql.
+# Installs libleasehold_sql.a as a linker script that names the given libraries,
+# for makefiles that link with -lleasehold_sql.
 function(leasehold_install_sql_script)
   set(text "")
   foreach(library IN LISTS ARGN)
@@ -131,7 +132,8 @@ endif()
 
 configure_package_config_file(cmake/leaseholdConfig.cmake.in
   leaseholdConfig.cmake INSTALL_DESTINATION "${package_dir}")
-# Sources that were written for an earlier minor version still compile.
+# Any earlier minor version counts as compatible, because programs that were
+# written for it still compile.
 write_basic_package_version_file(leaseholdConfigVersion.cmake
   COMPATIBILITY SameMajorVersion)
 

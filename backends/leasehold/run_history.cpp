@@ -46,8 +46,9 @@ run_record to_record(const run_line& x, bool is_held) {
   result.ending = ending_of(x, result.note, is_held);
   if (auto grant = internal::operator_in(x.holder_id)) {
     result.holder_id = grant->name;
-    // The operator's command has not written its entry yet: it is still
-    // running, or was killed before it changed anything.
+    // An operator's command took this lease. If it has not recorded its action,
+    // it is still running, or was killed before it changed anything. The entry
+    // then becomes `scheduled` with an empty note, which `runs_of` leaves out.
     if (!is_mark(result.ending)) {
       result.ending = run_ending::scheduled;
       result.note = {};

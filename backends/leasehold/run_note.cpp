@@ -54,10 +54,11 @@ void each_note_field(Note& x, F&& f) {
 
 constexpr std::int64_t second_us = 1'000'000;
 
-/// Calls `f` with each positional field of a `unit_standing`, and the unit in
-/// which it is stored. Each number is followed by a comma, and the ranges of
-/// `settled` come after them. The whole struct is a single value in a note, so
-/// that the fields from two notes of one run cannot mix.
+/// Calls `f` with each field of a `unit_standing` that is stored by position,
+/// and the divisor with which it is stored (1000 for milliseconds). Each stored
+/// number is followed by a comma, and the ranges of `settled` come after them.
+/// The whole struct is a single value in a note, so that the fields from two
+/// notes of one run cannot mix.
 template <class Standing, class F>
 void each_positional_field(Standing& x, F&& f) {
   for (auto* count : {&x.failures, &x.attempts, &x.state})

@@ -36,7 +36,8 @@ enum class run_ending : std::uint8_t {
   broken,
   // The remaining values are *marks*. A mark is an entry in a history that
   // records a decision of a pool or an operator; no work ran for it.
-  /// A pool gave the unit up after a crash, or after a failure of a single run.
+  /// A pool gave up on the unit after its last run was over, for example
+  /// because that run crashed or the deadline passed.
   gave_up,
   /// A pool skipped due times of the schedule.
   skipped,
@@ -113,8 +114,8 @@ struct unit_standing {
   std::int64_t owed_us = 0;
   /// The due time to which `attempts` and the stored state belong.
   std::int64_t tried_us = 0;
-  /// When a successful run outside the schedule began. That success also counts
-  /// for the due times that were open then.
+  /// The start time of a successful run that was not started by the schedule.
+  /// That success also counts for the due times that had passed by then.
   std::int64_t covered_us = 0;
   /// The ranges of due times that were done or given up, in order, each as its
   /// first and last due time. They tell what is left to do when the clock goes
@@ -135,7 +136,8 @@ struct unit_standing {
   /// `has_given_up`.
   std::uint32_t spent_attempts = 0;
   bool had_given_up = false;
-  /// The limit at which the failures in a row have caused a quarantine.
+  /// The number of failures in a row that the pool's policy allowed when it
+  /// quarantined the unit (its `quarantine_after`).
   std::uint32_t quarantine_limit = 0;
   /// A digest of the holder on which all failed attempts ran; 0 if they ran on
   /// several.
@@ -160,7 +162,8 @@ struct unit_standing {
 /// Every reader of the store or of its status page can see them, so they must
 /// contain no secrets.
 struct run_note {
-  /// How the run ended. Set only if the store's record would mislead.
+  /// How the run ended. Set only if the exit mode and release reason in the
+  /// record would suggest another ending.
   run_ending ending = run_ending::running;
 
   /// How the run's command ended: its exit code, or the signal that killed it.
@@ -217,12 +220,13 @@ struct run_note {
   std::uint32_t list = 0;
   /// Whether this entry records that the unit was removed from its pool.
   bool is_removed = false;
-  /// Whether the lease is a place of a semaphore, and whether it is a lock.
+  /// Whether the lease stands for one of the places that a semaphore hands out,
+  /// and whether it is held as a lock instead of for a run of work.
   bool is_place = false;
   bool is_lock = false;
-  /// Set if the run began by discarding an unfinished state. It is the due time
-  /// of that state or, without one, the start of the first run that had the
-  /// state.
+  /// Nonzero if the run began by discarding the checkpoint of unfinished work.
+  /// The value is the due time to which that checkpoint belonged or, if it had
+  /// none, the start of the first run that had the checkpoint.
   std::int64_t discarded_us = 0;
 
   friend bool operator==(const run_note&, const run_note&) = default;

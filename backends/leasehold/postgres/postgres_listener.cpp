@@ -27,7 +27,8 @@ bool listen_on(postgres_connection& connection, const postgres_options& options,
   if (!connection.connect(end()).ok())
     return false;
   if (connection.is_pooled()) {
-    // A pooler delivers no notifications: waiters have to poll.
+    // A connection pooler, such as PgBouncer, delivers no notifications. So the
+    // listener idles until it is stopped, and waiters have to poll.
     connection.drop();
     return stop.is_requested(-1);
   }

@@ -120,9 +120,10 @@ private:
   }
 
   failure change(const std::string& sql, int most_attempts = 0) {
-    // A wait for a table lock blocks all later statements, including renewals.
-    // So attempts are short, with pauses. Every fifth lasts long enough for the
-    // server to cancel an autovacuum, which it does after a second.
+    // While a schema change waits for its table lock, all later statements on
+    // the table are blocked, including renewals. So attempts are short, with
+    // pauses. Every fifth attempt lasts long enough for the server to cancel an
+    // autovacuum that holds the lock, which it does after a second.
     constexpr auto pause = std::chrono::milliseconds{300};
     for (int attempt = 1;; ++attempt) {
       auto* timeout = attempt % 5 == 0 ? "1500ms" : "300ms";

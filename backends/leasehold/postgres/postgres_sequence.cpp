@@ -45,8 +45,9 @@ failure postgres_sequence::catch_up(std::int64_t number) {
 }
 
 void postgres_sequence::note_grant(std::int64_t number, bool is_ahead) {
-  // The margin forces a jump even if the grants of this batch have already
-  // taken the sequence past the old tokens.
+  // `catch_up` advances the sequence only if it is below `owed_`. Adding this
+  // margin to `owed_` ensures that it is, even if the grants of this batch have
+  // already taken the sequence past the old tokens.
   constexpr std::int64_t beyond_a_batch = 10'000;
   if (number >= implausible_token)
     return;

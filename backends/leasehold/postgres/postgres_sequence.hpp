@@ -8,8 +8,9 @@
 
 namespace leasehold::internal {
 
-/// Keeps the sequence of tokens ahead of the rows. A restore, a migration or a
-/// person may have set it back (ADR 29).
+/// Keeps the sequence that issues tokens ahead of the tokens in the table's
+/// rows. A restore, a migration or a person may have set the sequence back (ADR
+/// 29).
 class postgres_sequence {
 public:
   /// The arguments must outlive this object.
@@ -31,9 +32,9 @@ public:
   /// the sequence.
   void note_grant(std::int64_t number, bool is_ahead);
 
-  /// Gives a grant a new token if its `number` has shown that the sequence was
-  /// set back. No holder may get that number, which may have been issued
-  /// before.
+  /// Replaces a grant's token, `number`, with a new one if `note_grant` saw
+  /// from it that the sequence was set back. No holder may get such a token,
+  /// because it may have been issued before.
   failure redraw_if_low(const std::string& work_id, std::int64_t& number);
 
 private:

@@ -17,8 +17,10 @@ namespace leasehold::internal {
 
 namespace {
 
-// Replaces libpq's notice handler, which prints to stderr. It recognizes the
-// warning by its source function, because the text may be in any language.
+// Replaces libpq's notice handler, which prints to stderr. Sets the flag if the
+// server warns that a commit's wait for a standby was cancelled. The warning is
+// recognized by the server function that raised it, because its text may be in
+// any language.
 void read_notice(void* is_unreplicated, const PGresult* notice) {
   auto* source = PQresultErrorField(notice, PG_DIAG_SOURCE_FUNCTION);
   if (source != nullptr && std::string_view{source} == "SyncRepWaitForLSN")
@@ -90,8 +92,9 @@ bool has_final_dot(const std::string& host) {
   return host.ends_with('.');
 }
 
-/// Starts to connect, beginning with another server than the `others` attempts
-/// that are still in progress.
+/// Starts to connect. `others` is the number of attempts that are still in
+/// progress. The list of servers is rotated by that number, so that this
+/// attempt begins with a different server.
 PGconn* start_connecting(const std::string& uri, int others) {
   auto all = servers_of(uri);
   // A final dot is removed from host names, because libpq would expect it in

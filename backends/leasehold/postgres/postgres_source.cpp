@@ -22,9 +22,9 @@ bool is_libpq_key(std::string_view key) {
   return found;
 }
 
-/// Refuses unknown parameters after a password without naming them. An
-/// unescaped & turns the rest of a password into parameters, which the usual
-/// error would show.
+/// Refuses an unknown parameter that follows a password, with an error that
+/// does not name the parameter. An unescaped & turns the rest of a password
+/// into parameters, so the name could be part of the password.
 void check_password(const url_reader& in) {
   constexpr std::array<std::string_view, 10> ours{
     "password-file", "tokens", "history",    "table",        "wake",

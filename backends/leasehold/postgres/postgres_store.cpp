@@ -27,9 +27,9 @@ std::size_t index_at(const indexes& chunk, const postgres_rows& row) {
   return chunk[static_cast<std::size_t>(row.integer("ord") - 1)];
 }
 
-/// Whether the fast path `retake` would probably have made this grant, because
-/// the previous holder released the lease after a success or with a reason,
-/// such as a handover.
+/// Whether the previous holder released this granted lease after a success, or
+/// with a reason such as a handover. If so, `retake`, the fast statement for
+/// acquiring released leases, would probably have made the grant too.
 bool follows_release(const outcome& got) {
   auto& before = got.previous;
   return got.ok()
@@ -425,17 +425,18 @@ private:
   }
 
   /// Whether a release may commit without waiting for the disk, because the
-  /// commit of the acquire that follows will flush both. A pooler rules that
-  /// out, since it could switch servers unnoticed.
+  /// commit of the acquire that follows will flush both. That is unsafe behind
+  /// a connection pooler, which could send the acquire to another server
+  /// unnoticed.
   bool may_defer_flush(const indexes& releases) {
     return releases.size() == 1 && is_acquired_next(ops_[releases.front()])
            && !sql_.connection().is_pooled()
            && sql_.connection().sessions() > 0;
   }
 
-  /// Notes that a commit has also flushed the earlier releases to disk. That
-  /// holds only within one session, because the server may have crashed between
-  /// two.
+  /// Notes that a commit has also flushed the earlier releases to disk. This is
+  /// true only if they ran in the same session, because after a reconnect the
+  /// server may have crashed and lost them.
   void note_flush() {
     if (sql_.connection().sessions() == unflushed_session_)
       unflushed_.clear();

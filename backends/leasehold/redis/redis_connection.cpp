@@ -61,8 +61,8 @@ void redis_connection::drop() noexcept {
 }
 
 redis_answer redis_connection::connect(limit_clock::time_point end) {
-  // A server that closed an idle connection has left an end of file in the
-  // socket. Detecting that before sending avoids an unknown outcome.
+  // Checks that the server has not closed the idle connection. If that showed
+  // only after a command was sent, we could not tell whether the command ran.
   auto check = [this] {
     return session_->peer.wire.is_quiet() && !session_->is_replaced()
              ? ok_reply<redis_answer>()
@@ -194,7 +194,7 @@ redis_answer redis_connection::ask_to_write(const redis_words& key,
   command.add(key);
   command.add(redis_words{"0", ""});
   auto result = exchange(command, end);
-  // Only the probe was sent, so the actual call has had no effect.
+  // Only this test write was sent, so the caller's script has had no effect.
   result.sent = false;
   if (!result.is_lost() && result.code != "NOREPLICAS")
     result.state = redis_answer::status::ok; // the script reports it

@@ -75,13 +75,15 @@ private:
 
   redis_answer await_replicas(limit_clock::time_point end);
 
-  /// Waits until all replicas that keep up have the last write, since any of
-  /// them could be promoted (ADR 80). It gives up on one that is too slow.
-  /// `count` replicas have confirmed the write so far.
+  /// Waits until the last write has reached every replica that is in sync,
+  /// since any of them could be promoted (ADR 80). It stops waiting for a
+  /// replica that is too slow. `count` replicas have confirmed the write so
+  /// far.
   redis_answer await_successors(std::int64_t count,
                                 limit_clock::time_point end);
 
-  /// Writes a random name to the key `identity`, unless the store has one.
+  /// Stores a random name under the store's identity key, unless that key
+  /// exists. The name lets sessions tell this store from another one.
   void give_identity(limit_clock::time_point end);
 
   const redis_group_ptr group_;

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the errors of Redis mean to us, and the next step for each.
+// Classifies the errors of Redis, and adds advice for the user to them.
 #pragma once
 
 #include "leasehold/redis/redis_wire.hpp"

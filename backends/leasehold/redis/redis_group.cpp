@@ -70,8 +70,9 @@ redis_group::belief redis_group::believed() const {
 
 redis_endpoint redis_group::note_primary(const redis_endpoint& primary,
                                          std::int64_t epoch) {
-  // An epoch is forgotten after this time, because Sentinels that are set up
-  // anew count from 0 again.
+  // Sentinels raise their epoch at each failover, so a report with a lower
+  // epoch is ignored, but only for this long after the higher one was last
+  // heard: Sentinels that are set up anew count from 0 again.
   constexpr std::chrono::seconds epoch_life{10};
   std::lock_guard guard{mtx_};
   if (is_one_of(primary, foreign_))

@@ -64,9 +64,10 @@ struct redis_settings {
   /// under the volatile-* policies.
   bool volatile_keys = false;
 
-  /// The name of a key that never exists outside a script: `spare_key` on a
-  /// single server, and `slot_key`, in the slot of our keys, on a cluster.
-  /// `slot_key` is empty if our keys share no slot.
+  /// The name of a key that never exists outside a script, and that scripts use
+  /// for dummy writes: `spare_key` on a single server, and `slot_key` on a
+  /// cluster, where it is in the same hash slot as our other keys. `slot_key`
+  /// is empty if our keys share no slot.
   std::string spare_key;
   std::string slot_key;
 
@@ -110,8 +111,8 @@ public:
   /// asked for the primary.
   bool has_discovery_nodes() const;
 
-  /// Notes that a session works. Returns false if it is with a cluster and
-  /// earlier ones were not, or the reverse.
+  /// Notes that a session was opened, and whether its server is part of a
+  /// cluster. Returns false if earlier sessions found the opposite.
   bool note_session(bool is_cluster);
 
   belief believed() const;
@@ -149,8 +150,9 @@ public:
 
   void note_misnamed(const redis_endpoint& x, bool is_misnamed);
 
-  /// Returns the group's single watch for a new primary, and calls `start` if
-  /// there is none. The watch runs as long as somebody keeps the pointer.
+  /// Returns the background thread that watches for a new primary, which all
+  /// sessions share. Calls `start` to create it if there is none. The thread
+  /// runs as long as somebody keeps the pointer.
   std::shared_ptr<void>
   share_watch(const std::function<std::shared_ptr<void>()>& start);
 

@@ -10,7 +10,8 @@ namespace leasehold::internal {
 namespace {
 
 /// Checks that enough replicas confirm a write, by deleting a lease that does
-/// not exist. Even the answer `fenced` waits for the replicas.
+/// not exist. The store answers `fenced`, but only after the replicas have
+/// confirmed the call, so that answer counts as success.
 failure check_confirmation(backend::store& session) {
   auto op = operation::forget(token_access::make("-", "-", 1, 0));
   auto got = session.execute({&op, 1}).front();

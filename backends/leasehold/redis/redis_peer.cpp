@@ -251,7 +251,8 @@ std::vector<redis_endpoint> redis_peer::ask_for_replicas() {
     auto range = got.view()[i];
     if (slot < range[0].integer() || slot > range[1].integer())
       continue;
-    // Element 2 of a range is its primary, and the replicas follow.
+    // A slot range lists its first slot, its last slot, its primary, and then,
+    // from index 3 on, its replicas.
     for (std::size_t k = 3; k < range.size(); ++k)
       if (auto endpoint
           = address.named.neighbour(range[k][0].text(), range[k][1].integer()))

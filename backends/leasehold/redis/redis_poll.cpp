@@ -39,8 +39,9 @@ bool redis_poll::is_same_store(const redis_candidate& x,
                                const redis_candidate* y) const {
   if (settings_.sentinel.empty())
     return y == &x;
-  // With Sentinels, only the identity matters here. Their epochs decide between
-  // the servers of one store.
+  // With Sentinels, two servers belong to the same store if they have the same
+  // identity (the store's random name). `decide` then picks the primary among
+  // them by the Sentinels' epochs.
   return y == nullptr || x.peer.identity == y->peer.identity;
 }
 
@@ -70,8 +71,9 @@ bool redis_poll::is_ours(const redis_candidate& x) {
   if (std::ranges::any_of(candidates_, is_known))
     return is_known(x);
   auto got = count(x);
-  // The store may have been emptied or replaced. We follow it only with a
-  // majority of all hosts, because new processes will go there too.
+  // If `x` has another identity than before, the store may have been emptied or
+  // replaced. We accept `x` only if a majority of the URL's hosts and of all
+  // votes is for it, because new processes will then choose it too.
   if (has_changed(x))
     return got.seeds_for * 2 > settings_.seeds.size()
            && got.all_for * 2 > votes.size();
@@ -83,8 +85,9 @@ bool redis_poll::is_decisive(const redis_vote& vote) {
   auto* x = at(vote.said.primary);
   if (x == nullptr || has_changed(*x))
     return false;
-  // If the primary lacks a replica, any single Sentinel may have promoted that
-  // replica, so all of them must be asked.
+  // If the primary has no replicas, or fewer than this Sentinel reports, any
+  // other Sentinel may have promoted a missing one. So all Sentinels must be
+  // asked.
   if (!settings_.sentinel.empty()
       && (std::ssize(x->peer.info.replicas())
             < std::max<std::int64_t>(vote.said.replicas, 1)
@@ -120,8 +123,9 @@ const redis_vote* redis_poll::decide() {
     return nullptr;
   if (best->said.is_promoting && settings_.replicas > 0)
     throw_undecided("a failover is under way");
-  // An old primary that has just been restarted also has no replicas, so this
-  // case needs answers from half of the Sentinels.
+  // A primary without the replicas that the Sentinel reports may be an old
+  // primary that has just been restarted. It is trusted only if at least half
+  // as many Sentinels have answered as the URL names.
   if (best->said.replicas > 0 && found->peer.info.replicas().empty()
       && words.size() * 2 < settings_.seeds.size())
     throw_undecided("too few Sentinels answer to tell whether a primary "

@@ -50,8 +50,9 @@ public:
   std::list<redis_vote> votes;
 
 private:
-  /// How many nodes point to the store of a candidate, and how many to another.
-  /// Seeds are the hosts of the URL.
+  /// The numbers of Sentinels or cluster nodes that name a primary of the same
+  /// store as a candidate ("for"), or of another store ("against"). Seeds are
+  /// the hosts of the URL.
   struct tally {
     std::size_t seeds_for = 0;
     std::size_t seeds_against = 0;

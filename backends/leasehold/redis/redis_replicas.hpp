@@ -8,8 +8,9 @@
 namespace leasehold::internal {
 
 /// What a session knows of the replicas of its primary. Sentinels and clusters
-/// may promote any of them before the primary knows, so a write waits for all
-/// that keep up, and a replica that leaves ends the session (ADR 80).
+/// may promote any replica before the primary learns of it. So a write waits
+/// for all replicas that are in sync, and the session ends when a replica
+/// disconnects (ADR 80).
 class replica_count {
 public:
   explicit replica_count(const redis_info& info)

@@ -574,10 +574,11 @@ end
 return {at, keys[#keys] or '', deleted}
 )";
 
-// One step of the search for keys of other programs that have the name of one
-// of ours. KEYS: the last token. ARGV from 2: the cursor, the prefix of all
-// leases, that of the wanted ones. Replies with the time, the next cursor, and
-// a key and its type if it found one.
+// Runs one step of the scan for keys that another program has created under one
+// of our names; their type gives them away. KEYS: the last token. ARGV from 2:
+// the cursor, the prefix of all lease keys, the prefix of those to check.
+// Replies with the time, the next cursor, and a key and its type if it found
+// one.
 constexpr std::string_view scan_lua = R"(
 local found = wrong_type(KEYS[1], 'string')
 if found then return {at, ARGV[2], KEYS[1], found} end
@@ -599,7 +600,8 @@ std::string with_record_functions(std::string_view script) {
 }
 
 std::vector<redis_script> lease_scripts(const table_options& options) {
-  // `lead` is how far tokens are ahead of the clock.
+  // The Lua variable `lead` is how many microseconds the token counter is kept
+  // ahead of the server's clock. It is 0 unless the URL has tokens=clock.
   auto settings = "local kept_runs = " + std::to_string(options.history_runs)
                   + " local lead = "
                   + std::to_string(options.clock_tokens ? long_lead_us : 0)

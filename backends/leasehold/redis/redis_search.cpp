@@ -140,8 +140,8 @@ private:
     for (auto& x : vote.other_sentinels)
       if (!is_one_of(x, discovery_nodes_))
         discovery_nodes_.push_back(x);
-    // Asks twice, so that the Sentinel's answer is newer than the primary's
-    // list of replicas.
+    // Asks the Sentinel a second time after visiting the primary, so that its
+    // answer is newer than the list of replicas that the primary gave us.
     for (int i = 0; i < 2 && !is_over(); ++i) {
       vote.said = peer.ask_for_primary();
       visit_primary_of(vote);

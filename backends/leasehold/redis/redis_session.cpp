@@ -33,9 +33,10 @@ constexpr std::string_view take_spare = R"(
 local spare, KEYS = KEYS[#KEYS], {unpack(KEYS, 1, #KEYS - 1)}
 )";
 
-// Ends a script with a dummy write. WAIT covers only what precedes a
-// connection's last write, and a repeated call may write nothing. The first DEL
-// makes a server that is out of memory accept the SET.
+// Ends a script with a dummy write, so that WAIT also covers a script that
+// wrote nothing, such as a repeated call: WAIT waits only until the replicas
+// have the connection's last write. The first DEL makes a server that is out of
+// memory accept the SET.
 constexpr std::string_view write_after_body = R"(
 local out = body()
 if not out.err then
@@ -126,9 +127,10 @@ redis_session::redis_session(const redis_group_ptr& group,
   : peer(find_primary(group, only, stop)),
     asks_first(peer.info.lets_scripts_write()), replicas(peer.info) {
   auto& settings = group->settings;
-  // The session ends when the group names another primary. On a cluster, only
-  // changes from now on count: this node has just confirmed its role, and
-  // others may know it under another address. What Sentinels say always counts.
+  // The session ends when the group names another primary, unless the group's
+  // count of changes still equals `outdated`. On a cluster this ignores what
+  // the group believes now: this node has just confirmed its role, and others
+  // may know it under another address. What Sentinels say is never ignored.
   auto outdated = settings.sentinel.empty() ? group->believed().changes : 0;
   peer.wait_limit = settings.timeout;
   if (settings.database != 0)

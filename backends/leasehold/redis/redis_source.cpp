@@ -21,8 +21,9 @@ failure check_server(const redis_options& options) {
   return {found.code, found.also, std::move(found.detail)};
 }
 
-/// Call this before other parameters are read: an unescaped & in the password
-/// turns the rest of it into parameters, which other errors would show.
+/// Takes the login for Sentinels from the URL. Call this before other
+/// parameters are read: an unescaped & in the password turns the rest of it
+/// into parameters, which an error about those would reveal.
 std::shared_ptr<login_source> take_sentinel_login(url_reader& in) {
   if (in.has("sentinel-password")
       && in.query.back().first != "sentinel-password")

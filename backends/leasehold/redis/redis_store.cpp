@@ -49,7 +49,9 @@ std::string_view holder_of(redis_view owner) {
   return text.substr(std::min(text.find(' '), text.size() - 1) + 1);
 }
 
-/// The conditions of an acquire as the script reads them; empty for none.
+/// Encodes when an acquire may succeed, for the Lua script: "r" if it skips
+/// retired work, and then the numbers of its `due_rule`. Empty if it has no
+/// such conditions.
 std::string rule_of(const operation& op) {
   std::string skips = op.skips_retired() ? "r" : "";
   if (!has_due_rule(op))

@@ -10,9 +10,10 @@ namespace leasehold::internal {
 
 namespace {
 
-// KEYS: the last token, the sorted set of lease keys, the hash of records. ARGV
-// from 2: a verb, its arguments, and the seal (the word that stops grants) that
-// the store must still have for a change. A verb for a page takes its start and
+// The script for export and import. KEYS: the last token, the sorted set of
+// lease keys, the hash of records. ARGV from 2: a verb, its arguments, and the
+// seal (the word that stops grants) that the store must still have for a
+// change. A verb that works on a page of records takes the page's start and
 // size, and replies with the time and the last name.
 constexpr std::string_view transfer_lua = R"(
 local verb, out = ARGV[2], {at}

@@ -43,8 +43,8 @@ void redis_turns::end_round(limit_clock::time_point begun,
     failure_ = std::move(failure);
     result_begun_ = std::max(result_begun_, begun);
   }
-  // The pause grows by the duration of the round, to spare servers that are
-  // slow.
+  // The pause before the next round is `pause_` plus the time that this round
+  // took, so that slow servers are asked less often.
   if (auto now = limit_clock::now(); begun >= turn_begun_)
     next_turn_ = std::min<limit_clock::time_point>(
       begun + default_attempt_delay, now + pause_ + (now - begun));

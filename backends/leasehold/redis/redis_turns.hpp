@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// While a group has no primary, the sessions of a source share their rounds of
-// the search. Redis completes all TLS handshakes in its queue before it does
-// anything else, so many searches at once can keep it from electing a primary.
+// While no primary is known, the sessions of a store take turns to search for
+// one, and share the result. Redis completes all TLS handshakes in its queue
+// before it does anything else, so many searches at once can keep it from
+// electing a primary.
 #pragma once
 
 #include "leasehold/redis/redis_errors.hpp"

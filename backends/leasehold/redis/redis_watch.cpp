@@ -61,7 +61,8 @@ public:
     if (is_new
         && !opener_.connect(discovery_node, end, ok_reply<server_reply>).ok())
       return;
-    // The connection is taken out of its slot, and put back only if it works.
+    // The connection is moved out of `discovery_nodes_`, so that an exception
+    // closes it. It is put back at the end of this function.
     auto asked = std::move(discovery_node);
     asked->wire.is_unwanted = [stop] { return stop.is_requested(); };
     auto believed = group_->believed().primary;

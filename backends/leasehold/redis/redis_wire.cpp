@@ -103,7 +103,8 @@ redis_answer redis_wire::exchange(const redis_words& command,
   try {
     socket_.send(bytes, end);
   } catch (const std::runtime_error& e) {
-    // The server does not act on a command that is incomplete.
+    // The command counts as not sent, because the server does not run a command
+    // that it has received only in part.
     return loss_by(e, false);
   }
   return receive(end);

@@ -218,8 +218,9 @@ struct cron_line {
     return info.kind == info.UNIQUE;
   }
 
-  /// The local time at which a search begins. Near a change of clocks it is
-  /// moved against the `direction`, so that no due time is missed.
+  /// The local time at which the search for a due time begins. Near a change of
+  /// clocks, a forward search (`direction` 1) begins earlier and a backward one
+  /// (-1) later, so that no due time is missed.
   cctz::civil_minute start_of(std::int64_t from_us, int direction) const {
     std::chrono::sys_seconds from{
       std::chrono::floor<std::chrono::seconds>(microseconds{from_us})};

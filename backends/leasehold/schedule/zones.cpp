@@ -77,8 +77,9 @@ std::vector<std::string> zone_names() {
 std::optional<cctz::time_zone> find_zone(std::string_view name) {
   if (name == "UTC")
     return cctz::utc_time_zone();
-  // Zones are cached. cctz never reads a file twice, so a check against an
-  // updated file could reject a zone that has worked.
+  // Each zone is checked once, and then cached. cctz never reads a file twice,
+  // so after an update of the file, `follows_closing_rule` would compare old
+  // data with new, and could reject a zone that has worked.
   static std::mutex mtx;
   static auto* found = new std::map<std::string, cctz::time_zone, std::less<>>;
   std::lock_guard guard{mtx};
@@ -102,8 +103,8 @@ std::string zone_problem(std::string_view name) {
   auto known = zone_names();
   if (known.empty())
     return subject + " cannot be read; install tzdata";
-  // Abbreviations and offsets get no suggestion by spelling, because similar
-  // ones can be hours apart.
+  // Only a name with a slash gets a similarly spelled zone as a suggestion.
+  // Abbreviations and offsets that look alike can be hours apart.
   auto meant = name.find('/') == name.npos ? "" : nearest(known, name);
   for (auto& x : known)
     if (to_lower('/' + x).ends_with('/' + to_lower(name)))

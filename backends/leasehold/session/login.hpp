@@ -70,8 +70,8 @@ public:
 
   /// Call this when an open session is denied access, perhaps because its user
   /// was replaced. Returns whether the session should log in anew and try
-  /// again. The session keeps `last_time`, which limits this to once a second.
-  /// Does not block.
+  /// again. It returns true at most once a second, and keeps the time of that
+  /// in the session's `last_time`. Does not block.
   bool renews_after_denial(std::optional<window_time>& last_time);
 
 private:

@@ -5,9 +5,9 @@
 
 namespace leasehold::internal {
 
-/// Makes a session that only lists reconnect every two seconds while it is on a
-/// replica. After a switchover, the old primary would go on answering lists
-/// from its old data.
+/// Tells a session to reconnect, at most every two seconds, while its listings
+/// come from a replica. A session that never writes would otherwise stay with
+/// the old primary after a switchover, and go on listing its old data.
 class replica_reconnect {
 public:
   /// Call this with each listing. Returns whether to drop the connection.

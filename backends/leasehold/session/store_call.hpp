@@ -71,7 +71,8 @@ Result result_of(const failure& why) {
   return result;
 }
 
-/// Completes an acquire or a read whose state needed a `read` of its own.
+/// Merges `read`, the separate read that fetched a large state, into the
+/// `result` of the acquire or read that had left the state out.
 inline void add_state(op_kind kind, outcome& result, outcome read) {
   if (kind == op_kind::read)
     result = std::move(read);

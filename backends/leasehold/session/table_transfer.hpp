@@ -87,7 +87,7 @@ public:
     return false;
   }
 
-  // -- under the seal of an import --------------------------------------------
+  // -- only while an import has sealed the store ------------------------------
 
   /// Writes records. Unless `replaces` is set, they must not exist yet.
   virtual void write(std::span<const named_record> all, bool replaces) = 0;

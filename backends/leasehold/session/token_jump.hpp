@@ -10,12 +10,13 @@
 
 namespace leasehold::internal {
 
-/// No counter gets this far, so such a token was set by accident. Counters do
-/// not follow it, which would leave no tokens for other leases.
+/// No counter gets this far, so a token of this size was set by accident. The
+/// counter is never advanced past such a token, because that could use up the
+/// tokens of all other leases.
 inline constexpr auto implausible_token = std::int64_t{1} << 62;
 
-/// Each jump adds this margin, for the tokens that other processes draw
-/// meanwhile.
+/// A counter that is advanced past lost tokens goes this much further, to also
+/// pass the tokens that other processes draw meanwhile.
 inline constexpr std::int64_t jump_margin = 1'000'000;
 
 /// The new value of a counter that was found behind `known`, a token that has
@@ -26,8 +27,10 @@ constexpr std::int64_t jump_past(std::int64_t known,
                                     : std::max(known, clock_us) + jump_margin;
 }
 
-/// Tokens that may be ahead of the clock jump this far beyond it. That covers
-/// a thousand restarts of Redis, each of which adds a day.
+/// After a restore, the token counter is normally set to the store's time in
+/// microseconds. If the lost tokens may have been higher than that time, this
+/// lead (about three years) is added. On Redis each restart adds a day's worth
+/// of microseconds to the counter, so the lead covers a thousand restarts.
 inline constexpr std::int64_t long_lead_us = 100'000'000'000'000;
 
 constexpr bool is_ahead_of(std::int64_t token, std::int64_t clock_us) noexcept {
@@ -46,8 +49,8 @@ constexpr std::int64_t jump_after_restore(std::int64_t last,
     return last + now_us / 1000;
   auto clock_us
     = now_us + (runs_ahead || is_ahead_of(last, now_us) ? long_lead_us : 0);
-  // A counter that is less than one margin ahead of the clock is ignored, so
-  // that repeated jumps do not add up their margins.
+  // `last` is ignored if it is less than `jump_margin` above `clock_us`.
+  // Otherwise each repeated call would add another margin to the counter.
   return jump_past(last < clock_us + jump_margin ? 0 : last, clock_us);
 }
 

@@ -15,8 +15,9 @@ bool draws_token(const operation& op) {
   return op.kind == op_kind::acquire || op.kind == op_kind::fence;
 }
 
-/// One transaction. Without `writes` it takes no lock, and only its refusals
-/// and reads count.
+/// Applies operations in one transaction. Without `writes` it takes no lock and
+/// stores nothing, so the caller may use only the outcomes of reads and of
+/// refused operations.
 class soci_transaction {
 public:
   soci_transaction(soci_table& table, bool writes)

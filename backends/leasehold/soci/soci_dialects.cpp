@@ -47,9 +47,9 @@ std::vector<soci_dialect>& known_dialects() {
      .lock = "",
      .limit = "limit {rows}",
      .keys = {"db", "dbname", "timeout", "synchronous", "vfs"},
-     // The setup waits long, because a closing session locks the whole file
-     // while it writes back its log. Later transactions wait only briefly,
-     // because soci_link repeats them.
+     // The setup statements wait long for a lock, because a closing session
+     // locks the whole file while it writes back its log. Later transactions
+     // wait only 20 ms, because soci_link repeats them.
      .setup = {"pragma busy_timeout = {lock_ms}", "?pragma journal_mode = wal",
                "pragma synchronous = full", "pragma busy_timeout = 20"}},
     {.backend = "firebird",

@@ -18,8 +18,8 @@ firebird_no_wait::firebird_no_wait(soci::session& sql) {
   auto* own = sql.get_backend();
   handles_ = reinterpret_cast<handles*>(
     reinterpret_cast<char*>(own) + sizeof(soci::details::session_backend));
-  // Verifies the assumed layout: the handle must be set during a transaction of
-  // SOCI, and cleared after it.
+  // Verifies that `handles` matches the layout of SOCI's backend object: the
+  // transaction handle must be set during a transaction, and cleared after it.
   sql.begin();
   auto is_there = handles_->transaction != handle{};
   sql.rollback();

@@ -48,8 +48,9 @@ public:
     auto is_old = session_ != nullptr;
     auto fault = attempt(writes, own);
     auto& why = fault.why;
-    // Tries once more after a denial, with a new login, or if an old connection
-    // failed: only a call reveals that an idle connection was closed.
+    // Tries once more in two cases. After access was denied, a new login may
+    // help. After a connection from an earlier call failed, a new one may help,
+    // because only a call reveals that an idle connection was closed.
     if (fault.is_denial()
           ? login_->renews_after_denial(denied_at_)
           : is_old && fault.reconnect && why.code == ec::unavailable) {
@@ -80,7 +81,8 @@ private:
         call_until(limit_clock::now() + std::chrono::milliseconds{100},
                    [last = std::move(table)] {});
       } catch (const std::exception&) {
-        // No thread could be started, so the session was closed on this one.
+        // No thread could be started for closing the session, so it was closed
+        // on the calling thread.
       }
     }
 

@@ -76,9 +76,9 @@ public:
 
   std::int64_t now();
 
-  /// After a lost connection, the destructors of the backends for Firebird and
-  /// ODBC throw, which ends the process. What cannot be cleaned up first is
-  /// leaked instead.
+  /// Deletes SOCI's objects safely. After a lost connection, the destructors of
+  /// the backends for Firebird and ODBC throw, which would end the process. So
+  /// each object is cleaned up first, and is leaked if that fails.
   struct closer {
     void operator()(soci::statement* x) const noexcept;
     void operator()(soci::session* x) const noexcept;

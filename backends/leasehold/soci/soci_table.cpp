@@ -106,8 +106,9 @@ soci_table::read_pieces(const std::string& where, std::int64_t state_limit) {
         add, soci::into(at.first), soci::into(at.second), soci::into(x.size),
         soci::into(x.record, record_is), state...);
   };
-  // A join selects the small states. For an expression, a driver would have to
-  // guess the width of the result, and might cut it off.
+  // A join, not an expression such as CASE, leaves out the states above
+  // `state_limit`. A driver would have to guess the width of an expression's
+  // result, and might cut it off.
   if (state_limit == 0)
     query(" from " + name);
   else

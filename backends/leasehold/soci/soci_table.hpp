@@ -38,8 +38,9 @@ public:
 
   void put_counter(const sealable_counter& x);
 
-  /// Makes the counter jump if it is behind a record's token. Call it before
-  /// that record is deleted, after which only the counter remembers the token.
+  /// Advances the token counter if it is behind `token`, the token of a record.
+  /// Call this before that record is deleted, because afterwards only the
+  /// counter keeps the token from being issued again.
   void keep_counter_ahead(std::int64_t token);
 
   records get(const std::vector<std::string>& work_ids, bool locks,

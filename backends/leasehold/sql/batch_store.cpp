@@ -93,9 +93,9 @@ void batch_store::run_chunk(op_kind kind, const indexes& chunk) {
   confirm_repeats();
 }
 
-// Rewrites the rows of repeated operations. Their first commit can be visible
-// before a synchronous replica has it, and only a new write waits for the
-// replica.
+// Rewrites the rows of retried operations that found their earlier attempt
+// already applied. That attempt's commit can be visible before a synchronous
+// replica has it, and only a new write waits for the replica.
 void batch_store::confirm_repeats() {
   auto chunk = std::exchange(repeats_, {});
   std::erase_if(chunk, [this](auto i) { return !results_[i].ok(); });

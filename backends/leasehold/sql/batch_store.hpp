@@ -74,7 +74,7 @@ protected:
   batch_store(std::string_view name, chunk_limits limits, duration timeout,
               std::size_t max_state_bytes);
 
-  // -- hooks ------------------------------------------------------------------
+  // -- hooks, which a subclass overrides --------------------------------------
 
   /// Runs before tokens are issued or records deleted.
   virtual failure prepare_counter() {
@@ -148,7 +148,7 @@ protected:
   virtual failure sweep_page(const sweep_query& query, sweep_progress& progress)
     = 0;
 
-  // -- for the hooks ----------------------------------------------------------
+  // -- helpers that the hooks may call ----------------------------------------
 
   /// Starts the time limit of a call.
   void start_call();
@@ -241,8 +241,9 @@ protected:
   /// The operations that found the effect of their earlier attempt, and so
   /// wrote nothing. The hooks add them, for `confirm_repeats`.
   indexes repeats_;
-  /// Whether the current chunk has other rows to continue with if one is
-  /// locked.
+  /// Whether the current chunk has several operations. If so, a subclass need
+  /// not wait for a locked row, because `isolate` can run the others without
+  /// it.
   bool can_isolate_ = false;
 
 private:

@@ -116,9 +116,10 @@ sql_text lease_sql(dialect kind, const table_options& options,
   auto runs_without = [runs](std::uint32_t newest) {
     return runs > 0 && runs >= newest ? std::to_string(runs - newest) : "";
   };
-  // The row itself shows the newest run, and an acquire adds one more line, so
-  // the statements also need the number of runs to keep minus one, and minus
-  // two.
+  // `runs` is the number of runs to keep. The history column holds one less
+  // (`past_run_count`), because the row itself shows the newest run. An acquire
+  // adds a line to that column, so it keeps two less (`older_runs`) of the
+  // existing lines.
   sql.set("runs", runs_without(0));
   sql.set("past_run_count", runs_without(1));
   sql.set("older_runs", runs_without(2));

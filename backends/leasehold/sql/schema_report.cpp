@@ -10,8 +10,8 @@ namespace leasehold::internal {
 
 namespace {
 
-/// Whether every version of the lease table has this column. A table without
-/// such a column belongs to another program.
+/// Whether every version of the lease table has this column. A table that lacks
+/// any of these columns belongs to another program.
 bool is_key_column(std::string_view name) {
   return name == "work_id" || name == "holder_id" || name == "fencing_token"
          || name == "expires_at";

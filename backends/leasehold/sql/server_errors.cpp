@@ -22,14 +22,16 @@ statement_fault classify_sqlstate(std::string_view sqlstate) {
     fault.reconnect = true;
   } else if (is("42P01") || is("42703") || is("3F000") || is("42P10")
              || is("23502")) {
-    // No table, column, schema or unique key; no default for the token.
+    // A table, column, schema or unique key is missing, or the token column has
+    // no default.
     result.also = ec::schema_missing;
   } else if (is("22021") || is("22P05") || is("22008") || is("22003")) {
     // Text that the database's encoding cannot hold; a time out of range.
     result.code = ec::invalid_argument;
     fault.bad_row = true;
   } else if (is("2200H")) {
-    // The sequence is exhausted, which affects every row.
+    // The sequence is exhausted. That affects every row, so `bad_row` is not
+    // set, unlike for the other errors of class 22.
   } else if (in_class("22") || in_class("23")) {
     fault.bad_row = true;
   } else if (is(unfit_state) || is("3D000")) {

@@ -67,7 +67,8 @@ void sqlite_clock::synchronize(sqlite_connection& connection,
     if (read_base(sql) || start < next_attempt_)
       return;
     next_attempt_ = start + std::chrono::minutes{1};
-    // Leaves half of the time for the call itself.
+    // The update of the stored boot time gets only half of the remaining time.
+    // The other half is left for the store call that follows.
     connection.limit(start + (end - start) / 2);
     sql << "begin immediate";
     rebase(sql);

@@ -145,8 +145,8 @@ sqlite_connection::sqlite_connection(const sqlite_options& options, bool create,
                                      limit_clock::time_point end)
   : random_(std::random_device{}()), end_(end) {
   prepare_sqlite_file(options.path, create, options.display);
-  // Passes the plain path where possible. SOCI's parser of KEY=VALUE loops for
-  // ever if one of its allocations fails.
+  // Passes the plain path instead of db="PATH", unless the path contains "=".
+  // SOCI's parser of KEY=VALUE loops for ever if one of its allocations fails.
   auto& path = options.path;
   sql_.emplace(soci::sqlite3,
                path.find('=') == path.npos ? path : "db=\"" + path + "\"");

@@ -15,8 +15,8 @@ class sqlite_spare {
 public:
   using connection_ptr = std::unique_ptr<sqlite_connection>;
 
-  /// A session holds this until it connects. A connection is kept only while
-  /// some session does.
+  /// A session holds a claim until it connects. An offered connection is kept
+  /// only while at least one claim exists.
   using claim = std::shared_ptr<connection_ptr>;
 
   claim make_claim() {

@@ -158,9 +158,9 @@ private:
   }
 
   /// Takes the write lock, or sets the results without it and returns false. If
-  /// the holder's own transactions run back to back, a renewal may never get
-  /// the lock. It then succeeds anyway once their checkpoints have extended the
-  /// lease.
+  /// the holder's own SQL transactions run back to back, a renewal may never
+  /// get the lock. The renewal still succeeds once the checkpoints in those
+  /// transactions have extended the lease far enough.
   bool lock(std::span<const operation> ops, std::span<const std::size_t> chunk,
             std::vector<outcome>& results) {
     auto renews = std::ranges::any_of(
@@ -496,8 +496,8 @@ listing sqlite_store::list(const list_query& query) {
   detects_format_ = extras_of(query) > 0 && format_.should_detect(true);
   listing result;
   auto why = guarded([&] {
-    // One transaction, so that the rows and the stored boot time, on which
-    // their times depend, belong together.
+    // The rows and the stored boot time are read in one transaction, because
+    // the times in the rows depend on that boot time.
     sql_->begin.run();
     read_rows(query, result);
     sql_->commit.run();

@@ -11,7 +11,9 @@
 
 namespace leasehold::internal {
 
-/// Set by a library that uses stores only on threads that block all signals.
+/// Whether stores are used only on threads that block all signals. If so, the
+/// MySQL store need not leave SIGPIPE ignored. `prepare_for_foreign_host` sets
+/// this flag.
 inline std::atomic<bool> stores_block_signals{false};
 
 /// Blocks all signals while it lives. A thread that is created meanwhile

@@ -60,8 +60,8 @@ void server_socket::write(std::string_view bytes, socket_deadline end) {
   if (send_all(fd_.get(), bytes, end))
     return;
   auto error = errno;
-  // A server that refuses our certificate sends an alert before it closes.
-  // Reading that throws a more useful error.
+  // A server that refuses our certificate sends a TLS alert before it closes.
+  // If there is one, `read_some` throws it, which says more than `errno` does.
   if (tls_)
     read_some();
   errno = error;

@@ -56,8 +56,8 @@ void check_readable(const std::string& role, const std::string& path) {
     throw std::system_error{errno, std::generic_category(), path};
 }
 
-/// Throws for an expired certificate. One that is not valid yet is accepted
-/// only if there are no usable old ones to keep.
+/// Throws if a `fresh` certificate has expired. It also throws if one is not
+/// valid yet, provided that the `old` certificates are still usable instead.
 void check_dates(const certificate_dates& fresh, const certificate_dates& old) {
   auto before = old.terms();
   auto can_wait = !before.empty()

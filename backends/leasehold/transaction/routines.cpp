@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The routines leave checkpoint_seq alone, so that the holder's next ordinary
-// checkpoint is stored, and a duplicate of its last one is not. They note when
-// the state was stored, which no other column shows: `leasehold run` compares
-// that with the time of a --state-out file.
+// Builds the SQL routines that users call to checkpoint in their transactions.
+// The routines leave the column checkpoint_seq alone, so that the holder's next
+// ordinary checkpoint is stored, and a duplicate of its last one is not. They
+// write the time of the checkpoint into the run's note, since no other column
+// shows it: `leasehold run` compares it with the time of a --state-out file.
 #include "leasehold/transaction/routines.hpp"
 
 #include "leasehold/support/text.hpp"

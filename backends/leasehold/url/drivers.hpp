@@ -50,8 +50,9 @@ void link_client(std::string_view scheme, const store_client& client);
 
 /// Begins the definition of the function in which a store's library calls
 /// `link_client`. It runs before the constructors of a program's global
-/// objects, which may open a store. The linker is told to keep the empty
-/// function, which pulls in this file (ADR 44).
+/// objects, which may open a store. The macro also defines the empty function
+/// leasehold_link_NAME. The linker is told to keep that symbol, and so links
+/// the file that uses the macro (ADR 44).
 #define LEASEHOLD_STORE_LINK(name)                                             \
   extern "C" void leasehold_link_##name() {                                    \
   }                                                                            \

@@ -189,7 +189,8 @@ corrected_url strip_typos(std::string_view url) {
   std::string folder{path.substr(0, start)};
   auto name = bare(path.substr(start));
   auto certain = folder + std::string{name} + query;
-  // Finds parameters that follow another separator than a question mark.
+  // Corrects parameters that follow "&", ";", "," or a space instead of "?", as
+  // in "x.db&table=t".
   for (std::string_view key : {"table=", "layout="})
     if (auto pos = name.find(key);
         pos != none && pos != 0

@@ -29,8 +29,8 @@ url_reader::url_reader(std::string_view text,
   if (!parts)
     refuse(problem);
   url::operator=(std::move(*parts));
-  // This check comes first: an unescaped & in a password turns the rest of it
-  // into parameters, which other errors would show.
+  // This check comes first, because an unescaped & in a password turns the rest
+  // of it into parameters, which an error about those would reveal.
   for (auto& item : query)
     if (is_secret_parameter(item.first) && !allows_secret_parameters)
       refuse("has a parameter " + printable(item.first)

@@ -62,8 +62,8 @@ public:
 
   void check_port(std::string_view port) const;
 
-  /// Checks the two slashes and the ports, and returns the name of the
-  /// database.
+  /// Checks that "//" follows the scheme and that the ports are valid, and
+  /// returns the name of the database. `example` is a valid URL for the error.
   std::string database(const std::string& example) const;
 
   /// The URL's only host, for drivers that connect to one host or to a
