@@ -19,7 +19,8 @@ FOLDERS = ("docs", "examples")
 #: What running or building an example leaves in a checkout.
 LEFTOVERS = shutil.ignore_patterns(
     ".*", "build", "__pycache__", "*.db", "*.db-*", "*.node", "*.key", "*.pem")
-#: Code comes first, because a C++ lambda looks like a link.
+#: Matches code or a Markdown link. Code is tried first, so that a C++ lambda
+#: in it is not taken for a link.
 CODE_OR_LINK = re.compile(
     r"^ *```.*?^ *```|`[^`]+`|\[(?P<text>[^\[\]]+)\]\((?P<url>[^)\s]+)\)",
     re.M | re.S)

@@ -4,7 +4,7 @@
 set(headers)
 set(include_folders)
 get_property(components GLOBAL PROPERTY leasehold_components)
-# Its headers are test cases.
+# The component `conformance` is left out, because its headers are test cases.
 list(REMOVE_ITEM components conformance)
 foreach(name IN LISTS components)
   get_property(files TARGET leasehold_${name} PROPERTY HEADER_SET)

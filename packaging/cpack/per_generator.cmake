@@ -1,7 +1,7 @@
 # Read by cpack before each kind of package.
 
-# Each commit gets a higher version, so that apt upgrades to it. Outside of a
-# checkout the time of the sources counts.
+# The version includes the time of the commit, so that apt upgrades to each new
+# one. Outside of a checkout, the time of CMakeLists.txt is used instead.
 execute_process(
   COMMAND git -C "${CPACK_LEASEHOLD_SOURCE}" log -1 --format=%ct
   OUTPUT_VARIABLE time OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)

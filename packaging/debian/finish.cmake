@@ -10,7 +10,8 @@ function(replace_in file pattern replacement)
   file(WRITE "${file}" "${text}")
 endfunction()
 
-# Replaces the .pc files below `root` with the build's files of that kind.
+# Replaces the .pc files below `root` with those in the build's folder
+# pkgconfig/`kind`.
 function(place_pkg_config root kind)
   file(REMOVE_RECURSE "${root}/usr/${CPACK_LEASEHOLD_LIBDIR}/pkgconfig")
   set(folder "${root}/usr/lib/${CPACK_LEASEHOLD_ARCHITECTURE}/pkgconfig")
@@ -55,7 +56,7 @@ execute_process(
 file(GLOB pages "${root}/usr/share/man/*/*")
 compress(${pages})
 file(MAKE_DIRECTORY "${root}/etc/leasehold")
-# Debian 12 keeps units in /lib.
+# Debian 12 keeps systemd units in /lib.
 if(CPACK_LEASEHOLD_SYSTEM STREQUAL "debian12")
   file(MAKE_DIRECTORY "${root}/lib")
   file(RENAME "${root}/usr/lib/systemd" "${root}/lib/systemd")

@@ -1,6 +1,6 @@
-# Run by cpack on the finished packages. In those of libraries, replaces cpack's
-# ldconfig scripts with the trigger that Debian's policy requires, and lists
-# the libraries.
+# cpack runs this script on the finished packages. In each library package, it
+# replaces cpack's ldconfig scripts with the trigger that Debian's policy
+# requires, and lists the libraries in the file `shlibs`.
 set(packages ${CPACK_PACKAGE_FILES})
 list(FILTER packages INCLUDE REGEX "/libleasehold(-c)?[0-9][^/]*$")
 foreach(package IN LISTS packages)

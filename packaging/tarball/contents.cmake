@@ -10,8 +10,9 @@ foreach(component IN LISTS components)
 endforeach()
 set(CPACK_PRE_BUILD_SCRIPTS "${CMAKE_CURRENT_LIST_DIR}/finish.cmake")
 
-# These two come from conda-forge: Debian 12's patchelf cannot rename symbols,
-# and its C++ runtime is its only library that needs more than glibc 2.34.
+# patchelf and the C++ runtime come from conda-forge. Debian 12's patchelf
+# cannot rename symbols, and Debian 12's C++ runtime is the only one of its
+# libraries that needs more than glibc 2.34.
 set(tools "${CPACK_LEASEHOLD_BUILD}/tarball-tools")
 execute_process(COMMAND "${CMAKE_CURRENT_LIST_DIR}/../fetch-conda" "${tools}"
   patchelf=0.19 libstdcxx=15 RESULT_VARIABLE lacks_tools)

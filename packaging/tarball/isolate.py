@@ -59,8 +59,9 @@ def make_private(patchelf: str, folder: Path, ours: list[Path],
         # The filter library is loaded first, and the private libraries ask for
         # those of SHARED afterwards.
         patch(file, "--add-needed", FILTER)
-        # Only a library must use its host's unwinder. A program has no host,
-        # and keeps that dependency.
+        # A library must use the unwinder of the process that loads it, so it
+        # loses its direct dependency on UNWINDER. A program keeps that
+        # dependency.
         for name in SHARED if ".so" in file.name else [SQLITE]:
             patch(file, "--remove-needed", name)
     with tempfile.NamedTemporaryFile("w") as table:

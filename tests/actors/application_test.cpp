@@ -327,8 +327,8 @@ BOOST_AUTO_TEST_CASE(an_entity_that_is_overdue_has_time_for_its_last_state) {
 // contract 392
 BOOST_AUTO_TEST_CASE(nothing_is_kept_for_a_caller_that_has_ended) {
   auto check = [](const char* id, auto receiver, auto request) {
-    // The caller ends after 0, 1, 2, ... steps, until the store has granted the
-    // lease by then.
+    // Each round lets the caller end one step later. The last round is the one
+    // in which the store grants the lease before the caller ends.
     for (auto steps = 0, is_granted = 0; is_granted == 0; ++steps) {
       test_kit kit;
       auto first = kit.ask<grant>(kit.lease("b"), acquire_request{id}).value();

@@ -58,8 +58,9 @@ struct fixture : test::world<caf::id_block::leasehold> {
     }
   }
 
-  /// Sends operations, and returns the batches that begin without a timer, as
-  /// one letter for each operation.
+  /// Sends operations, and returns the batches that the store gets without
+  /// waiting for a timer. Each batch is in brackets, with a letter per
+  /// operation.
   std::string after(op_kind kind, int count, const std::string& id = {}) {
     send(kind, count, id);
     run();

@@ -97,7 +97,8 @@ struct fixture {
     add(caf::actor_pool::make(home, 2, member, caf::actor_pool::round_robin()));
   }
 
-  /// The worker ignores a stop, and ends when it gets a number: at 0 it fails.
+  /// Starts a worker with children. It ignores a request to stop, and ends when
+  /// it receives a number: with an error for 0, and normally otherwise.
   const test_run& start() {
     const auto& run = kit.start(
       "w", worker_from([this](plain* self, const assignment& job) {
@@ -302,7 +303,7 @@ BOOST_AUTO_TEST_CASE(the_first_result_counts_even_if_the_factory_is_slow) {
   };
 
   for (auto is_worker_first : {true, false}) {
-    // Both results come before the factory returns.
+    // The worker and its child both report a result before the factory returns.
     auto factory = [&](caf::actor_system& sys, const assignment& job) {
       auto worker = spawn_worker<idle>(sys, job);
       auto* self = caf::actor_cast<plain*>(worker);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Alarms, and the end of the records of entities.
+// Tests the alarms of entities, and the deletion of their records.
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/worker/child.hpp"

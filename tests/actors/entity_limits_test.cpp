@@ -188,8 +188,8 @@ BOOST_AUTO_TEST_CASE(a_crash_costs_reads_only_for_what_was_active) {
     data.execute(std::vector{operation::release(
       put(fleet::entity_work_id("n", "idle" + std::to_string(i))),
       exit_mode::finished)});
-  // These records are what a crash of an earlier version leaves, which kept no
-  // list of active entities.
+  // The two records below imitate a crash of an earlier version of leasehold,
+  // which kept no list of active entities.
   options.shards = 1;
   put("n#0");
   put(fleet::entity_work_id("n", "old"));

@@ -231,7 +231,7 @@ BOOST_AUTO_TEST_CASE(work_that_would_start_again_is_not_cancelled) {
   BOOST_TEST(condition() == "running");
 }
 
-// -- named times --------------------------------------------------------------
+// -- runs that an operator triggers for a given due time ----------------------
 
 // contract 443
 BOOST_AUTO_TEST_CASE(a_night_that_falls_due_waits_for_one_that_is_made_up) {

@@ -22,7 +22,8 @@ namespace {
 
 using source = backend::store_source;
 
-// This is shorter than the minute that a wait for a release may take.
+// This time limit is below the minute for which `exit` may wait for a release,
+// so a needless wait fails the test.
 constexpr unsigned most_seconds = 30;
 
 constexpr int short_outage = 4;

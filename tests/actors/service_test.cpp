@@ -96,7 +96,7 @@ struct fixture {
 
 BOOST_FIXTURE_TEST_SUITE(service_suite, fixture)
 
-// -- the list -----------------------------------------------------------------
+// -- changes to the pool's list of units --------------------------------------
 
 // contract 414, 415
 BOOST_AUTO_TEST_CASE(a_service_starts_empty_and_follows_each_list) {

@@ -27,8 +27,9 @@ using effect = unit_effect;
 using phase = unit_phase;
 using move = std::pair<phase, phase>;
 
-/// A POOL and a SLOT with a state each, and a mailbox each. The lease, the
-/// worker and the timer do what the effects have started, in random order.
+/// A random walk through the state machines of a POOL and a SLOT, each with its
+/// own mailbox. The walk also plays the lease, the worker and the timer, which
+/// complete in random order what the machines' effects have started.
 class walk {
 public:
   walk(unsigned seed, std::set<move>& moves, std::set<effect>& effects)
@@ -91,8 +92,8 @@ private:
       can.emplace_back([this] { answer_release(); });
   }
 
-  /// Makes a random request of the POOL or a user, based on the POOL's state,
-  /// which may be out of date.
+  /// Sends the SLOT a random request, as the POOL or a user would. The choice
+  /// depends on the POOL's state, which may lag behind the SLOT's.
   void request() {
     auto how = one_of({stop_mode::drain, stop_mode::stop, stop_mode::now});
     if (dice_() % 40 == 0) {

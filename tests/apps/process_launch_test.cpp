@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-// What a start costs, and guards of other versions.
+// Tests what it costs to start a command, and that leasehold and the guard
+// process of a command work together when their versions differ.
 #include "leasehold/process/at_work.hpp"
 #include "leasehold/process/guard/start_order.hpp"
 #include "leasehold/process/start_pace.hpp"
@@ -53,8 +54,8 @@ long own_page_faults() {
 
 BOOST_FIXTURE_TEST_SUITE(process_launch_suite, launch_world)
 
-// A fork would show as page faults, since the first write to each page after a
-// fork is one.
+// Starting a command must not fork this process. A fork would show here, since
+// the first write to each page after a fork causes a page fault.
 BOOST_AUTO_TEST_CASE(a_start_leaves_our_memory_alone) {
   constexpr long pages = 256;
   std::vector<char> memory(pages * 4096);

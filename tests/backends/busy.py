@@ -43,7 +43,7 @@ def changed(ask, command, value, usual):
 
 
 class Busy(fleets.FleetTest):
-    #: The variable that holds the URL.
+    #: The name of the environment variable that holds the server's URL.
     server = None
 
     def create_table(self):
@@ -302,12 +302,12 @@ class ThroughSoci:
 
 
 class SociPostgres(ThroughSoci, Postgres):
-    #: That case is skipped, because it builds its own URL.
+    #: Skips the inherited case below, because it builds its own URL.
     test_a_full_server_that_insists_on_tls_is_unavailable = None
 
 
 class SociMysql(ThroughSoci, Mysql):
-    #: That case is skipped, because the SOCI store keeps no prepared
+    #: Skips the inherited case below, because the SOCI store keeps no prepared
     #: statements.
     test_a_large_checkpoint_outlasts_a_lack_of_prepared_statements = None
 

@@ -105,7 +105,8 @@ BOOST_AUTO_TEST_CASE(newcomers_take_over_by_the_timer_whatever_the_date) {
   }
 }
 
-// Each leader election of etcd restarts all its timers.
+// Each leader election of etcd restarts all its timers, so the timer of a lease
+// may never end. The test imitates that with a timer of an hour.
 BOOST_AUTO_TEST_CASE(a_waiter_takes_over_although_the_timer_never_ends) {
   take("long", "ann", 1h);
   take("job", "ann", 500ms);

@@ -210,7 +210,8 @@ BOOST_AUTO_TEST_CASE(nothing_is_confirmed_that_too_few_replicas_have) {
   auto grant = operation::acquire("next", "ann", 1h, 9);
   auto is_unconfirmed
     = [](const std::string& at, const std::vector<operation>& ops) {
-        // A new connection has no earlier write to wait for.
+        // Each attempt opens a new connection, so that no earlier write of the
+        // same connection can be what makes it wait for the replicas.
         outcome got;
         auto limit = 100ms;
         eventually([&] {

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// tokens=clock, on the server of the wrapper that runs this, or else on SQLite.
+// Tests the URL parameter tokens=clock, which keeps fencing tokens growing
+// after a restore. The cases use the database server that a script of
+// tests/support has started for them, or else SQLite.
 #include "support/server.hpp"
 #include "support/temporary_folder.hpp"
 

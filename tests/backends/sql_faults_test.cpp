@@ -102,7 +102,8 @@ BOOST_AUTO_TEST_CASE(one_bad_row_does_not_spoil_its_batch) {
   BOOST_TEST(results[2].detail == "");
 }
 
-// A counter that jumps without a cause would show here.
+// The limit on the tokens below reveals a token counter that jumps ahead
+// without a cause.
 BOOST_AUTO_TEST_CASE(batches_in_any_order_all_succeed_and_keep_tokens_small) {
   auto shared = source();
   auto work = [&](unsigned seed) {

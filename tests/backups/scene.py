@@ -48,7 +48,8 @@ class Scene(unittest.TestCase):
     backup and one for the restore."""
 
     section = ""
-    #: The programs that the section needs, and their packages.
+    #: The programs that this section of the guide needs, each with its Debian
+    #: package.
     tools = {}
     #: The name of the backup file, if the tool also accepts a pipe there.
     stream = ""

@@ -26,8 +26,8 @@ from pathlib import Path
 POSTGRES = Path(__file__).resolve().parents[1] / "support/postgres_server"
 NAMES = "abc"
 SHARDS = 64
-#: Each network is a bridge in the namespace of this script, whose own address
-#: in it ends in 1.
+#: The address prefix of each network. A network is a bridge in this script's
+#: namespace, and the script's own address on it ends in 1.
 NETWORKS = {"store": "192.0.2.", "peers": "198.51.100."}
 
 
@@ -207,7 +207,7 @@ def faults(fleet, how):
     for kind in kinds * (20 if how.full else 1):
         wait_until("a shard is held", fleet.holders)
         victim = dice.choice(sorted(fleet.holders().values()) or NAMES)
-        # The durations are both shorter and longer than the ttl and than TCP's
+        # Some faults last shorter, and some longer, than the ttl and TCP's
         # timeouts.
         strike(fleet, kind, victim,
                dice.choice([0.5, 1, 2.5, 3, 6]) if how.full else 2.5)

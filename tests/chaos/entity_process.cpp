@@ -38,8 +38,9 @@ caf::behavior lister(caf::event_based_actor* self, const assignment& job) {
             auto reply = apply_request(state, id);
             return store_then(self, job, state, reply);
           },
-          // Other entities of the type only set an alarm, and store its time as
-          // their state.
+          // Only the entities named "alarm-N" get this message. They keep no
+          // list of requests: they set an alarm, and store its time as their
+          // state.
           [=](std::int32_t delay_ms) {
             *due = set_entity_alarm(job, delay_ms * 1ms);
             return store_then(
@@ -89,7 +90,8 @@ public:
     for (std::int64_t sent = 0; !stop.stop_requested();) {
       for (auto due = (now() - began) * rate / 1'000'000; sent < due; ++sent) {
         send(dice->next() % entities);
-        // Each alarm is set, and then moved.
+        // Each "alarm-N" entity gets two requests: the first sets its alarm,
+        // and the second moves it.
         if (sent % 10 == 0)
           internal::ask_then<bool>(
             entity<actor_with<caf::result<bool>(std::int32_t)>>(
@@ -165,7 +167,8 @@ backend::listing read_records(const std::string& id_prefix) {
   return got;
 }
 
-/// Waits until each entity with a stored time has deleted itself.
+/// Waits until each entity that has stored an alarm time has received its
+/// alarm, on which it deletes itself.
 void await_alarms() {
   for (auto end = now() + 2min / 1us;; std::this_thread::sleep_for(200ms)) {
     auto rows = read_records("alarm-").rows;

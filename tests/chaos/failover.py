@@ -154,8 +154,8 @@ class Scene:
             for verb in itertools.islice(verbs, self.options.count):
                 self.fail_over(verb)
             self.freeze(holder, rival)
-            # Events after this time are incomplete, since one process's may be
-            # read without the other's.
+            # Events after `end` are dropped, because the test may have read
+            # them from one process but not yet from the other.
             end = now_us()
             self.wait_until("both went on", lambda: all(
                 x.last("stored") > end for x in self.processes))

@@ -24,8 +24,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
-/// The time between two checkpoints of kept units, and so the precision with
-/// which an outage is measured.
+/// The time between two checkpoints of the units "kept/N", whose leases are
+/// never released. An outage is measured with this precision.
 constexpr auto pace = 25ms;
 
 /// The pause before an acquire or a release is tried again.
@@ -169,7 +169,8 @@ private:
 
   lease_actor lease_;
   watches holds_;
-  /// How many kept units store checkpoints. The others live by renewals alone.
+  /// How many of the units "kept/N", whose leases this process never releases,
+  /// store checkpoints. The rest of those units only have their leases renewed.
   std::size_t writers_;
   std::vector<unit> units_;
   std::map<std::uint64_t, std::function<void()>> delayed_;

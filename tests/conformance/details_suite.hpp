@@ -127,7 +127,7 @@ BOOST_AUTO_TEST_CASE(an_acquire_that_skips_retired_work_changes_nothing) {
     skip.due = rule;
     auto got = run(skip);
 #ifndef LEASEHOLD_BUILT_IN_STORES
-    // A user's own store may ignore the condition.
+    // A user's own store may ignore the request to skip a retired unit.
     if (got.ok())
       return;
 #endif

@@ -73,7 +73,8 @@ class Headers(BuildTest):
         source = self.work / "mistakes.cpp"
         source.write_text(
             "#include <leasehold/leasehold.hpp>\nusing namespace leasehold;\n"
-            # The guide uses these without naming another header.
+            # The guide uses these two names with only leasehold.hpp included,
+            # so that header must declare them.
             "using leasehold::runs_of, leasehold::send_events_to;\n"
             "using actor = caf::event_based_actor;\nvoid f() {\n"
             + "".join(f"{x};\n" for x in MISTAKES) + "}\n")

@@ -77,8 +77,9 @@ class Packages(BuildTest):
         site = root.path / "usr/lib/python3/dist-packages"
         with root.restored():
             self.follow_the_readme_in_python()
-            # The package must have compiled all modules, since the script has
-            # imported only some.
+            # The README's script imports only some modules, so bytecode for
+            # all of them shows that the package's installation has compiled
+            # them.
             self.assertEqual(len(list(site.glob("leasehold/**/*.pyc"))),
                              len(list(site.glob("leasehold/**/*.py"))))
             self.assertEqual(root.run(

@@ -22,7 +22,8 @@ class Reference(BuildTest):
         self.assertIn("checkpoint_in", page("namespaceleasehold.html"))
         self.assertIn("The main header", page("leasehold_8hpp.html"))
 
-        # The main page links to each name of the core before all else.
+        # The main page must link to each name of the core API above its
+        # heading "Advanced".
         core, _, rest = page("index.html").partition("Advanced</h")
         self.assertIn("Earlier forms</h", rest)
         names = (ROOT / "tests/lint/public_names.txt").read_text()

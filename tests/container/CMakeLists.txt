@@ -1,4 +1,5 @@
-# The tests of the image are part of consumer.packages, which has what they need.
+# The container image is not tested here but in consumer.packages, which has the
+# packages that the image needs. The test below uses /usr/bin/python3, because
 # Debian's Python has PyYAML.
 set(support "${PROJECT_SOURCE_DIR}/tests/support")
 leasehold_test(container.api_server

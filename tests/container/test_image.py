@@ -12,7 +12,8 @@ from containers import PODMAN_RUN, USER, Container
 IMAGE = f"leasehold:{SOVERSION}"
 ROOTS = "/etc/ssl/certs/ca-certificates.crt"
 ETCD = os.environ["LEASEHOLD_TEST_ETCD_FOLDER"]
-# The host's network is that of the test, with its servers.
+# With --network=host, a container shares the test's own network, and so
+# reaches the test's servers.
 OPTIONS = ["--network=host", f"--volume={ETCD}:{ETCD}:ro"]
 
 

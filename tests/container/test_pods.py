@@ -121,7 +121,8 @@ class Pods(unittest.TestCase):
         await_work(old)
         new = self.cluster.roll(POOL, old)
         await_work(new)
-        # A drain does not wait for a replacement.
+        # Delete a pod without starting a replacement first, as the drain of a
+        # Kubernetes node does.
         self.assertEqual(self.cluster.delete_pod(new[0]), 0)
         await_work(new[1:])
         for unit, done in steps(old + new).items():

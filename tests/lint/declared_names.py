@@ -15,7 +15,8 @@ COMPOUNDS = "class", "struct", "union", "concept"
 #: Private namespaces, and those of other libraries.
 NOT_PUBLIC = re.compile(r"(^|::)(detail|internal)::|^(caf|soci|std)::")
 
-#: Doxygen does not report `using x::name;`, so its filter makes that an alias.
+#: Doxygen's configuration. Doxygen does not report `using x::name;`, so
+#: INPUT_FILTER rewrites that as the alias `using name = x::name;`.
 DOXYFILE = r"""
 INPUT = {headers}
 STRIP_FROM_PATH = {folders}

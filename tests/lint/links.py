@@ -25,7 +25,8 @@ CODE = re.compile(r"`([^`]+)`")
 LINK = re.compile(r"(?:\]\(|^\[[^\]\n]+\]: +)([^)\s]+)", re.M)
 HEADING = re.compile(r"^#+ +(.*?) *$", re.M)
 PATH = re.compile(r"([\w.-]+)/[\w.*/@+-]*")
-#: Leaves out URLs, and names that a program puts together.
+#: Matches the name of a Markdown page, with an optional #heading. It does not
+#: match in URLs, or in names that a program puts together.
 PAGE_NAME = re.compile(r"(?:(?<![\w./{}*$%-])|(?<=share/doc/leasehold/))"
                        r"([\w.][\w./-]*\.md)\b(?:#([\w-]+))?")
 #: Files that are never changed, or that are garbage on purpose.
@@ -91,7 +92,8 @@ def broken_page_names(root, file, text):
     name may be relative to `file`, to ROOT or to docs/."""
     is_test = file.suffix == ".py" and root / "tests" in file.parents
     for match in PAGE_NAME.finditer(text):
-        # Tests join such names to a folder, and fail if the page is missing.
+        # Skip a name in a Python test unless it starts with docs/. The test
+        # adds the folder itself, and fails if the page is missing.
         if is_test and not match[1].startswith("docs/"):
             continue
         found = [x / match[1] for x in (file.parent, root, root / "docs")

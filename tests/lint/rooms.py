@@ -16,7 +16,8 @@ from pathlib import Path
 MAX_LINES = 700
 DATABASES = {"mysql", "postgres", "redis", "sqlite"}
 
-# Public headers whose released path does not say where they belong.
+# The folder that each of these public headers counts as part of. Their paths
+# do not show it, and cannot change because they have been released.
 HOMES = {"caf.hpp": "caf_extensions",
          "fleet/control.hpp": "fleet_actor",
          "blocking/result.hpp": "blocking/result.hpp"}

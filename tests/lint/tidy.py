@@ -27,7 +27,8 @@ ANALYZER_BUDGET = ["-Xclang", "-analyzer-config", "-Xclang",
 HEAVY = {"bits/stdc++.h": b"/bits/chrono.h", "caf/all.hpp": b"/caf/config.hpp",
          "boost/test/unit_test.hpp": b"/boost/test/unit_test.hpp"}
 
-#: The flags for the headers that the build has precompiled in its own format.
+#: Matches the compiler flags that include the build's precompiled headers.
+#: They are removed, because those headers are in the build's own format.
 BUILDS_HEADERS = re.compile(r'(-Xclang )?-include(-pch)? (-Xclang )?'
                             r'("[^"]*cmake_pch[^"]*"|\S*cmake_pch\S*)')
 
@@ -68,8 +69,9 @@ def units(build, files):
     left = set(files)
     result = []
     for sources, flags in compiled(build):
-        # A directory of tests has several targets, and headers that are only
-        # fragments. Those are checked where they are included.
+        # Headers are checked with the target of their folder, except under
+        # tests/. A folder there has several targets, and headers that are only
+        # fragments, so its headers are checked where they are included.
         folders = {x.parent for x in sources if TESTS not in x.parents}
         chosen = sorted(x for x in left if x in sources
                         or x.suffix == ".hpp" and x.parent in folders)

@@ -236,7 +236,8 @@ BOOST_AUTO_TEST_CASE(other_messages_and_other_receivers_close_the_connection) {
   BOOST_TEST(killer.next().empty());
   raw_client stray{*server};
   auto bytes = stray.frame(store_request{{claim}});
-  // The last byte of the header is part of the receiver's ID.
+  // Address the message to another actor: byte 31, the last of CAF's header, is
+  // part of the receiver's ID.
   --bytes[31];
   stray.write(bytes);
   BOOST_TEST(stray.next().empty());

@@ -224,7 +224,8 @@ class Balanced(LoadTest):
         worlds.wait_for(lambda: self.renewals(nodes[0]) > 10, 20, "renewals")
         self.assertEqual(self.metric(nodes[1], "operations_total"), 0)
         self.tell_balancer("enable server leasehold/node-b")
-        # The balancer evens out connections, so the one that renews may stay.
+        # The balancer only evens out connections, so the one that renews may
+        # stay on the first node. Any operations on the second node count.
         worlds.wait_for(lambda: self.metric(nodes[1], "operations_total") > 1,
                         20, nodes[1].told)
         self.assertEqual(pool.stop(), 0)

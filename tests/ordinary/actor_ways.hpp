@@ -184,7 +184,8 @@ inline void leaders(const orders& todo, const worker_factory& work) {
 
 // -- entities and singletons --------------------------------------------------
 
-/// No event lasts this long, so each request has time left.
+/// No event of a test, such as an outage, lasts this long, so no request should
+/// time out.
 inline constexpr auto request_timeout = 2min;
 
 /// Returns a worker that plays the script in four requests: two steps, the end

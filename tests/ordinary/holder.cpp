@@ -32,7 +32,8 @@ void hold(const std::string& way, const orders& todo) {
     {"blocking-pool", blocking_pool},
     {"blocking-lease", blocking_lease},
     {"c", c_jobs},
-    // These helpers are not rows of the table.
+    // The entries below are helper processes. Unlike those above, they are not
+    // rows of the table of test cases in table.py.
     {"rival", [](auto& x) { runners(x, run_function(as_rival)); }},
     {"caller", callers},
     {"counters", counters},

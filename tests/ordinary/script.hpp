@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The work of a cell, for every way of holding it. holder.py and work.sh do the
-// same in their languages.
+// The work that each test case runs, whichever API holds its lease. holder.py
+// and work.sh do the same in their languages.
 #pragma once
 
 #include "leasehold/blocking.hpp"
@@ -17,8 +17,8 @@ using namespace std::chrono_literals;
 
 inline constexpr auto look_interval = 100ms;
 
-/// The grace is long, so that work at a gate is never killed for stopping
-/// slowly on a busy machine.
+/// The grace is long, so that work that waits at a gate (a point where the test
+/// holds it up) is never killed for stopping slowly on a busy machine.
 inline constexpr auto long_grace = 1min;
 
 inline std::string holder_name() {

@@ -159,7 +159,8 @@ def limits_of(event, cell):
         return []
     # A stop ends the work, at whichever moment it comes.
     moments = {"end" if event.moves_work else cell.moment}
-    # Work goes on over a narrow link, and may reach its end there.
+    # A narrow link only slows the work down, so the work may reach the moment
+    # "end" while the link is still narrow.
     if event.name == "narrow-link":
         moments.add("end")
     return [x for x in LIMITS

@@ -1,7 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# The script of script.hpp, as a command of the program.
+# Does the same work as the class `script` in script.hpp, as a command that the
+# leasehold program runs.
 set -u
 
 unit=$LEASEHOLD_WORK_ID

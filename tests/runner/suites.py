@@ -8,8 +8,8 @@ import re
 
 from commands import Failure
 
-#: The tests that tests/run runs by default. They may need only the packages of
-#: "build" and "main".
+#: The tests that tests/run runs by default. They must need no packages beyond
+#: the sections "build" and "main" of packaging/debian-packages.txt.
 MAIN = (
     r"(backends|actors|config)\.\w+",
     r"conformance(_postgres|_mysql|_redis|_etcd|_soci)?\.\w+_suite",

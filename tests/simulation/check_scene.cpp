@@ -166,7 +166,7 @@ private:
     machines_.back().file = {"own"};
   }
 
-  // -- what happens -----------------------------------------------------------
+  // -- edits, deploys, crashes and lost machines ------------------------------
 
   void disturb() {
     auto place = luck_.below(members);
@@ -244,7 +244,8 @@ private:
       world_->begin({fault_kind::crash, 0, night, place});
     else
       world_->restart(place, night);
-    // The other members have this machine's units too.
+    // If all members share one list, the others still have this machine's
+    // units, so `declare_losses` must not declare them removed.
     if (shares_list_)
       machines_.at(place).file.clear();
   }

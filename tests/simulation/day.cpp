@@ -119,7 +119,7 @@ public:
   }
 
 private:
-  // -- what happens -----------------------------------------------------------
+  // -- the day's events: rival leases, outages, restarts and handovers --------
 
   void occupy(const way& how) {
     for (auto& id : how.occupied) {
@@ -149,7 +149,8 @@ private:
         });
       }
     }
-    // The call of a handover blocks, and lets time pass meanwhile.
+    // Handovers are not scheduled with `at`, because `hand_over` blocks and
+    // advances the simulated time itself.
     for (auto& x : what_.events)
       if (x.kind == fault_kind::handover) {
         stage_->run_until(x.at);
@@ -174,7 +175,7 @@ private:
         stage_->complain("handover", x.work_id, to_string(x.result));
   }
 
-  // -- what is seen -----------------------------------------------------------
+  // -- recording and checking the store's calls and records -------------------
 
   void note_call(std::size_t place, const backend::operation* op,
                  const std::string& subject) {

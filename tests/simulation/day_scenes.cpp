@@ -90,8 +90,8 @@ std::vector<day_call> distinct_calls(const day_report& quiet) {
 }
 
 bool has_overlap(const std::vector<fault>& events) {
-  // The margins allow for the time that a stop takes, and for the recovery
-  // after an outage.
+  // A stop or a handover also overlaps an outage if it begins up to 2 s before
+  // it, since a stop takes time, or up to 4 s after it, during the recovery.
   for (auto& x : events)
     for (auto& y : events)
       if (hits_store(x) && !hits_store(y) && y.at > x.at - 2 * second

@@ -105,7 +105,7 @@ private:
     int stored = 0;
   };
 
-  // -- what happens -----------------------------------------------------------
+  // -- setup, and the faults of each night ------------------------------------
 
   void open() {
     plan what;
@@ -175,7 +175,8 @@ private:
         cuts_next_run_ = true;
         return;
       case 8:
-        // The broken member is alone for a while, and must wait for the others.
+        // Crash all members but the broken one, on which every run fails. It
+        // must wait for their return instead of using up all attempts.
         for (std::size_t i = 1; !broken_.empty() && i < members; ++i)
           stage_->begin({fault_kind::crash, 0, lasts, i});
         return;
@@ -550,7 +551,8 @@ private:
   std::map<key, std::set<int>> steps_;
   /// The member on which all runs fail, if there is one.
   std::string broken_;
-  /// The holder of the next run is cut off or crashes, at any of its steps.
+  /// Whether the holder of the next run will be cut off from the store, or
+  /// crash, at a random step of that run.
   bool cuts_next_run_ = false;
   /// Whether tonight has had no fault that would allow a broken member to use
   /// up all attempts.

@@ -11,7 +11,8 @@
 
 namespace leasehold::proof {
 
-/// `from` is an inbox that calls note_answer.
+/// Sends the request with this `index` to `to`. The answer goes to `from`,
+/// which must be an inbox that calls note_answer.
 inline void send_call(const caf::actor& to, const caf::strong_actor_ptr& from,
                       std::size_t index) {
   internal::deliver(caf::actor_cast<caf::strong_actor_ptr>(to),

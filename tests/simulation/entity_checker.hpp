@@ -46,10 +46,11 @@ struct alarm_call {
 
 /// A request is known by its index in `calls`.
 struct entity_history {
-  /// In the order in which they were sent.
+  /// All requests, in the order in which they were sent.
   std::deque<entity_call> calls;
 
-  /// The requests that entities began, in that order. May be left empty.
+  /// The requests that entities began to handle, in the order in which they
+  /// began. A test may leave this empty.
   std::vector<std::int64_t> delivered;
 
   /// For each request, the time for which it has set the alarm; 0 if it has

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The scene "entities": all processes send to a few entities, and perhaps to a
-// singleton, which all but the first of them serve. Requests set, move and
-// cancel alarms.
+// The scene "entities": all processes send requests to a few entities, and
+// perhaps to a singleton. Every process but the first also serves these.
+// Requests set, move and cancel alarms.
 #include "leasehold/entities.hpp"
 #include "leasehold/fleet/shards.hpp"
 #include "leasehold/pool.hpp"

@@ -220,7 +220,7 @@ private:
     figures_ << served << " of " << count << " nights had a success\n";
   }
 
-  // -- steps ------------------------------------------------------------------
+  // -- the steps that the scenes share ----------------------------------------
 
   void cast(std::int64_t members, std::int64_t units) {
     for (std::int64_t i = 0; i < units; ++i)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Fifty contenders for three places, while processes crash, pause and lose the
-// store. Two of the contenders are pools.
+// Fifty processes contend for the three places of a semaphore, while they
+// crash, pause and lose the store. Two of the contenders are pools.
 #include "leasehold/pool.hpp"
 #include "leasehold/runner.hpp"
 #include "leasehold/worker.hpp"

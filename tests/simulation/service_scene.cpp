@@ -152,7 +152,8 @@ private:
     };
     next(std::stoi(job.found.state.value_or("0")) + 1);
     auto on_exit = [self, job, &at](caf::exit_msg&) {
-      // Neither way of ending reports that the work is complete.
+      // The worker was asked to stop, so leasehold must not count its work as
+      // complete, whether it just quits or reports a success.
       if (at.luck.chance(0.5))
         self->quit();
       else
@@ -170,7 +171,7 @@ private:
         return finish(self, job, failed("bad luck"));
       if (!is_calm() && at.luck.chance(0.02))
         return post_anon(job.lease, stop_request{job.tok});
-      // In the remaining cases the worker hangs.
+      // If this condition is false, no next step follows, so the worker hangs.
       if (is_calm() || at.luck.chance(0.97))
         checkpoint(self, job, std::to_string(step))
           .then([next, step](confirmation) { next(step + 1); });

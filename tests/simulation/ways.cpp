@@ -174,7 +174,7 @@ private:
   desk_ptr desk_;
 };
 
-// -- users --------------------------------------------------------------------
+// -- application actors, one for each way of holding a lease ------------------
 
 /// Plays the application: spawns the actor that holds leases (`holder_`), and
 /// sends it requests. To stop, it ends `holder_`, waits for the open answers,
@@ -296,7 +296,7 @@ protected:
   void on_exit() override {
     set_busy(false);
     --desk_->home.at.users;
-    // Only a process that has failed to stop still has a holder.
+    // `holder_` is still set here only if the process has failed to stop it.
     if (holder_)
       caf::anon_send_exit(std::exchange(holder_, nullptr),
                           caf::exit_reason::kill);

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A fleet world whose processes serve entities.
+// A test fixture that extends `fleet_world` with processes that serve entities.
 #pragma once
 
 #include "leasehold/entities.hpp"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A pool world with several processes and an operator.
+// A test fixture that extends `pool_world` with several processes and an
+// operator.
 #pragma once
 
 #include "leasehold/fleet/control.hpp"

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A new table on the SQL server of the wrapper that runs a test, and the ways
-// to disturb it. It is that of the SOCI store if LEASEHOLD_TEST_SOCI is set.
+// A new table on the SQL server that a script of tests/support has started for
+// the test, and functions that disturb the table. If LEASEHOLD_TEST_SOCI is
+// set, the table belongs to the SOCI store.
 #pragma once
 
 #include "support/soci_table.hpp"
@@ -56,7 +57,7 @@ public:
     return result;
   }
 
-  /// The condition for the rows of a record.
+  /// Returns the SQL condition that selects the rows of a record.
   std::string is_record(const std::string& work_id) const {
     return is_soci ? "lease_key = '" + internal::to_hex(work_id) + "'"
                    : "work_id = '" + work_id + "'";

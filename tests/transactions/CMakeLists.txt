@@ -1,4 +1,4 @@
-# Without a server these use SQLite.
+# The tests in this folder use SQLite unless they run with a database server.
 set(clients leasehold::sql SOCI::mysql SOCI::postgresql SOCI::sqlite3)
 leasehold_add_test(transaction
   SOURCES transaction_test.cpp
@@ -19,7 +19,7 @@ leasehold_test(transactions.sqlite334
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/old_sqlite"
           $<TARGET_FILE:transaction_test> --run_test=!*/an_old_table_*)
 foreach(server postgres mariadb mysql)
-  # Both tests share one server.
+  # transaction_test and run.py run one after the other on the same server.
   leasehold_test(transactions.${server}
     COMMAND "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run
             sh -c [["$0" && "$@"]] $<TARGET_FILE:transaction_test> ${run})

@@ -48,8 +48,8 @@ tell("step", os.getppid(), *fork(1, lambda: os.closerange(0, 3)))
 time.sleep(float(sys.argv[1]))
 """
 
-# No process passes the signal on, and the run ends only when all have received
-# it.
+# A job with a wide and deep tree of processes. None of them passes a signal
+# on, so the run ends only if leasehold signals every one.
 WIDE_AND_DEEP = PRELUDE + """
 def descend(depth):
     if depth > 0:
@@ -96,8 +96,8 @@ class Crowds(RunTest):
         run = self.start("w", "--", "sh", "-c",
                          'sleep 999 & echo $PPID $! >"$OUT/step"; wait')
         guard, step = map(int, self.await_file("step").split())
-        # Both are suspended first, so that neither can react to the death of
-        # the other.
+        # leasehold and its guard process are both suspended before they are
+        # killed, so that neither can react to the death of the other.
         for number in signal.SIGSTOP, signal.SIGKILL:
             os.kill(run.pid, number)
             os.kill(guard, number)

@@ -77,7 +77,8 @@ class PoolPath(Tour, worlds.ProgramTest):
             " = 2 ]" for x in holders))
 
     def survive_a_kill(self, reader):
-        # The waits must not see the lines of earlier processes.
+        # Remove the old logs, so that `await_pages` does not count the lines
+        # of earlier processes.
         reader.type("rm -f ?.log")
         reader.open("pool")
         reader.through("--holder a")
@@ -133,7 +134,8 @@ class Install(Tour, worlds.ProgramTest):
     guides = ["install"]
 
     def follow(self, reader):
-        # Stands in for the tarball, which consumer.tarball tests.
+        # A small archive stands in for the real tarball, which the test
+        # consumer.tarball covers.
         name = f"leasehold-0.{8 + self.round}"
         reader.type(f"""mkdir -p {name}/bin
             ln -s "$(command -v leasehold)" {name}/bin

@@ -126,7 +126,8 @@ class Variables(worlds.ProgramTest):
             **more)
         with open(path, encoding="utf-8") as f:
             settings = json.load(f)
-        # Any setting of the store will do.
+        # The test needs a store setting that refers to a variable. Which
+        # setting it is does not matter.
         settings["store"]["table"] = "${DB_PASSWORD}"
         with open(path, "w", encoding="utf-8") as f:
             json.dump(settings, f)
@@ -231,7 +232,8 @@ class OutputFile(worlds.ProgramTest):
             ttl="60s", run={"user": "nobody", "output": {"file": path}}))
         wait_for(lambda: self.world.read("logs/w.log"), 10, pool.told)
         os.rename(path, path + ".1")
-        # The new file is opened with the user's permissions, too.
+        # After SIGHUP the pool reopens the log as the user "nobody", so it
+        # must fail to follow a link to a file that only root may write.
         os.symlink(self.world.write("root-only", "", 0o600), path)
         pool.send(signal.SIGHUP)
         self.assertIn("old file", pool.await_event("output_lost")["detail"])

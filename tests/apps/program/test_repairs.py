@@ -10,12 +10,12 @@ import signal
 import fleets
 from worlds import wait_for
 
-#: An earlier program, which has schedules but not the commands for these
-#: repairs.
+#: The path of an earlier version of leasehold, which has schedules but lacks
+#: the operator's commands that this file tests.
 EARLIER = os.environ.get("LEASEHOLD_TEST_BEFORE_REPAIRS")
 
-#: A job that logs its due time and state, and stores 400. A file tells it how
-#: to continue.
+#: A job that logs its due time and state, and stores the checkpoint 400. It
+#: then hangs if the file `slow` exists, or fails if the file `bad` does.
 NIGHT = """
 echo "$LEASEHOLD_DUE $(cat "${LEASEHOLD_STATE:-/dev/null}")" >>"$OUT/runs"
 printf 400 | leasehold checkpoint put
@@ -23,7 +23,8 @@ printf 400 | leasehold checkpoint put
 [ ! -e "$OUT/bad" ]
 """
 
-#: Standard error of a failure in each language, with its message.
+#: What a failing program prints to standard error, for several languages. Each
+#: text contains the message "no password".
 TRACES = {
     "java": "SQLException: no password\n" + "\tat a.C.step(C.java:1)\n" * 900,
     "node": "Error: no password\n" + "    at step (/app/a.js:1:2)\n" * 30

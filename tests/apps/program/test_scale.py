@@ -15,7 +15,8 @@ from test_overview import fetch
 OPTIONAL = {"libpq", "libmariadb", "libhiredis", "libssl", "libmicrohttpd",
             "libnghttp2"}
 
-#: Runs a command without close_range, and kills it for an F_SETFD on 999.
+#: A wrapper that runs a command as if the kernel lacked close_range. It kills
+#: the command if that calls fcntl(F_SETFD) on the unused descriptor 999.
 NO_CLOSE_RANGE = """
 #include <errno.h>
 #include <fcntl.h>

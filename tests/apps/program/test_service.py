@@ -22,7 +22,8 @@ exec unshare --mount --cgroup --net --pid --fork --kill-child --mount-proc \\
     XDG_RUNTIME_DIR=/run/user {MANAGER} --user --unit=pool.service & wait'
 """
 
-# The settings of the unit that a user's service manager supports too.
+# Matches those settings of leasehold's systemd unit that a user's service
+# manager supports too.
 SETTINGS = r"(?m)^(?:Type|Exec|Kill|Timeout|Restart)\w*=.*"
 
 WORK = """leasehold detach -- sleep 999 >/dev/null 2>&1 &

@@ -86,8 +86,9 @@ void check_race(bool closes_meanwhile) {
     BOOST_TEST(expected.contains(code), leasehold_code_name(code));
 }
 
-/// Call it before a fork. The child would otherwise inherit the sanitizer's
-/// locks from a thread that is allocating.
+/// Call this function before a fork. Otherwise another thread may be
+/// allocating, and the child would inherit the sanitizer's locks while they are
+/// held.
 void wait_until_other_threads_sleep() {
   for (int calm = 0; calm < 3; std::this_thread::yield())
     calm

@@ -3,7 +3,8 @@ if(LEASEHOLD_SANITIZE)
   return()
 endif()
 
-# The other arguments are a command that starts a server.
+# Adds a test that runs `file` with Node. Any arguments after `file` are a
+# command that starts a server for the test.
 function(add_nodejs_test name file)
   leasehold_test(nodejs.${name}
     COMMAND ${ARGN} "${CMAKE_CURRENT_SOURCE_DIR}/in_example"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// etcd with TLS needs OpenSSL and nghttp2, of which Node may have its own.
+// These tests use etcd with TLS, for which leasehold needs OpenSSL and nghttp2.
+// Node may bring its own copies of both, and they must not conflict.
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';

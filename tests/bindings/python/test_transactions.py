@@ -60,8 +60,8 @@ class AnyDriver:
         self.assertEqual(self.successor().state, 1)
 
     def test_after_a_loss_not_even_a_commit_keeps_the_rows(self):
-        # The store knows of the first loss, and only the job knows of the
-        # second.
+        # The lease is lost in two ways. After `break_lease` the store knows of
+        # the loss, but after `close` only the job does.
         for lose in self.world.break_lease, self.leases.close:
             with self.assertRaises(leasehold.LeaseLost):
                 with self.leases.hold("w") as job:

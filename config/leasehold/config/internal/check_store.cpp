@@ -44,8 +44,8 @@ std::string url_folder(const std::string& directory,
   return result;
 }
 
-/// Makes the relative paths absolute in those URL parameters whose names end
-/// with `key`. They start at `directory`.
+/// In each URL parameter whose name ends with `key`, turns a relative path into
+/// an absolute one by putting `directory` before it.
 void resolve_parameters(std::string& url, std::string_view key,
                         const std::string& directory) {
   for (auto at = url.find(key, url.find('?')); at != npos;

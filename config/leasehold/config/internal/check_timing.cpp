@@ -53,8 +53,8 @@ void check_store_timeout(const scope& options, const pool& x,
                                    : remedy("ttl", x.renew + 2 * timeout));
 }
 
-/// Compares the durations of a pool. It skips invalid options, whose members
-/// hold defaults that the user did not ask for.
+/// Checks that the durations of a pool fit together. Invalid options are
+/// skipped, because `x` holds defaults for them that the user did not ask for.
 void compare_durations(const scope& options, const pool& x, duration timeout) {
   if (options.is_invalid("ttl"))
     return;

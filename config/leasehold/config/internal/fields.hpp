@@ -3,7 +3,8 @@
 // Which struct member holds which option. Loading a file and printing the
 // effective configuration both use these lists.
 //
-// The enumerators of a choice are in the order of its declared words.
+// For an option that is a choice of words, the enumerators of its member must
+// be in the same order as the words in the option's declaration.
 #pragma once
 
 #include "leasehold/config/internal/strings.hpp"
@@ -11,7 +12,8 @@
 
 namespace leasehold::config::internal {
 
-/// The words of the choice that a visitor is called with.
+/// Returns the allowed words of the option `key`, which must be a choice. `key`
+/// is a path or a pool's key, as the functions below pass it to `visit`.
 inline std::vector<std::string> choices_of(std::string_view key) {
   auto* decl = find_option(key);
   if (decl == nullptr)

@@ -191,7 +191,8 @@ repairs quote_placeholders(const std::string& line) {
     if (begin > 0 && contains("\"'", result[begin - 1]))
       continue;
     auto end = std::min(result.find_first_of(delimiters, close), result.size());
-    // Further braces close the enclosing maps.
+    // Keep any further `}` outside the quotes, since it closes an enclosing
+    // map.
     while (end > close + 1 && result[end - 1] == '}')
       --end;
     result.insert(end, 1, '"').insert(begin, 1, '"');

@@ -40,7 +40,8 @@ using repair_rule = repairs (*)(const std::string& line);
 /// returns its guesses at the intended line.
 extern const std::array<repair_rule, 13> repair_rules;
 
-/// The rule of last resort, since quotes make almost any line parse.
+/// Guesses that a value in the line lacks quotes. This rule is tried after
+/// `repair_rules`, since quotes make almost any line parse.
 repairs quote_values(const std::string& line);
 
 } // namespace leasehold::config::internal

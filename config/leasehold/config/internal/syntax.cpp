@@ -23,7 +23,8 @@ namespace {
 /// overflow the stack.
 constexpr int max_bracket_depth = 100;
 
-/// How much text may be parsed in the search for one repair.
+/// After a syntax error, `repair_search` guesses corrections and parses the
+/// whole file again for each guess. This limits the total bytes that it parses.
 constexpr std::size_t max_search_bytes = 1'000'000;
 
 /// Rejects bytes for which yaml-cpp has no helpful message.
@@ -115,8 +116,9 @@ private:
   std::string_view text_;
 };
 
-/// The parser often fails several lines after the actual error. This tries
-/// repairs on the lines up to there and keeps the one that gets it furthest.
+/// Searches for a correction to suggest for a syntax error. The parser often
+/// fails several lines after the actual error, so this class edits each line up
+/// to the failure, and keeps the edit with which the parser gets furthest.
 class repair_search {
 public:
   repair_search(const std::string& text, int failed_line)

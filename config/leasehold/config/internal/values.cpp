@@ -54,8 +54,8 @@ std::string advise_quotes(const YAML::Node& node) {
            redacted(pair.first.Scalar() + ": " + pair.second.Scalar()));
 }
 
-/// Suggests a shell command for `line`. The work ID is passed in a variable, or
-/// the shell would run it as code.
+/// Suggests a shell command for `line`. The work ID is passed in a variable,
+/// because the shell would run it as code if it were part of the script.
 std::string as_shell_command(std::string_view line) {
   auto script = replace_all(line, "\"{work}", "\"$$LEASEHOLD_WORK_ID");
   script = replace_all(script, "{work}", "\"$$LEASEHOLD_WORK_ID\"");
@@ -165,7 +165,8 @@ private:
     return {};
   }
 
-  /// Calls `add(node, text)` for each element of a list, in either notation.
+  /// Calls `add(node, text)` for each element of a list, which may be written
+  /// as a YAML sequence or as one string.
   void for_each_element(const YAML::Node& list, auto add) {
     if (is_string(list)) {
       for (auto& part : split_string(list))

@@ -15,10 +15,10 @@
 
 namespace leasehold::config::internal {
 
-/// For messages: "a whole number".
+/// Names a kind of option for a message, such as "a whole number".
 std::string_view describe(option_kind kind);
 
-/// For messages: "a list".
+/// Names the kind of a YAML node for a message, such as "a list".
 std::string_view describe(const YAML::Node& node);
 
 /// Parses plain decimal digits. A leading zero is refused, because YAML would
