@@ -184,7 +184,7 @@ public:
     is_away_ = false;
   }
 
-  // -- the store, also while it is away ---------------------------------------
+  // -- direct access to the records, which works after take_store_away too ----
 
   /// The last checkpoint of a unit.
   std::optional<std::string> state(const std::string& work_id) {

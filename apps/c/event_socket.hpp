@@ -13,7 +13,8 @@
 namespace leasehold::c {
 
 /// Makes a stop token visible to event loops, as a socket that becomes
-/// readable. The event shuts the socket down: no reader can undo that, and it
+/// readable. When the token fires, the writing end is shut down. Unlike a
+/// written byte, that cannot be consumed by a reader; and unlike a close, it
 /// works even if a forked child has copies of both ends.
 class event_socket {
 public:

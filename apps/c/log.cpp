@@ -52,7 +52,8 @@ void replace_writer(int writer) {
 
 lease_observer_ptr c::make_log() {
   auto lines = log_events({.write = [](bool, auto& line) { send_line(line); }});
-  // The caller learns of every other problem from the result of its call.
+  // Log only outages, pauses, and problems with keeping a lease. The caller
+  // learns of every other problem from the result of its call.
   return stream_events_to({[lines](const event_view& x) {
     if (is_outage(x.result.code) || x.result.code == ec::paused
         || x.kind == event_kind::renew || x.kind == event_kind::window_low

@@ -15,7 +15,8 @@
 
 namespace leasehold::internal {
 
-/// The longest that a stop, a close or an exit waits for a release.
+/// The longest that leasehold waits for a pending release when it stops work or
+/// closes a client, or when the process exits.
 inline constexpr duration longest_release_wait = std::chrono::minutes{1};
 
 /// Controls the retries of a call. A call that carries this object is repeated
@@ -28,13 +29,15 @@ public:
   /// caller that stops waiting for a checkpoint must set this.
   std::atomic<bool> is_given_up{false};
 
-  /// A caller is blocked until the answer comes, so a long wait is announced.
+  /// Set while a caller is blocked until the release is over. The LEASE then
+  /// reports the release if it takes long.
   std::atomic<bool> is_awaited{false};
 
   /// The checkpoint is the final state of a run, and a release will follow.
   std::atomic<bool> ends_run{false};
 
-  /// No error if no attempt has failed yet.
+  /// Returns the error of the last failed attempt, or no error if there is
+  /// none.
   caf::error last_error() const {
     std::lock_guard guard{mtx_};
     return last_error_;

@@ -14,9 +14,10 @@
 
 namespace leasehold::internal {
 
-// -- across the network -------------------------------------------------------
+// -- messages that can cross the network --------------------------------------
 
-/// Asks for the HOST that serves this grant of a shard or a singleton.
+/// Asks for the HOST that serves a shard or a singleton under the lease that
+/// these fields identify (the "grant"). `number` is its fencing token.
 struct find_host {
   std::string work_id;
   std::string holder_id;
@@ -75,7 +76,7 @@ struct entity_replies {
   bool is_last = false;
 };
 
-// -- within a process ---------------------------------------------------------
+// -- messages that stay within one process ------------------------------------
 
 /// A batch within one process. The items are type-erased, so only the
 /// batch_queue that has sent them can read them.
@@ -83,7 +84,8 @@ struct batch_ready {
   std::shared_ptr<void> items;
 };
 
-/// To an ENTITY_ROUTER: the holder of this grant of a shard cannot be reached.
+/// Tells an ENTITY_ROUTER that it cannot reach the process that holds `shard`
+/// under the fencing token `number`.
 struct route_failed {
   std::uint32_t shard = 0;
   std::int64_t number = 0;

@@ -130,7 +130,8 @@ std::string render(ec code, ec also, const std::string& detail) {
   if (also != ec::none)
     result += " (" + to_string(also) + ")";
   result += ": ";
-  // The detail of a run may be the rendered error of its release.
+  // `detail` may be a rendered error already, such as that of a failed release.
+  // Do not put the same code in front of it again.
   if (detail.starts_with(result))
     return detail;
   result += detail.empty() ? std::string{explain(code)} : detail;

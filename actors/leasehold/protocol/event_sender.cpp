@@ -128,9 +128,9 @@ void event_sender::on_event(const event_view& x) {
   auto receiver = caf::actor_cast<caf::actor>(receiver_.lock());
   if (!receiver)
     return;
-  // Skip a `slot_gave_up` that is due to a permanent failure, which the event
-  // `dead` reports. The other causes reset the count of attempts, or quarantine
-  // the unit.
+  // Skip a `slot_gave_up` event that is due to a permanent failure, because the
+  // event `dead` reports that. The note identifies this case: every other cause
+  // of giving up resets the count of attempts, or quarantines the unit.
   if (x.note != nullptr && x.note->standing && x.note->standing->attempts != 0
       && !x.note->standing->is_quarantined)
     return;
@@ -144,7 +144,8 @@ void event_sender::on_event(const event_view& x) {
     else if (x.kind == event_kind::sweep)
       post_anon(receiver, to_sweep_event(x));
   } catch (...) {
-    // An operation must not fail for lack of memory to report it.
+    // Drop the event. The operation that it reports must not fail only because
+    // there is no memory for the message.
     return;
   }
 }

@@ -22,9 +22,10 @@
   }                                                                            \
   LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, type)
 
-// For types that gained the fields `added` (a list in parentheses) after their
-// release: see extended_fields. `flagged` is the member that carries the flag
-// bit; in the list of released fields, write `tag` for it.
+// Defines `inspect` for a type that gained the fields `added` (a list in
+// parentheses) after it was first published: see extended_fields. A flag bit in
+// the member `flagged` says whether those fields follow. In the list of
+// original fields, write `tag` for that member.
 #define LEASEHOLD_INSPECT_EXTENDED(type, flagged, added, ...)                  \
   template <class Inspector>                                                   \
   inspect_result<Inspector> inspect(Inspector& f, type& x) {                   \
@@ -308,8 +309,9 @@ LEASEHOLD_INSPECT(resume_request, field("prefix", x.prefix),
 LEASEHOLD_INSPECT(resume_report, field("withdrawn", x.withdrawn),
                   field("remaining", x.remaining))
 
-// No released field has room for a flag bit, so `finish` is appended to
-// `reason`, after a NUL. Earlier versions refuse such a reason.
+// `finish` was added to this message later, and no original field has room for
+// the flag bit that extended_fields needs. So `finish` is appended to `reason`,
+// after a NUL. Earlier versions refuse such a reason.
 template <class Inspector>
 inspect_result<Inspector> inspect(Inspector& f, handover_request& x) {
   auto reason = x.reason;
@@ -351,7 +353,8 @@ LEASEHOLD_INSPECT_EXTENDED(trigger_report, x.was_running,
                            field("number", x.number), field("was_running", tag),
                            field("ending", x.ending), field("note", x.note))
 
-// No released field has room for a flag bit, so `prefix` and `work_ids` are
+// `prefix` and `work_ids` were added to this message later, and no original
+// field has room for the flag bit that extended_fields needs. So they are
 // appended to `work_id`, each after a NUL.
 template <class Inspector>
 inspect_result<Inspector> inspect(Inspector& f, reset_request& x) {

@@ -121,7 +121,8 @@ public:
       return;
     if (!x.work_id.empty())
       line = printable(x.work_id) + ' ' + line;
-    // Some details are rendered errors already.
+    // Append the error. A detail that starts with the name of the code is a
+    // rendered error already, so it is used as it is.
     if (auto& got = x.result; got.code != ec::none)
       line += ": "
               + (got.detail.starts_with(to_string(got.code) + ':')

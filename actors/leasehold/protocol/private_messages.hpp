@@ -51,10 +51,10 @@ struct slot_asks {
   std::uint32_t index = 0;
   std::int64_t number = 0;
   ec due_ignored = ec::none;
-  /// A digest of the stored state, if the unit's history must be read before
-  /// the start: the last run was no success, its state may have to be cleared,
-  /// or the call names a due time. Otherwise 0, and also if failures are not
-  /// counted.
+  /// A digest of the stored state, or 0 if the receiver need not read the
+  /// unit's history before the start. The history is needed only if failures
+  /// are counted, and then if the last run was no success, the state may have
+  /// to be cleared, or the RUNNER's call names a due time.
   std::uint32_t state = 0;
   /// The unit has never had a holder.
   bool is_new = false;
@@ -66,8 +66,8 @@ struct slot_start {
   /// The due time of the run, and in `standing` the unit's failure count. If
   /// `standing` is absent, the SLOT uses the failures that it has seen itself.
   run_note note{};
-  /// The previous real run, if later entries in the history are only marks:
-  /// grants under which no work was done. Its `state` is not set.
+  /// The last run that did work, if the later entries in the history are only
+  /// leases under which no work was done. Its `state` is not set.
   std::optional<prior> found{};
   /// The stored state is left from a success or from another due time, so it is
   /// cleared if the option `afresh` is set.
@@ -83,8 +83,9 @@ struct slot_give_back {
   std::string detail{};
 };
 
-/// POOL or RUNNER to SLOT: stop the work of this grant, because of a pause, a
-/// handover or the pool's share.
+/// POOL or RUNNER to SLOT: stop the work under the fencing token `number`,
+/// because of a pause or a handover, or because the pool holds more than its
+/// share of the fleet's units.
 struct slot_interrupt {
   std::int64_t number = 0;
   ec code = ec::none;

@@ -159,8 +159,9 @@ bool shows_release(const backend::listing& found,
     if (run.number == release.number && run.holder_id == release.holder_id)
       return run.ending != run_ending::crashed && run.ending != run_ending::lost
              && run.ending != run_ending::broken;
-  // Without a history, use the record's previous exit. It is valid only if the
-  // holder has changed, because a fence keeps both the holder and that exit.
+  // The history lacks the run, so check the record's previous exit instead. It
+  // belongs to this release only if the holder has changed since, because
+  // revoking a lease (a fence) changes neither the holder nor that exit.
   return row.holder_id != release.holder_id
          && row.previous_holder_id == release.holder_id
          && row.previous_exit == release.exit;

@@ -31,11 +31,12 @@ struct run_facts {
   bool has_state = false;
   exit_mode declared = exit_mode::none;
   release_reason reason = release_reason::none;
-  /// The note of the result says how the run has ended.
+  /// The work has set `ending` in the history note of its result. The run then
+  /// does not count as a failure.
   bool has_ending = false;
   result_source source = result_source::work;
-  /// After a success, a child has not handled all messages that were sent to
-  /// it.
+  /// The work has reported a success, but a child of the worker has not handled
+  /// all messages that were sent to it.
   bool is_cut_short = false;
 
   // -- why the hold ended -----------------------------------------------------
@@ -107,9 +108,10 @@ inline bool did_not_fail(ec work) {
 /// Whether `code` says that the lease itself was lost.
 bool is_loss(ec code);
 
-/// The note that tells the history that the holder of a lapsed lease has not
+/// Returns the history note for a lease that lapses although its holder has not
 /// crashed. `why` is `fenced`, `lease_window_exhausted`, or the error of the
-/// release. The note is based on `last`, and keeps an ending that `last` has.
+/// release. The note is `last` with the ending `lost`; if `last` has an ending
+/// already, it is returned unchanged.
 run_note loss_note(ec why, run_note last = {});
 
 /// The exit mode for the release of a lease that was granted but not used. It

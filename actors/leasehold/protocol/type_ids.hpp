@@ -179,8 +179,9 @@ template <>
 void leasehold::detail::register_messages<caf::id_block::leasehold>(
   caf::actor_system_config*);
 
-// g++ and clang give these instantiations different symbols, so only code of
-// the library's own build can rely on them.
+// common_messages.hpp declares template instantiations that the library
+// compiles once. g++ and clang give them different symbols, so only code that
+// is built together with the library can use them.
 #ifdef LEASEHOLD_IN_SAME_BUILD
 #  include "leasehold/protocol/common_messages.hpp"
 #endif

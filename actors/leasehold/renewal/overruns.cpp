@@ -40,9 +40,9 @@ void overruns::clear() {
 bool overruns::add(const keep& ended, time_point now) {
   if (!hold::is_busy(ended.hold))
     return false;
-  // A stop token may fire only as the window ends, so work that obeys it needs
-  // some time to return. It gets a part of the margin, which ends before the
-  // lease does.
+  // The work's stop token may fire only when the window ends, and the handler
+  // then needs some time to return. So report it only after a leeway. That is
+  // at most half the margin, and so ends before the lease does.
   auto leeway = std::min<duration>(ended.terms->margin / 2,
                                    std::chrono::milliseconds{100});
   auto limit

@@ -106,8 +106,8 @@ private:
 
   static constexpr std::int64_t second_us = 1'000'000;
 
-  /// How long to wait for the note about a loss. It is short, since an outage
-  /// of the store may be why the lease was lost.
+  /// How long to wait until the store has the history note about a lost lease.
+  /// The time is short, since an outage of the store may be why it was lost.
   static constexpr duration loss_note_timeout = std::chrono::milliseconds{500};
 
   /// The order matters: wishes are polled in the stages up to `admitting`.
@@ -139,7 +139,7 @@ private:
     bool is_stopped = false;
   };
 
-  // -- calls ------------------------------------------------------------------
+  // -- accepting, stopping and tracking calls ---------------------------------
 
   caf::result<run_result> accept(run_work request) {
     if (exit_reason_)
@@ -217,8 +217,8 @@ private:
     after_releases(this, options_->lease, {}, [this] { quit(exit_reason_); });
   }
 
-  /// Returns a copy of the list, since a call may end while the others are
-  /// visited.
+  /// Returns pointers to all calls. Loop over these and not over `calls_`,
+  /// since a call may end and be erased during the loop.
   std::vector<call*> all_calls() {
     std::vector<call*> result;
     result.reserve(calls_.size());
@@ -253,7 +253,7 @@ private:
       answer(x);
   }
 
-  // -- before the grant -------------------------------------------------------
+  // -- the stages of a call before its lease is granted -----------------------
 
   void begin_run(call& x) {
     auto timeout = std::min(x.request.timeout, max_duration);
@@ -341,9 +341,10 @@ private:
       end_run(x, std::move(got));
   }
 
-  /// Whether the call goes on after an outage. The LEASE retries a waiting
-  /// acquire for one ttl, and the read of the wishes and the probe before that
-  /// acquire get the same time here.
+  /// Whether the call may keep waiting despite an outage. Unless the policy
+  /// waits out all outages, it may for one ttl from the start of the run. That
+  /// is how long the LEASE retries a waiting acquire, so the steps before that
+  /// acquire (reading the wishes, and the probe) get the same time.
   bool outlasts_outage(const call& x) {
     auto* facts = fleet::facts_of(options_->lease);
     return policy_.waits_out_outages
@@ -372,13 +373,14 @@ private:
                     duration{1});
   }
 
-  // -- wishes -----------------------------------------------------------------
+  // -- obeying wishes: operators' requests to pause, hand over or drain -------
 
   const fleet::wish* obstacle_to(const call& x) const {
     return fleet::obstacle(poller_->seen(), x.request.work_id, holder_id_);
   }
 
-  /// Calls `then` after a fresh read, unless the call has left `stage` by then.
+  /// Puts the call into `stage`, reads the wishes from the store, and then
+  /// calls `then`, unless the call has left `stage` meanwhile.
   void read_wishes(call& x, call_stage stage, std::function<void(call&)> then) {
     enter(x, stage);
     poller_->check([this, id = x.id, stage, fn = std::move(then)] {
@@ -471,7 +473,8 @@ private:
                        && run.also == ec::deadline_exceeded;
     if (!policy_.explains_losses || !lapses || was_overdue)
       return explain_fence(x);
-    // The LEASE records a loss too, but the process may exit before it has.
+    // Note the loss in the unit's history, and wait for the answer. The LEASE
+    // notes it too, but the process may exit before the LEASE has done so.
     post(this, note_request(run.tok, loss_note(run.code)))
       .request(options_->lease, loss_note_timeout)
       .then([this, &x](const prior&) { explain_fence(x); },

@@ -10,8 +10,8 @@ namespace {
 
 fleet::veto refuse_named_time(const run_work& call, const slot_asks& grant,
                               const backend::listing& got) {
-  // A due time needs the history. A store without one forgets each run when the
-  // next one begins.
+  // Only the unit's history shows whether this due time has been run already. A
+  // store without a history forgets each run when the next one begins.
   if (got.rows.empty() || !got.rows.front().history
       || (!grant.is_new && lines_of(got.rows.front(), got.now_us).size() < 2))
     return {ec::invalid_argument,

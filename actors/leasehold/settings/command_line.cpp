@@ -108,7 +108,8 @@ caf::error parse_with_file(caf::actor_system_config& cfg, int argc,
 
 std::vector<std::string> detail::parse_or_exit(caf::actor_system_config& cfg,
                                                int argc, char** argv) {
-  // CAF 1.x ignores a last option that has no value.
+  // Refuse a last argument that is one of our options without a value, because
+  // CAF 1.x would silently ignore it.
   if (std::string last = argc > 1 ? argv[argc - 1] : "";
       last.starts_with(our_option) && last.find_first_of("=: ") == last.npos)
     exit_with(internal::option_problem(last.substr(our_option.size())));
@@ -116,7 +117,8 @@ std::vector<std::string> detail::parse_or_exit(caf::actor_system_config& cfg,
     exit_with(parse_problem(why));
   if (auto problem = internal::settings_problem(cfg); !problem.empty())
     exit_with(problem);
-  // CAF stops at the first argument that is no option.
+  // CAF stops parsing at the first argument that is no option. Refuse our
+  // options after that point, since they would have no effect.
   auto rest = internal::remainder_of(cfg);
   for (auto& x : rest)
     if (x.starts_with(our_option) || x.starts_with(file_option))

@@ -126,7 +126,8 @@ std::string internal::option_problem(const std::string& name) {
 caf::error
 internal::apply_overrides(const caf::actor_system& sys,
                           std::initializer_list<override_of> fields) {
-  // Another configuration may have a group of this name for its own purposes.
+  // Apply nothing unless the configuration has leasehold's settings. Any other
+  // configuration may use a group named `leasehold` for its own purposes.
   if (dynamic_cast<const detail::lease_settings*>(&sys.config()) == nullptr)
     return {};
   auto given = texts_in(sys.config(), settings_group);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a SLOT counts the failures of its unit. The count and the due times (a
-// `unit_standing`) go from the note at the start of a run to the note at its
-// end.
+// How a SLOT counts the failures of its unit. A `unit_standing` holds the count
+// and the due times. The SLOT takes it from the history note for the start of a
+// run, and puts the updated one into the note for the run's end.
 #include "leasehold/slot/slot.hpp"
 #include "leasehold/worker/entity_link.hpp"
 
@@ -116,8 +116,8 @@ void slot::end_attempt() {
   // If a singleton threw and has ended, release its lease, so that its callers
   // need not wait for the lease to lapse.
   facts.releases_thrower = has_singleton_ended();
-  // If an immediate stop has cut the children's drain short, the run counts as
-  // stopped and not as failed.
+  // If an immediate stop has kept the worker's children from handling their
+  // last messages, the run counts as stopped and not as failed.
   if (facts.is_cut_short && state_.stop == stop_mode::now)
     facts.stop = release_reason::stop;
   // On a schedule, a permanent failure ends only this due time, not the unit.

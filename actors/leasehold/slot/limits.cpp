@@ -44,8 +44,8 @@ void slot::check_progress(bool has_read) {
       return;
     auto digest = now != nullptr ? fleet::state_digest(now->state)
                                  : run_->progress_digest;
-    // An outage during the read also restarts the clock, since the work could
-    // not have stored anything meanwhile.
+    // A changed state counts as progress. So does an outage during the read,
+    // since the work could not have stored anything meanwhile.
     if (std::exchange(run_->progress_digest, digest) != digest
         || (now != nullptr && repeats->last_error()))
       run_->progress_at = clock().now();
@@ -58,8 +58,9 @@ void slot::check_progress(bool has_read) {
 }
 
 void slot::on_overdue(ec why) {
-  // Work that is ending already needs no second stop. Foreign work does,
-  // because an earlier stop has set no deadline for it.
+  // Work that is ending already needs no second stop. Work behind the C
+  // interface (`foreign`) does, because an earlier stop sets no deadline for
+  // it.
   if (options_->foreign ? !has_result() && run_->lost == ec::none
                         : !hurry_if_ending())
     step(unit_events::overdue{},

@@ -131,8 +131,9 @@ void slot::on_release(const run_facts& answered, std::string detail) {
   x.facts = answered;
   if (x.facts.stored.value_or(ec::none) != ec::none)
     x.count = x.count_without_state;
-  // Do not report the release of a grant that a wish has turned down, since it
-  // was never reported as acquired. A loss has an event of its own.
+  // Do not report the release of a lease whose work was kept from starting, for
+  // example by a pause, since it was never reported as acquired. Nor report the
+  // release of a lost lease, since the loss has an event of its own.
   auto is_vetoed
     = state_.phase == unit_phase::returning && state_.veto != ec::none;
   if (auto recorded = verdict_on(x.facts).recorded;

@@ -108,7 +108,8 @@ slot::behavior_type slot::make_behavior() {
         on_give_back(x);
     },
     [this](const slot_interrupt& x) {
-      // Work that is already ending keeps its own reason.
+      // If the work is already ending, ignore the interrupt, so that the run
+      // keeps its original reason for ending.
       if (is_current(x.number) && !hurry_if_ending())
         step(unit_events::interrupt{x.code}, failed_run(x.code, x.detail));
     },
@@ -133,12 +134,12 @@ void slot::on_exit() {
   single_.reset();
   pool_ = nullptr;
   admission_ = nullptr;
-  // A timer may keep this object alive for a whole grace period. That must not
-  // keep the LEASE alive too.
+  // A pending timer may keep this object alive for a whole grace period. Drop
+  // the options, so that their handle does not keep the LEASE alive that long.
   options_.reset();
 }
 
-// -- events -------------------------------------------------------------------
+// -- handling the events of unit_state.hpp ------------------------------------
 
 void slot::step(const unit_events::any& event, const run_report& cause,
                 std::optional<duration> due_in) {
@@ -190,8 +191,8 @@ void slot::on_retired(const token& tok) {
 
 void slot::on_grant(grant& won) {
   if (run_) {
-    // A second grant is an illegal step, and on_exit stops only the first
-    // lease.
+    // A second grant during a run is illegal, so `step` below ends this SLOT.
+    // Stop renewing the second lease here, since on_exit stops only the first.
     post(this, stop_request{won.tok}).send(options_->lease);
   } else {
     run_ = std::make_unique<run>();
@@ -304,8 +305,9 @@ void slot::on_worker_down(const caf::error& reason) {
     return on_work_over();
   run_->awaits_children = true;
   family.after_children([self = slot_impl{this}] { post_anon(self, wake{}); });
-  // Here `grace_end` only decides when the wait for the children is logged. A
-  // drain has its own limit.
+  // The worker has ended, so `grace_end` now only decides when to log that the
+  // release waits for its children. Children that are draining (handling their
+  // last messages after a success) have a time limit of their own.
   if (!family.is_draining())
     wake_at(run_->grace_end
             = std::min(run_->grace_end, clock().now() + slot_timing{}.grace));
@@ -396,7 +398,7 @@ void slot::settle() {
        due_.at_us != 0 ? std::nullopt : std::optional{pace.rerun});
 }
 
-// -- effects ------------------------------------------------------------------
+// -- carrying out the effects of unit_state.hpp -------------------------------
 
 void slot::perform(unit_effect effect, const run_report& cause,
                    std::optional<duration> due_in) {
@@ -485,14 +487,14 @@ void slot::perform(unit_effect effect, const run_report& cause,
       auto is_counted = failed_ && !cause.tok.empty();
       auto pace = options_->pace();
       auto pause = is_counted ? failed_->pause : pace.backoff;
-      // A schedule's backoff is long by default, but the run is still due after
-      // an outage. So retry soon.
+      // The backoff of a scheduled unit is long by default. After an outage of
+      // the store, the run is still due, so retry sooner than that.
       if (!is_counted && is_outage(cause.code) && pace.has_schedule)
         pause = std::min(pause, slot_timing{}.backoff);
       if (!is_counted || (failed_->attempts != 0 && !failed_->is_quarantined))
         observer.on_slot_backoff(work_id_, cause.tok, cause.code, cause.detail,
                                  pause);
-      // No pause means that the unit has given up this due time.
+      // A backoff of zero means that the pool has given up on this due time.
       if (pause == 0s)
         return sleep(pause, ec::not_due);
       // Without a token, it was the acquire that failed, and not the work.
@@ -599,8 +601,8 @@ void slot::start_worker() {
 }
 
 void slot::ask_worker(const caf::error& reason, duration grace) {
-  // Do not fire the stop token during a drain, or the children might skip their
-  // last messages.
+  // Do not fire the stop token while the worker's children handle their last
+  // messages after a success, or they might skip those messages.
   if (!run_->control->family().is_draining())
     run_->control->request_stop();
   send_exit(run_->worker, reason);
@@ -624,8 +626,9 @@ void slot::abandon_worker() {
     log_line("the work on " + printable(work_id_)
              + " has not stopped within its grace period, so its lease "
                "will lapse; make it end when it is asked to stop");
-  // Note the failure, or the history would show a crash. In a pool, the run
-  // does count as a crash.
+  // If a RUNNER's work has passed a limit, note the failure, or the history
+  // would show a crash. A pool's SLOT writes no note, so its run counts as a
+  // crash.
   if (single_ && run_->overdue != ec::none && run_->lost == ec::none) {
     work_result failure;
     mark_overdue(failure);
@@ -674,9 +677,9 @@ void slot::rest(std::optional<duration> time) {
                 : sleep(0s, ec::not_due);
   auto pause = std::clamp<duration>(time.value_or(options_->timing.idle), 1ms,
                                     max_duration);
-  // If the SLOT obeys wishes, jitter only the last seconds of the pause. All
-  // pools then wake at nearly the same time, and each can take over from the
-  // one that gets the unit.
+  // If pauses and handovers apply, randomize only the last seconds of the
+  // sleep. All pools then wake at nearly the same time, and each can take over
+  // from the one that gets the unit.
   auto base
     = admission_ ? std::min<duration>(options_->pace().rerun, 5s) : pause;
   sleep(pause - base + jittered(base, options_->random->fraction()));

@@ -168,7 +168,7 @@ private:
     std::string detail;
     /// Controls the retries of the calls to the LEASE that end the run.
     repeats_ptr repeats;
-    /// When its final checkpoint or release was sent.
+    /// When the SLOT began the run's final checkpoint and release.
     std::optional<time_point> ended_at;
     /// After an outage: when to ask again whether the work may start, and when
     /// to stop asking.
@@ -177,13 +177,14 @@ private:
     /// When to stop waiting for the read that a failure count needs; see
     /// limit_count_wait.
     time_point count_deadline = time_point::max();
-    /// The failure policy, the history note and the time at the start of the
-    /// run.
+    /// These three fields are set at the start of the run: the failure policy
+    /// in force, the run's history note, and the time at which the work began.
     failure_policy policy;
     run_note start;
     time_point began;
-    /// When the run reaches its time limit, and when its time to finish after a
-    /// stop is over.
+    /// `overdue_at` is when the run reaches its time limit. `stop_at` is when
+    /// the work is asked to stop, if a stop has first left it some time to
+    /// finish.
     time_point overdue_at = time_point::max();
     time_point stop_at = time_point::max();
     /// `deadline_exceeded` if the run was stopped for its time limit, and
@@ -196,7 +197,7 @@ private:
     time_point progress_check_at = time_point::max();
   };
 
-  // -- events: slot.cpp -------------------------------------------------------
+  // -- handling the events of unit_state.hpp: slot.cpp ------------------------
 
   /// Applies an event to the unit's state and carries out the effect. Effects
   /// pass `cause` and `due_in` on to the observer, the POOL or the RUNNER.
@@ -245,7 +246,7 @@ private:
   /// if there is no release.
   void settle();
 
-  // -- effects: slot.cpp ------------------------------------------------------
+  // -- carrying out the effects of unit_state.hpp: slot.cpp -------------------
 
   void acquire();
 
@@ -256,8 +257,9 @@ private:
   /// Asks the worker to stop, and gives it the time `grace` for that.
   void ask_worker(const caf::error& reason, duration grace);
 
-  /// Schedules the next step against the worker, unless one is due earlier: a
-  /// stop must not extend the deadline that a loss has set.
+  /// Schedules the next `escalation` step against a worker that does not end,
+  /// unless one is due earlier: a stop must not extend the deadline that a loss
+  /// has set.
   void escalate_in(duration pause);
 
   /// Sets a timer for the earliest deadline of the run or the acquire.
@@ -294,7 +296,8 @@ private:
 
   // -- the count of failures: attempts.cpp ------------------------------------
 
-  /// Clears a state that does not belong to this run, and notes the start.
+  /// Clears the stored state if this run must not resume from it, and then
+  /// calls `note_start`.
   void begin_attempt(slot_start start);
 
   /// Writes the note about the start of a run, and starts the work. The note is
@@ -353,7 +356,8 @@ private:
   slot_keeper pool_;
   /// Null if pauses and handovers do not apply.
   slot_admission admission_;
-  /// The due rule that came with the last permit.
+  /// The rule for when the unit is due, as the POOL sent it in the last
+  /// slot_go.
   backend::due_rule due_;
   std::shared_ptr<const slot_options> options_;
   watches watches_;

@@ -21,7 +21,7 @@ struct unit_rules {
 
   unit_state x;
 
-  // -- waiting ----------------------------------------------------------------
+  // -- events while the unit waits for a permit -------------------------------
 
   effect operator()(unit_events::queue what) {
     if (!x.is_waiting())
@@ -66,7 +66,7 @@ struct unit_rules {
     return to(acquiring, effect::acquire);
   }
 
-  // -- from the permit to the start of the work -------------------------------
+  // -- events between the permit and the start of the work --------------------
 
   effect operator()(unit_events::recall what) {
     if (x.phase != acquiring)
@@ -117,7 +117,7 @@ struct unit_rules {
     return to(returning, effect::return_grant);
   }
 
-  // -- running ----------------------------------------------------------------
+  // -- events from the start of the work to the end of the release ------------
 
   effect operator()(unit_events::yield) {
     x.yielded = x.yielded || x.phase == running;
@@ -150,8 +150,9 @@ struct unit_rules {
       x.force = escalation::killed;
       return effect::kill_worker;
     }
-    // A function that does not return cannot be ended. A shutdown does not wait
-    // for it; otherwise the unit must not run again beside it.
+    // Even the kill has not ended the worker, as with a function that does not
+    // return. A unit that was asked to stop ends without waiting for it. Any
+    // other unit stays `running`, so that no second run starts meanwhile.
     x.force = escalation::abandoned;
     return x.stop ? leave(stopped, effect::abandon_worker)
                   : effect::abandon_worker;
@@ -184,7 +185,7 @@ struct unit_rules {
                                     : leave(acquiring, effect::acquire);
   }
 
-  // -- at any time ------------------------------------------------------------
+  // -- events that can come in any phase --------------------------------------
 
   effect operator()(unit_events::stop what) {
     note_stop(what.how);

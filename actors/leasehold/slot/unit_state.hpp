@@ -21,11 +21,12 @@ enum class stop_mode : std::uint8_t;
 namespace leasehold::internal {
 
 enum class unit_phase : std::uint8_t {
-  // Waiting phases, in which the POOL moves the unit.
+  // The waiting phases follow. In them, the POOL changes the unit's phase.
 
   /// The unit pauses after a run, a refusal or a failure.
   resting,
-  /// A pause, a handover, the schedule or its failures hold the unit back.
+  /// The unit may not run because of an operator's pause or handover, its
+  /// schedule, or its failures.
   blocked,
   /// Another holder has the unit, and this pool does not poll it.
   parked,
@@ -33,7 +34,8 @@ enum class unit_phase : std::uint8_t {
   /// its lease.
   ready,
 
-  // Active phases, in which the unit has a permit and its SLOT moves it.
+  // The active phases follow. In them, the unit has a permit, and its SLOT
+  // changes its phase.
 
   /// The LEASE is trying to get the lease.
   acquiring,
@@ -124,7 +126,7 @@ struct unit_state {
 
 namespace unit_events {
 
-// -- in the POOL --------------------------------------------------------------
+// -- events that only the POOL applies to a unit ------------------------------
 
 /// The unit's pause is over, or its lease may be free.
 struct queue {
@@ -147,28 +149,30 @@ struct follow {
   bool is_stuck = false;
 };
 
-// -- in the POOL and then in the SLOT -----------------------------------------
+// -- events that the POOL applies first, and then passes on to the SLOT -------
 
 struct permit {
   bool waits = false;
 };
 
-/// A pause, a handover or the pool's share ends the run.
+/// The run must end because of a pause or a handover, or because the pool holds
+/// more than its share of the fleet's units.
 struct interrupt {
   ec why;
 };
 
-// -- in the SLOT --------------------------------------------------------------
+// -- events that only the SLOT applies to a unit ------------------------------
 
-/// A pause, a handover or the pool's share ends the acquire.
+/// The acquire must be cancelled because of a pause or a handover, or because
+/// the pool may take no more of the fleet's units.
 struct recall {
   ec why;
 };
 
 struct granted {};
 
-/// The acquire failed, or its grant has been returned. With `retire`, another
-/// run has retired the work.
+/// The acquire has failed, or its lease was released unused. If `why` is
+/// `retire`, another run has retired the work.
 struct refused {
   ec why;
 };
@@ -215,8 +219,8 @@ using any
 
 } // namespace unit_events
 
-/// The action of the SLOT after a step. It also reports each new phase to its
-/// POOL, and quits when the unit has ended.
+/// What the SLOT must do after a transition. Apart from these effects, the SLOT
+/// reports each new phase to its POOL, and quits when the unit has ended.
 enum class unit_effect : std::uint8_t {
   none,
   /// The event cannot happen in this state, which stays as it was.
@@ -232,12 +236,13 @@ enum class unit_effect : std::uint8_t {
   return_grant,
 
   start_worker,
-  /// These four send an exit message and start the grace period.
+  /// The next four effects send an exit message to the worker, and start its
+  /// grace period.
   interrupt_worker,
   stop_worker,
   stop_worker_now,
   stop_overdue_worker,
-  /// After a loss: end the grace period no later than the window.
+  /// The lease is lost, so end the grace period no later than the window.
   shorten_grace,
   ask_worker_again,
   kill_worker,
@@ -245,11 +250,12 @@ enum class unit_effect : std::uint8_t {
   abandon_worker,
 
   release,
-  /// Do not repeat the release.
+  /// Stop retrying the release if the store does not answer.
   hurry_release,
 
-  /// The next five effects hand the unit back to the POOL with a pause. For
-  /// `retry`, that pause is zero.
+  /// The next five effects hand the unit back to the POOL, and tell it how long
+  /// the unit must rest before its next acquire. For `retry`, that time is
+  /// zero.
   retry,
   /// Like `retry`, but another holder probably has the unit.
   retry_if_free,

@@ -72,8 +72,8 @@ protected:
         return promise;
       },
       [this](const wake&) {
-        // The next pause starts now: a slow sweep does not shift the schedule,
-        // and one that gets no answer does not end it.
+        // Schedule the next sweep before this one starts, so that a slow sweep
+        // does not delay it, and an unanswered sweep does not prevent it.
         schedule_sweep();
         if (walks_ == 0)
           sweep([](const backend::sweep_result&) {});
@@ -148,8 +148,8 @@ private:
     return {list, execute};
   }
 
-  /// `then` gets the answer of the store, or what `otherwise` makes of an
-  /// error.
+  /// Sends `request` to the store, and calls `then` with the answer. If the
+  /// request fails, `otherwise` turns the error into an answer for `then`.
   template <class Answer, class Request, class F, class G>
   void ask(Request request, F then, G otherwise) {
     request.not_after = limit_for(this, options_.store, options_.timeout);

@@ -12,8 +12,9 @@ namespace leasehold {
 
 namespace detail {
 
-/// Calls `spawn`, and adds the new actor to the run of `job` as a child.
-/// `spawn` gets a gate if `is_gated` is true.
+/// Calls `spawn`, and adds the new actor to the run of `job` as a child. If
+/// `is_gated` is true, `spawn` gets a gate, which keeps the child from handling
+/// messages once the lease is lost. Otherwise it gets null.
 /// @throws std::invalid_argument if `job` is empty.
 caf::actor
 add_worker_child(const assignment& job, bool is_gated,

@@ -49,7 +49,7 @@ public:
   /// The worker had taken a request before it ended.
   std::atomic<bool> has_served{false};
 
-  // -- for the worker ---------------------------------------------------------
+  // -- functions that the worker calls ----------------------------------------
 
   /// Records the time that the worker wants for its alarm. Returns whether the
   /// caller must tell the HOST to store it.
@@ -60,7 +60,7 @@ public:
 
   static lease_actor receiver_for(const assignment& job);
 
-  // -- for the HOST -----------------------------------------------------------
+  // -- functions that the HOST calls ------------------------------------------
 
   /// Takes the newest alarm time that the worker has asked for. Until the next
   /// `resume`, every new alarm time makes checkpoints wait.
@@ -70,10 +70,11 @@ public:
   /// that the HOST has not taken yet.
   void show_alarm(std::int64_t at_us);
 
-  /// Sends the waiting checkpoints on. What is stored already covers alarms
-  /// from `first_us` to `last_us`, so a later alarm in that range delays no
-  /// checkpoint. Returns false, and keeps checkpoints waiting, if the worker
-  /// has asked for a time that the HOST has not taken yet.
+  /// Sends the waiting checkpoints on. The alarm that is now in the store also
+  /// serves for any time from `first_us` to `last_us`, so checkpoints need not
+  /// wait if the worker later asks for a time in that range. Returns false, and
+  /// keeps checkpoints waiting, if the worker has asked for a time that the
+  /// HOST has not taken yet.
   bool resume(std::int64_t first_us, std::int64_t last_us);
 
   /// Fails the checkpoints that wait for an alarm, now or later.

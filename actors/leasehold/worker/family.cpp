@@ -13,8 +13,9 @@ namespace leasehold::detail {
 
 namespace {
 
-/// A child with a gate gets the kill in mailbox order, because the kill must
-/// not overtake the down message of the HOLD.
+/// Kills a child. If the child has a gate (`own`), which checks its messages,
+/// the kill waits its turn in the mailbox, because it must not overtake the
+/// down message of the HOLD. Any other child is killed at once.
 void kill_child(const caf::actor_addr& whom, const gate* own) {
   if (own != nullptr)
     caf::anon_send_exit(whom, caf::exit_reason::kill);
@@ -206,8 +207,9 @@ bool worker_family::takes_result(const caf::actor_addr& caller,
   auto pos = caller == worker_ ? children_.end()
                                : std::ranges::find_if(children_, is_caller);
   if (pos == children_.end()) {
-    // A child's result is final only once `follow_child` has acted on it. Until
-    // then, an earlier result of the worker may still replace it.
+    // The caller is not a child. If a child's result is final, which it is once
+    // `follow_child` has acted on it, ignore the caller's. Until then, an
+    // earlier result of the worker may still replace the child's.
     if (result_ && has_followed_child_)
       return true;
     if (!result_ && (caller == worker_ || !worker_))
@@ -233,8 +235,9 @@ void worker_family::follow_child(std::unique_lock<std::mutex> guard,
   auto drains = is_new ? internal::did_not_fail(result_->code) && !reason_
                            && sys_ != nullptr
                        : is_draining_ && !reason_;
-  // For a drain, only close the worker's gate now. The worker itself ends after
-  // the drain, because its links would end the children.
+  // If the children are to handle their last messages (a drain), only close the
+  // worker's gate now, so that it handles no more. The worker must end after
+  // the drain, because its end would also end the children linked to it.
   std::vector<std::shared_ptr<gate>> closed;
   for (auto& each : worker_gates_) {
     if (auto own = drains ? each.lock() : nullptr) {
@@ -303,7 +306,8 @@ void worker_family::end_others(const caf::error& reason, const gate* spared) {
     kill_child(x.address, x.own.get());
   if (ends_worker)
     end_workers(reason);
-  // Only the stop token reaches a handler that is running.
+  // A kill does not interrupt a handler that is running, so fire the stop token
+  // as well.
   if (!all.empty())
     stop_.request_stop();
 }

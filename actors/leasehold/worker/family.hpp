@@ -35,8 +35,8 @@ public:
   /// `stop` fires the stop token of the run.
   explicit worker_family(std::stop_source stop);
 
-  /// Call it before the work starts. After a success, the children have `grace`
-  /// to end.
+  /// Sets the run's token and the time `grace` that the children have to end
+  /// after a success. Call it before the work starts.
   void set_terms(caf::actor_system& sys, const token& tok, duration grace);
 
   /// Tells the family which actor is the worker. The run ends with that actor.
@@ -67,8 +67,8 @@ public:
   /// Ends all children, and also the worker if it has a gate.
   void end_all(const caf::error& reason);
 
-  /// Drains the children after a success, and otherwise ends them. May be
-  /// repeated.
+  /// Call it when the worker has ended. It drains the children after a success,
+  /// and otherwise ends them. It may be called more than once.
   void on_worker_end(const caf::error& reason);
 
   /// Handles a call of `finish`. If a child gives the first result of the run,

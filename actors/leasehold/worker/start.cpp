@@ -39,8 +39,9 @@ caf::actor start_work(const worker_factory& make, caf::actor_system& sys,
   auto control = job.control;
   auto tok = job.tok;
   control->family().set_terms(sys, job.tok, grace);
-  // This runs on the thread that ends the HOLD. A monitor would not do, because
-  // a busy scheduler may run the SLOT or HOST much later.
+  // When the HOLD fails, end the children and fire the stop token right on the
+  // thread that ends the HOLD. A down message to the SLOT or HOST would not do,
+  // because a busy scheduler may run that actor much later.
   job.hold->attach_functor([control](const caf::error& why) {
     if (!why)
       return;

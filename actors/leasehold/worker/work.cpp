@@ -178,8 +178,8 @@ work_result failed_for_good(std::string detail,
 work_result used_as_lock(work_result result, exit_mode found) {
   auto is_new = found == exit_mode::none;
   result.exit = is_new ? exit_mode::finished : internal::unused_exit(found);
-  // The reason `unused` tells the successor to ignore this grant. So that
-  // reason is right only if the record keeps its exit mode.
+  // The release reason `unused` tells the successor to ignore this run. Use it
+  // only if the release leaves the record's exit mode as it was found.
   result.reason = result.exit == found ? release_reason::unused
                   : is_new             ? release_reason::stop
                                        : release_reason::none;

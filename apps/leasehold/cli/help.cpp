@@ -26,9 +26,10 @@ std::size_t end_of_examples(const std::string& footer) {
   return end == footer.npos ? footer.size() : end;
 }
 
-/// Each placeholder, and the options that show it in the help. An option means
-/// the same in every command. Options that are not listed show N if they take a
-/// number, and otherwise their own name.
+/// The placeholders for values in the help, each with the names of the options
+/// that use it. An option has the same placeholder in every command. Options
+/// that are not listed show N if they take a number, and otherwise their own
+/// name.
 constexpr std::pair<const char*, std::string_view> placeholders[] = {
   {"ADDRESS", "contact http listen"},
   {"CODE", "completed-exit conflict-exit-code held-exit retired-exit"},

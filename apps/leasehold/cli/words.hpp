@@ -69,8 +69,8 @@ void refuse_bad_numbers(CLI::App& app);
 /// An option of the command or of its parents; null if there is none.
 CLI::Option* find_option(const parsed_words& at, const std::string& name);
 
-/// The command's own options and arguments. Later versions of CLI11 also list
-/// those of its parents.
+/// Returns the command's own options and arguments. It leaves out those of the
+/// parent command, which `get_options` includes in later versions of CLI11.
 std::vector<const CLI::Option*> own_options(const CLI::App& command);
 
 /// The visible options of the command and of its parent commands.

@@ -52,7 +52,8 @@ int jump_tokens(const globals& flags, const jump_options& options) {
       print_stderr(
         fmt::format("store {}: tokens jump by {}; the next is above {}",
                     source.display(), target - last, target));
-    // On Redis and etcd, a mistyped table looks like an empty one.
+    // Warn if the store has no records: on Redis and etcd, a mistyped table
+    // name in the URL causes no error, and looks like an empty table.
     if (first.rows.empty() && !flags.quiet)
       print_diagnostic(source,
                        "it has no records; if you have restored any, check the "

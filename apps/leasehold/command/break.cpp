@@ -102,8 +102,9 @@ void print_break(const globals& flags, const found_lease& found,
 
 int end_quarantine(const globals& flags, const found_lease& found,
                    const break_options& options) {
-  // The token of the last run is accepted too, because other members may have
-  // acquired and released the lease since then without running it.
+  // The expected token may also be that of the last run, and not the record's.
+  // Other members may have acquired and released the lease since that run,
+  // without running the unit.
   if (auto runs = runs_of(found.lease(), found.got.now_us);
       runs.empty() || runs.front().number != options.number)
     require_token(flags, found, options.number);

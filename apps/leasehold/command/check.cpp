@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `check`: a plugin for Nagios and the monitoring systems that run those.
+// The command `check`, a plugin for Nagios and for other monitoring systems
+// that run Nagios plugins.
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/command/command.hpp"
@@ -34,8 +35,8 @@ namespace leasehold::app {
 
 namespace {
 
-/// Returns when the unit last succeeded. A catch-up run does not count if its
-/// due time precedes one that is still missed.
+/// Returns when the unit last succeeded. A run that was started for a named due
+/// time does not count if a later due time is still missed.
 std::int64_t timely_success_us(const fleet::unit_report& x) {
   auto result = x.success_us();
   for (auto& run : x.runs) {

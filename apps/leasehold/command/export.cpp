@@ -166,7 +166,8 @@ int export_store(const globals& flags, const export_options& options) {
     auto seal = from.seal();
     if (!seal.empty() && seal != internal::moved_seal)
       refuse_store(explain_seal(seal));
-    // On Redis and etcd, a mistyped table looks like an empty one.
+    // Refuse to move a store without records: on Redis and etcd, a mistyped
+    // table name in the URL causes no error, and looks like an empty table.
     if (options.moves && first.rows.empty())
       throw internal::session_error{
         ec::store_failed, ec::not_a_store,

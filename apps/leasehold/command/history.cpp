@@ -27,8 +27,9 @@ struct history_options {
   std::string prefix;
   std::string holder;
   std::string since;
-  /// The type is signed because only some versions of CLI11 would read -1 as
-  /// the largest unsigned value.
+  /// The value of --limit. It is signed because, for an unsigned type, some
+  /// versions of CLI11 would read -1 as the largest value, and others would
+  /// not.
   std::optional<std::int64_t> limit;
   bool only_failed = false;
 };

@@ -19,8 +19,8 @@ namespace leasehold::app {
 
 namespace {
 
-/// Whether `wish` is a request to drain a holder that no drained member shows,
-/// usually because the holder is not running anymore.
+/// Whether `wish` asks to drain a holder that is not listed as a drained
+/// member, usually because that holder is not running anymore.
 bool has_no_member(const fleet::view& all, const fleet::wish& wish) {
   return wish.kind == fleet::wish_kind::drain
          && std::ranges::none_of(all.members, [&](const fleet::member& x) {

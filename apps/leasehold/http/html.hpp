@@ -42,8 +42,9 @@ public:
     return x;
   }
 
-  /// Numbers keep their type, so that patterns can format them. A `char` could
-  /// be markup, so it does not compile.
+  /// The type in which an argument of `markup` reaches the formatter. Numbers
+  /// keep their type, so that patterns can format them. Passing a `char` does
+  /// not compile, because it could be an unescaped character such as `<`.
   template <class T>
   using argument = std::conditional_t<std::is_arithmetic_v<T> && sizeof(T) != 1,
                                       T, std::string>;

@@ -129,9 +129,10 @@ html timeline::bar(std::int64_t from_us, std::int64_t to_us,
 html timeline::draw(const fleet::unit_report& x) const {
   html bars;
   html marks;
-  // The runs are drawn from newest to oldest. This is where the gap after the
-  // current run ends: at the start of the next newer run, or now for a unit in
-  // trouble. With 0, no gap is drawn.
+  // The loop below draws the runs from newest to oldest, each with the gap
+  // after it in which nobody worked. `next_us` is the end of that gap: the
+  // start of the next newer run, or the present for a unit in trouble. If it is
+  // 0, no gap is drawn.
   auto next_us = is_trouble(x.condition) ? now_us_ : 0;
   if (x.runs.empty() && next_us != 0)
     bars = bar(x.due_us, now_us_, "gap", "nobody has worked on it");

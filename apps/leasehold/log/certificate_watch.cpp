@@ -74,7 +74,8 @@ std::string certificate_watch::read_changes() {
     else if (!node_files_.empty())
       node_.emplace(node_files_, internal::tls_role::server);
   } catch (const std::runtime_error& x) {
-    // At startup, the node reports unusable files itself.
+    // Report the error only if earlier files were usable. At startup, the node
+    // reports unusable files itself.
     if (node_)
       return x.what() + std::string{"; the old files stay in use"};
   }

@@ -29,8 +29,8 @@ public:
 
   void read(const event_view& x);
 
-  /// The filter for repeated failures. An election's policy needs it, because
-  /// that logs its backoffs itself.
+  /// Returns the filter for repeated failures. `election_policy` needs the
+  /// filter, because an election's backoffs are logged there and not here.
   repeat_filter& failures() {
     return failures_;
   }

@@ -79,8 +79,9 @@ std::size_t limit_absent_units(fleet::overview& all) {
 
 struct overview_reading {
   fleet_snapshot found;
-  /// The cost of the read, for the rate limit. Small pages count as one
-  /// statement for each `history_page_rows` rows.
+  /// The cost of the read in statements, for the rate limit. A listing counts
+  /// as one statement for each `history_page_rows` rows, whatever its page
+  /// size.
   int statements = 0;
   bool has_long_histories = false;
 };

@@ -133,9 +133,10 @@ fleet::options fleet_watch::options_for(const live_settings_ptr& live,
     result.share = x.share == config::share_mode::move
                      ? fleet::share_mode::move
                      : fleet::share_mode::even;
-  // With a schedule, a semaphore or triggers, the fleet is enabled even on a
-  // table of plain locks. The pool then fails, instead of ignoring an option
-  // that a reload has added.
+  // Fleet features need fencing tokens, which a table of plain locks lacks.
+  // Enable them there anyway if the pool has a schedule, a semaphore or
+  // triggers. The pool then fails, instead of ignoring such an option when a
+  // reload has added it.
   result.enabled = has_fencing_tokens(context_.source)
                    || !x.schedule.cron.empty() || x.places != 0
                    || x.only_triggered;
@@ -153,9 +154,9 @@ caf::actor fleet_watch::spawn_reader(caf::actor_system& sys,
 void fleet_watch::note(const fleet::view& all) {
   auto fresh = is_fresh();
   std::lock_guard guard{mtx_};
-  // Pools share snapshots and may deliver them out of order, so an older one is
-  // ignored. It is accepted once the last snapshot is stale, because the
-  // store's clock may have been set back.
+  // Pools may deliver their views out of order, so ignore a view that is older
+  // than the last one. Once the last view is stale, accept an older time too,
+  // because the store's clock may have been set back.
   if (fresh
       && (all.now_us < seen_us_
           || (all.now_us == seen_us_ && all.wishes == wishes_)))

@@ -9,7 +9,8 @@ namespace leasehold::app {
 
 namespace {
 
-// The least time between two terms, in which another candidate can take over.
+// The least time that a leader waits after its term before it is a candidate
+// again, so that another candidate can take over.
 constexpr duration term_gap = std::chrono::seconds{1};
 
 /// Keeps a POOL or LEADER running until it ends or is stopped.

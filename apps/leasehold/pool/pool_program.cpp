@@ -48,8 +48,8 @@ std::vector<int> pool_signals() {
 }
 
 bool is_stop_signal(int number) {
-  // XCPU counts too, since the kernel sends KILL at the hard limit on processor
-  // time.
+  // SIGXCPU is a stop signal too. It means that the soft limit on processor
+  // time is reached, and the kernel sends SIGKILL at the hard limit.
   return number == SIGTERM || number == SIGINT || number == SIGQUIT
          || number == SIGXCPU;
 }
@@ -263,14 +263,16 @@ private:
   bool ended_ = false;
   hangup_watch terminal_;
   log_files streams_;
-  // Declared before all members that start a thread.
+  // `loop_` blocks the signals, and later threads inherit that mask. So it must
+  // be declared before all members that start a thread.
   signal_loop loop_{pool_signals(), [this](int number) { on_signal(number); }};
   process::runtime_folder folder_;
   process::supervisor_options options_;
   outage_log outages_{log_};
   monitor monitor_;
   problem_board problems_{in_loop<&pool_program::on_updates>()};
-  // Declared after all members that its last callbacks use.
+  // `children_` may still run callbacks while it is destroyed, so it must be
+  // declared after all members that those callbacks use.
   process::supervisor children_{folder_, options_};
   running_pools pools_;
   certificate_watch certificates_{

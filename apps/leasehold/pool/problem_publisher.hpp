@@ -26,7 +26,8 @@ public:
 private:
   const pool_context& context_;
   activity& count_;
-  /// How many calls of `count_.begin` belong to keepers that are still ending.
+  /// How often `stop` has called `count_.begin` for an empty pool that is still
+  /// ending. The matching calls of `count_.end` follow when all have ended.
   std::atomic<int> leaving_{0};
   activity keepers_;
   caf::actor keeper_;

@@ -53,7 +53,8 @@ void warn_of_restart(const config::file& running, const config::file& fresh,
       warn_if_changed(log, pending, decl, {},
                       config::value_of(running, decl.path),
                       config::value_of(fresh, decl.path));
-  // An unchanged url_file may contain a new URL.
+  // Even if the option `url_file` is unchanged, the file that it names may now
+  // contain another URL. Warn unless only the login differs.
   if (!fresh.store.url_file.empty() && !running.store.url_file.empty()
       && !is_same_but_for_login(internal::parts_of(running.store.url),
                                 internal::parts_of(fresh.store.url)))

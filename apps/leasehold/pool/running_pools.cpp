@@ -164,7 +164,8 @@ changes running_pools::apply(const config::file& fresh) {
       drop_if_done(pool.name);
     auto* known = find(pools_, pool.name);
     if (known != nullptr) {
-      // The old list applies until the command produces a new one.
+      // If a command lists the pool's units, keep the old list of units until
+      // that command produces a new one.
       auto old = known->settings->get();
       auto& work_ids = is_listed ? old->work : pool.work;
       reload_settings(*known->settings, with_work(pool, work_ids), "pools[].",

@@ -9,8 +9,9 @@
 
 namespace leasehold::process {
 
-/// Admits large requests a few at a time, round-robin by owner, so that no
-/// command exhausts the memory of the process or starves the others. Belongs to
+/// Admits large requests a few at a time, so that no command exhausts the
+/// memory of the process or starves the others. Each request has an owner, the
+/// checkpoint server that receives it, and the owners take turns. Belongs to
 /// one thread.
 class admission_queue {
 public:
@@ -45,8 +46,8 @@ public:
     std::size_t bytes_ = 0;
   };
 
-  /// If the request has to wait, `on_admitted` is called once, after this has
-  /// returned. The owner that was admitted least recently comes first.
+  /// Queues a request. If it has to wait, `on_admitted` is called once, after
+  /// `enter` has returned. The owner admitted least recently comes first.
   /// @param limit The request waits while more memory than this is in use.
   ticket enter(const void* owner, std::size_t limit,
                std::function<void()> on_admitted);

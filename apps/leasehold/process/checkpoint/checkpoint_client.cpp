@@ -195,7 +195,8 @@ checkpoint_client::put_with_retry(const std::string& state,
       break;
     std::this_thread::sleep_for(pause);
     auto next = checkpoint_client{socket_path_, left()}.put(state, progress);
-    // The store's last error says more than our own timeout.
+    // If the last attempt has run out of time, keep the error message of the
+    // attempt before it, which tells more about the store than a timeout does.
     if (is_transient(next) && left() <= 0s)
       next.message = got.message;
     got = std::move(next);

@@ -3,11 +3,10 @@
 
 #include <string>
 
-/// Returns the path for a command's cgroup, without creating it. Where a
-/// service manager has delegated a cgroup to us, each command gets a child
-/// cgroup: killing that also ends processes that have changed their user, which
-/// we may not signal. The path is empty if we may not create cgroups, and for
-/// root, who may signal any process.
+/// If a service manager has delegated a cgroup to this process, each command
+/// gets a child cgroup of it. Killing that cgroup also ends processes that have
+/// changed their user, which we may not signal. Root uses no cgroups, since it
+/// may signal any process.
 namespace leasehold::process {
 
 /// Returns the path for a new cgroup, without creating it. The path is empty if

@@ -95,7 +95,7 @@ public:
   }
 
 private:
-  // -- the owner --------------------------------------------------------------
+  // -- messages to and from the guard's owner, the leasehold process ----------
 
   void report(guard_message what) const noexcept {
     // The send neither blocks nor raises SIGPIPE, since the owner may be dead
@@ -219,8 +219,8 @@ private:
 
   /// Fills `all` with one argument for kill() per descendant: the negated ID of
   /// the group that it leads, its own ID, or 0 if it needs no signal of its
-  /// own. Parents come before their children, so that no shell starts its next
-  /// command.
+  /// own. Parents come before their children, because a shell whose child ends
+  /// first would start its next command.
   void find_outside_of_group(pid_list& all) const noexcept {
     all.add_children(::getpid());
     for (std::size_t i = 0; i < all.size(); ++i) {
@@ -240,7 +240,7 @@ private:
     }
   }
 
-  // -- the end ----------------------------------------------------------------
+  // -- killing and reaping the command's processes ----------------------------
 
   void kill_all() noexcept {
     if (is_killing_)
@@ -392,8 +392,9 @@ private:
     }
     if (!is_alone())
       return;
-    // Disarm the tripwire, since any process that is still in the command's
-    // group is about to detach.
+    // Disarm the tripwire, which would kill the command's process group when
+    // the guard exits. Any process that is still in that group is about to
+    // detach, and must survive.
     aim_tripwire(tripwire_ends, 0);
     if (task_.stop_command != nullptr && !is_done_) {
       start_stop_command();

@@ -40,8 +40,8 @@ struct protocol_note {
 [[gnu::used, gnu::section(".note.leasehold"),
   gnu::aligned(4)]] constexpr protocol_note note;
 
-/// A search for the command's arguments, as by pkill -f, must not match the
-/// guard.
+/// Erases the arguments from this process's visible command line, so that a
+/// search for them, as by pkill -f, does not match the guard.
 void hide_arguments(int argc, char** argv) {
   for (auto i = 1; i < argc; ++i) {
     auto size = std::strlen(argv[i]);

@@ -24,7 +24,7 @@ namespace leasehold::process {
 
 namespace {
 
-// -- reading an order ---------------------------------------------------------
+// -- reading the start order, which describes the command to run --------------
 
 /// Parses a number in a colon-separated list, and advances `at` to the next.
 template <class Number>
@@ -109,7 +109,7 @@ struct start_order {
   int tripwire[2] = {-1, -1};
 };
 
-// -- the command --------------------------------------------------------------
+// -- preparing and executing the command in the guard's child -----------------
 
 [[noreturn]] void give_up(int status, start_step step) {
   launch_message what{0, errno, step};
@@ -202,8 +202,9 @@ void execute(const start_order& x) {
     ::setsid();
   else
     ::setpgid(0, 0);
-  // Arm the tripwire now: before the command can start any process, and while
-  // we still have the guard's privileges.
+  // Arm the tripwire, which kills the command's process group if the guard
+  // dies. Do it now: before the command can start any process, and while we
+  // still have the guard's privileges.
   aim_tripwire(x.tripwire, born.pid);
   // All signals are blocked, so this call from the background does not suspend
   // us with TTOU.
@@ -227,7 +228,7 @@ void execute(const start_order& x) {
   give_up(status, start_step::execute);
 }
 
-// -- the guard ----------------------------------------------------------------
+// -- forking the command, and setting up the guard itself ---------------------
 
 /// As fork, with the child in a new cgroup at `path`. Sets `path` to null if
 /// that was not possible.

@@ -18,8 +18,8 @@ namespace leasehold::process {
 
 namespace {
 
-// How long guards are spared. One that takes longer is waiting for a process
-// that it cannot kill.
+// How long the cleanup lets guards end by themselves before it kills them too.
+// A guard that takes longer is waiting for a process that it cannot kill.
 constexpr time_t guard_timeout_seconds = longest_stop_seconds + 10;
 
 constexpr time_t kill_timeout_seconds = 5;
