@@ -164,7 +164,7 @@ struct interrupt {
 // -- events that only the SLOT applies to a unit ------------------------------
 
 /// The acquire must be cancelled because of a pause or a handover, or because
-/// the pool may take no more of the fleet's units.
+/// the pool is now limited to its share of the fleet's units.
 struct recall {
   ec why;
 };
