@@ -136,8 +136,8 @@ struct unit_standing {
   /// `has_given_up`.
   std::uint32_t spent_attempts = 0;
   bool had_given_up = false;
-  /// The number of failures in a row that the pool's policy allowed when it
-  /// quarantined the unit (its `quarantine_after`).
+  /// The number of failures in a row at which a pool's policy has quarantined
+  /// the unit: that policy's `quarantine_after`.
   std::uint32_t quarantine_limit = 0;
   /// A digest of the holder on which all failed attempts ran; 0 if they ran on
   /// several.
