@@ -108,8 +108,7 @@ slot::behavior_type slot::make_behavior() {
         on_give_back(x);
     },
     [this](const slot_interrupt& x) {
-      // If the work is already ending, ignore the interrupt, so that the run
-      // keeps its original reason for ending.
+      // Work that is already ending keeps its reason, so ignore the interrupt.
       if (is_current(x.number) && !hurry_if_ending())
         step(unit_events::interrupt{x.code}, failed_run(x.code, x.detail));
     },
@@ -627,8 +626,7 @@ void slot::abandon_worker() {
              + " has not stopped within its grace period, so its lease "
                "will lapse; make it end when it is asked to stop");
   // If a RUNNER's work has passed a limit, note the failure, or the history
-  // would show a crash. A pool's SLOT writes no note, so its run counts as a
-  // crash.
+  // would show a crash. In a pool, such a run does count as a crash.
   if (single_ && run_->overdue != ec::none && run_->lost == ec::none) {
     work_result failure;
     mark_overdue(failure);

@@ -29,7 +29,7 @@ namespace network {
 namespace {
 
 /// A connection to a peer. It passes messages to CAF only while CAF routes to
-/// that peer through it, so that each message arrives with its sender.
+/// that peer through it, because only then can CAF answer them.
 class peer_scribe : public caf::io::network::scribe_impl {
 public:
   peer_scribe(caf::actor_system& sys, internal::descriptor fd)
