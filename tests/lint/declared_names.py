@@ -20,8 +20,8 @@ NOT_PUBLIC = re.compile(r"(^|::)(detail|internal)::|^(caf|soci|std)::")
 DOXYFILE = r"""
 INPUT = {headers}
 STRIP_FROM_PATH = {folders}
-INPUT_FILTER = "sed -E 's/^using ([a-z_:]+::([a-z0-9_]+));/using \2 = \1;/'"
-PREDEFINED = LEASEHOLD_CAF_017:={is_caf_017}
+INPUT_FILTER = "sed -E 's/^ *using ([a-z_:]+::([a-z0-9_]+));/using \2 = \1;/'"
+PREDEFINED = LEASEHOLD_CAF_017:={is_caf_017} __GNUC__ __linux__
 EXTRACT_ALL = YES
 EXTRACT_STATIC = YES
 QUIET = YES
