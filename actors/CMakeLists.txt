@@ -71,6 +71,7 @@ leasehold_add_component(actors
     leasehold/backend/flow_limit.hpp
     leasehold/backend/router.hpp
     leasehold/backend/store_requests.hpp
+    leasehold/caf_extensions/scheduler_choice.hpp
     leasehold/fleet/look_messages.hpp
     leasehold/protocol/alarms.hpp
     leasehold/protocol/call_repeats.hpp

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/caf_extensions/scheduler_choice.hpp"
 #include "leasehold/lease_config.hpp"
 
 #include <string>

@@ -37,18 +37,4 @@ caf::error detail::apply_settings(caf::actor_system_config& cfg,
   return cfg.parse(std::move(args), no_file);
 }
 
-void detail::pick_scheduler(caf::actor_system_config& cfg) {
-  std::string root = LEASEHOLD_CAF_017 ? "" : "caf.";
-  auto tuning
-    = caf::get_if<caf::settings>(&cfg.content, root + "work-stealing");
-  if (caf::get_if(&cfg.content, root + "scheduler.policy") != nullptr
-      || (tuning && !tuning->empty()))
-    return;
-#if LEASEHOLD_CAF_017
-  cfg.set("scheduler.policy", caf::atom("sharing"));
-#else
-  cfg.set("caf.scheduler.policy", "sharing");
-#endif
-}
-
 } // namespace leasehold

@@ -51,9 +51,6 @@ struct type_setup {
 caf::error apply_settings(caf::actor_system_config& cfg,
                           const std::vector<std::string>& settings);
 
-/// Picks work sharing, unless `cfg` names a scheduler or tunes work stealing.
-void pick_scheduler(caf::actor_system_config& cfg);
-
 } // namespace detail
 
 /// Base for an application's config: registers the message types of `Blocks`.
