@@ -99,9 +99,12 @@ class NarrowLink(LoadTest):
         needed = self.units * self.size / self.rate
         for (way, url), work in zip(links, names):
             with contextlib.closing(load.Link(url, self.rate)) as link:
+                # Under one name, the second pool would record the units of
+                # the first as removed.
                 pool = self.world.pool(self.world.config(
                     command=["sh", "-c", script], work=work, url=link.url,
-                    rerun="1h", **self.timing))
+                    pool={"name": way.replace(" ", "-")}, rerun="1h",
+                    **self.timing))
                 began = pool.await_event("starting")["at"]
                 took = pool.await_event("released", limit=10 * needed,
                                         count=self.units)["at"] - began
