@@ -46,9 +46,11 @@ run_record to_record(const run_line& x, bool is_held) {
   result.ending = ending_of(x, result.note, is_held);
   if (auto grant = internal::operator_in(x.holder_id)) {
     result.holder_id = grant->name;
-    // An operator's command took this lease. If it has not recorded its action,
-    // it is still running, or was killed before it changed anything. The entry
-    // then becomes `scheduled` with an empty note, which `runs_of` leaves out.
+    // An operator's command took this lease, and no work ran. `is_mark` is true
+    // once the command has recorded its action, such as a reset. Otherwise it
+    // is still running, or was killed before it changed anything. `runs_of`
+    // hides such an entry, which it recognizes by the ending `scheduled` and
+    // the empty note.
     if (!is_mark(result.ending)) {
       result.ending = run_ending::scheduled;
       result.note = {};

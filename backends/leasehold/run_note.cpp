@@ -55,10 +55,10 @@ void each_note_field(Note& x, F&& f) {
 constexpr std::int64_t second_us = 1'000'000;
 
 /// Calls `f` with each field of a `unit_standing` that is stored by position,
-/// and the divisor with which it is stored (1000 for milliseconds). Each stored
-/// number is followed by a comma, and the ranges of `settled` come after them.
-/// The whole struct is a single value in a note, so that the fields from two
-/// notes of one run cannot mix.
+/// and with the divisor for storing it (1000 for milliseconds). The struct is
+/// stored as one comma-separated value: these fields first, then the ranges of
+/// `settled`. A single value cannot get mixed up when the store joins two
+/// encoded notes of one run.
 template <class Standing, class F>
 void each_positional_field(Standing& x, F&& f) {
   for (auto* count : {&x.failures, &x.attempts, &x.state})

@@ -39,14 +39,14 @@ enum class run_ending : std::uint8_t {
   /// A pool gave up on the unit after its last run was over, for example
   /// because that run crashed or the deadline passed.
   gave_up,
-  /// A pool skipped due times of the schedule.
+  /// A pool skipped runs that the unit's schedule called for.
   skipped,
   /// An operator cleared the failures.
   reset,
-  /// The next due time was set: for a new unit, for a changed schedule, or
-  /// after the store's clock went back.
+  /// The time of the next scheduled run was set: for a new unit, for a changed
+  /// schedule, or after the store's clock went back.
   scheduled,
-  /// The unit was removed from the list of its pool.
+  /// The unit was removed from the units that its pool runs.
   removed,
   /// An operator cancelled a run, including its retries.
   cancelled,
@@ -83,9 +83,10 @@ std::optional<run_progress> parse_progress(std::string_view text);
 std::optional<run_progress> progress_in(std::string_view state);
 
 /// What a pool remembers of a unit between its runs: the failure counts, and
-/// which due times of its schedule are done. No separate record keeps this.
-/// Each run stores it in its `run_note`, and the next run reads it there
-/// (ADR 60). Times are whole seconds, given in microseconds.
+/// which due times (the times at which its schedule calls for a run) are done.
+/// No separate record keeps this. Each run stores it in its `run_note`, and the
+/// next run reads it there (ADR 60). Times are whole seconds, given in
+/// microseconds.
 struct unit_standing {
   /// How many runs have failed in a row, without a success or new progress.
   std::uint32_t failures = 0;
@@ -102,7 +103,8 @@ struct unit_standing {
   bool is_quarantined = false;
   /// Whether a run that an operator has triggered is not complete yet.
   bool is_triggered = false;
-  /// The backoff that the holder of a failed run has set.
+  /// How long to wait before the next attempt, as set by the holder of a failed
+  /// run.
   duration pause{0};
   /// A digest of the state at the start of the run, to detect progress.
   std::uint32_t state = 0;
@@ -110,16 +112,18 @@ struct unit_standing {
   /// time of this unit.
   std::int64_t schedule = 0;
   duration offset{0};
-  /// The earliest due time that is neither done, given up nor skipped.
+  /// The earliest scheduled time whose run is still owed: it has not succeeded,
+  /// and was neither given up nor skipped.
   std::int64_t owed_us = 0;
-  /// The due time to which `attempts` and the stored state belong.
+  /// The scheduled time of the run to which `attempts` and the stored
+  /// checkpoint belong.
   std::int64_t tried_us = 0;
   /// The start time of a successful run that was not started by the schedule.
   /// That success also counts for the due times that had passed by then.
   std::int64_t covered_us = 0;
-  /// The ranges of due times that were done or given up, in order, each as its
-  /// first and last due time. They tell what is left to do when the clock goes
-  /// back.
+  /// The ranges of scheduled times whose runs were done or given up, in order,
+  /// each as its first and last time. If the store's clock goes back, they show
+  /// which scheduled times need no second run.
   std::vector<std::pair<std::int64_t, std::int64_t>> settled = {};
 
   // The remaining fields record what caused the failures. Messages to other
@@ -144,11 +148,11 @@ struct unit_standing {
   std::uint32_t failed_on = 0;
   /// The longest time that a run took to fail.
   duration failed_after{0};
-  /// The last due time that was given up, cancelled or skipped, until a run for
-  /// it or for a later one succeeds.
+  /// The last scheduled time whose run was given up, cancelled or skipped. It
+  /// is cleared when a run for that time or a later one succeeds.
   std::int64_t missed_us = 0;
-  /// Whether `tried_us` is a due time that was requested explicitly, and for
-  /// which no run has succeeded yet.
+  /// Whether a run was requested explicitly for the scheduled time `tried_us`,
+  /// instead of being started by the schedule, and has not succeeded yet.
   bool is_named = false;
 
   /// How many ranges of `settled`, and how many crashes, a note keeps.
@@ -183,11 +187,11 @@ struct run_note {
   /// The name of the pool that started the run.
   std::string pool = {};
 
-  /// When the unit's next run is expected. With an interval, that is `rerun`
-  /// after a success. With a schedule, this run was due at `due_us`, and if it
-  /// succeeds the next is due at `next_us`. If something else starts the runs,
-  /// at least `period` lies between successes. A run for a due time that was
-  /// requested explicitly has no `next_us`.
+  /// These four fields tell when the unit's next run is expected. A unit with
+  /// an interval runs again `rerun` after a success. For a unit with a
+  /// schedule, this run was scheduled for `due_us`, and if it succeeds the next
+  /// is at `next_us`; that is 0 if this run's time was requested explicitly. If
+  /// something else starts the runs, at least `period` lies between successes.
   duration rerun{0};
   std::int64_t due_us = 0;
   std::int64_t next_us = 0;
@@ -197,7 +201,8 @@ struct run_note {
   duration late_after{0};
   /// Counts the runs of a pool for one due time, from 1; 0 if it is not known.
   std::uint32_t attempt = 0;
-  /// How many due times got no run of their own, and the first of them.
+  /// How many scheduled times were skipped without a run, and the first of
+  /// those times.
   std::uint32_t skipped = 0;
   std::int64_t skipped_us = 0;
   /// Whether the work failed to start on this machine. Such a failure causes no
@@ -215,13 +220,13 @@ struct run_note {
   bool is_afresh = false;
   // The library sets the remaining fields. Messages to other processes leave
   // them out.
-  /// Identifies the list of units that the pool started with; see
-  /// fleet::member::list.
+  /// An ID for the set of units that the run's pool was started with. It is
+  /// equal in all processes that were started with the same units.
   std::uint32_t list = 0;
   /// Whether this entry records that the unit was removed from its pool.
   bool is_removed = false;
-  /// Whether the lease stands for one of the places that a semaphore hands out,
-  /// and whether it is held as a lock instead of for a run of work.
+  /// `is_place` says that the lease is one of the permits of a semaphore.
+  /// `is_lock` says that it is held as a lock, and not for a run of work.
   bool is_place = false;
   bool is_lock = false;
   /// Nonzero if the run began by discarding the checkpoint of unfinished work.

@@ -232,8 +232,9 @@ private:
 
   reply start_session(limit_clock::time_point end);
 
-  /// SQL that sets the server's timeouts below `left`, and its planner options.
-  /// They hold for the session, or behind a pooler for the transaction.
+  /// Returns SQL that sets the server's planner options, and sets its timeouts
+  /// below `left`, the time that the call has left. The settings last for the
+  /// session or, behind a connection pooler, for the transaction.
   std::string settings(duration left);
 
   duration left_until(limit_clock::time_point end) const;

@@ -76,7 +76,8 @@ public:
     check_columns(report);
     if (!report.is_clean())
       return report.result();
-    // The table of another program stays as it is.
+    // A table that is outdated but has no columns to add is shared with another
+    // program, and is left as it is.
     if (report.additions().empty()
         && report.result().also == ec::schema_outdated)
       return {};
@@ -95,9 +96,9 @@ public:
   }
 
 private:
-  /// Turns on compression for future states. It is optional, so this only
-  /// warns, gives up quickly, and leaves alone a column whose owner has chosen
-  /// a method.
+  /// Turns on compression for checkpoints that are written from now on, unless
+  /// the table's owner has chosen a method. Compression is optional, so this
+  /// tries only once, and a failure is only a warning.
   failure compress() {
     if (run("check_compression").rows().size() == 0)
       return {};
@@ -213,7 +214,8 @@ private:
       report.add_denial("as their owner run `" + grants + "`");
   }
 
-  /// Finds what would let tokens go back or leases vanish.
+  /// Reports problems of the token sequence or the table that could make tokens
+  /// repeat or decrease, or lose leases in a crash.
   void check_sequence(schema_report& report, bool is_brief) {
     auto res
       = query(is_brief ? "check_sequence sampled" : "check_sequence", report);

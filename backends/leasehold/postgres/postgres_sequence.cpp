@@ -45,9 +45,10 @@ failure postgres_sequence::catch_up(std::int64_t number) {
 }
 
 void postgres_sequence::note_grant(std::int64_t number, bool is_ahead) {
-  // `catch_up` advances the sequence only if it is below `owed_`. Adding this
-  // margin to `owed_` ensures that it is, even if the grants of this batch have
-  // already taken the sequence past the old tokens.
+  // A token that may have been issued before shows that the sequence was set
+  // back, so `catch_up` must advance it. It does so only if the sequence is
+  // below `owed_`. This margin keeps `owed_` above the sequence, even after the
+  // other grants of the batch have drawn from it.
   constexpr std::int64_t beyond_a_batch = 10'000;
   if (number >= implausible_token)
     return;

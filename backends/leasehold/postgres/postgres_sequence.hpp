@@ -28,8 +28,10 @@ public:
   /// Fails if it stays behind.
   failure catch_up(std::int64_t number);
 
-  /// Notes the token of a grant. `is_ahead` says that the token may be above
-  /// the sequence.
+  /// Records the token of a grant. If the token shows that the sequence was set
+  /// back, it is kept for `redraw_if_low`. That is so if it is not above the
+  /// tokens that this process had seen, or if `is_ahead` says that it may be
+  /// above the sequence.
   void note_grant(std::int64_t number, bool is_ahead);
 
   /// Replaces a grant's token, `number`, with a new one if `note_grant` saw

@@ -18,7 +18,9 @@ namespace leasehold::internal {
 inline constexpr std::array<std::string_view, 3> own_columns{
   "request_id", "checkpoint_seq", "free_since"};
 
-/// `sequence` is a SQL literal, or empty if the sequence is unknown.
+/// Returns the SQL templates for a lease table of this format. `is_shared` says
+/// that the table lacks `own_columns`. `sequence` is the name of the token
+/// sequence as a SQL literal, or empty if it is unknown.
 sql_text postgres_lease_sql(const postgres_options& options,
                             const table_format& format, bool is_shared,
                             const std::string& sequence);

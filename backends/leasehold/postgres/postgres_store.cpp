@@ -116,7 +116,8 @@ private:
                         array_of(part, pg_type::bigint, &operation::request));
       if (res.ok())
         read_claims(part, res, no_grants);
-      // If one row is at fault, the acquires that follow will single it out.
+      // An error that one row caused is ignored here. The acquire statements
+      // that follow meet it again, and fail only that row's operation.
       else if (auto fault = sql_.fault_of(res); !fault.bad_row)
         fail(part, fault.why);
     }
@@ -442,8 +443,8 @@ private:
       unflushed_.clear();
   }
 
-  /// Waits until the releases are on disk, unless the commit of a later acquire
-  /// has already flushed them.
+  /// Waits until the releases that were committed without a flush are on disk,
+  /// unless the commit of a later acquire has already flushed them.
   void finish() override {
     if (unflushed_.empty())
       return;
@@ -477,8 +478,9 @@ private:
         progress.is_done = found < sweep_page_rows;
         return {};
       }
-      // The remaining rows can be deleted once the sequence has reached their
-      // tokens.
+      // The statement has kept the rows whose tokens are above the sequence,
+      // because those tokens could be issued again. So the sequence is
+      // advanced, and the page is swept once more.
       if (auto why = has_caught_up ? set_back_again() : sequence_.catch_up(0);
           !why.ok())
         return why;
@@ -546,8 +548,9 @@ private:
   int unflushed_session_ = 0;
   bool is_second_forget_ = false;
 
-  /// Whether `follows_release` held for all acquires of the last batch. The
-  /// next batch then first tries `retake`, the fast path for released leases.
+  /// Whether every acquire of the last batch got a lease that its previous
+  /// holder had released after a success or with a reason. The next batch then
+  /// first tries `retake`, the fast statement for released leases.
   bool expects_released_ = false;
 };
 

@@ -67,9 +67,9 @@ public:
     arrays.emplace_back(pg_type::text).add(std::string_view{known_seal_});
     run(replaces ? "import replacing" : "import",
         parameters::of_arrays(arrays));
-    // The statement writes only while the store has this import's seal, the
-    // word that stops grants. If another command has changed it, nothing was
-    // written.
+    // An import marks the store with a word, the seal, which stops all grants.
+    // The statement above has written nothing if another command has changed
+    // that word, so this throws in that case.
     require_seal(read_seal() == known_seal_);
   }
 

@@ -197,7 +197,7 @@ redis_answer redis_connection::ask_to_write(const redis_words& key,
   // Only this test write was sent, so the caller's script has had no effect.
   result.sent = false;
   if (!result.is_lost() && result.code != "NOREPLICAS")
-    result.state = redis_answer::status::ok; // the script reports it
+    result.state = redis_answer::status::ok; // the script meets the same error
   return result;
 }
 
@@ -262,8 +262,9 @@ redis_answer redis_connection::await_successors(std::int64_t count,
   } while (count < replicas.wanted());
   if (is_unchanged)
     return ok_reply<redis_answer>();
-  // The set of replicas has changed. A new session finds out whether one of
-  // them has been promoted.
+  // A replica has connected or disconnected, perhaps because it was promoted.
+  // So this reconnects, and confirms the write only if the same server is still
+  // the primary.
   auto before = session_->peer.info;
   drop();
   auto got = connect(end);

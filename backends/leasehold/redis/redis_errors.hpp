@@ -56,7 +56,8 @@ failure explain_error(std::string_view error);
 /// cluster.
 bool is_moving(const redis_answer& got);
 
-/// Whether the user lacks a right to the command or its keys.
+/// Whether the error says that our Redis user lacks permission for the command
+/// or its keys.
 bool is_denial(const redis_answer& got);
 
 bool is_refused_login(const redis_answer& got);

@@ -71,8 +71,9 @@ struct redis_settings {
   std::string spare_key;
   std::string slot_key;
 
-  /// The key that holds the store's random name, on a single server and on a
-  /// cluster. Empty for plain locks.
+  /// The key that holds the store's identity, a random name that tells it from
+  /// other stores: `identity_key` on a single server, and `slot_identity_key`
+  /// on a cluster. Both are empty if the URL has layout=locks.
   std::string identity_key;
   std::string slot_identity_key;
 
@@ -83,7 +84,8 @@ struct redis_settings {
   duration timeout{0};
 };
 
-/// What all sessions of a source know about its servers. Thread-safe.
+/// What all sessions that were opened from one store URL know about its
+/// servers. Thread-safe.
 class redis_group {
 public:
   /// The server that is currently taken for the primary, and how often that has

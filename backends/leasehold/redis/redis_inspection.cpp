@@ -19,8 +19,9 @@ failure check_confirmation(backend::store& session) {
                                 : failure{got.code, got.also, got.detail};
 }
 
-/// Checks a server that may become the primary. Each needs its own check,
-/// because Redis replicates neither settings nor users.
+/// Checks a server that may become the primary. Returns a description of its
+/// problem, or an empty string. Each server needs its own check, because Redis
+/// replicates neither settings nor users.
 std::string risk_at(const redis_group_ptr& group,
                     const redis_endpoint& endpoint) try {
   redis_peer peer{

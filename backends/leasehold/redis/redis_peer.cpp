@@ -31,8 +31,8 @@ server_socket dial(redis_group& group, const redis_address& to,
   auto& settings = group.settings;
   auto names = certificate_names(settings, to.named);
   auto own_name = names.front();
-  // Each name that does not match costs a handshake, so a name that failed
-  // before is tried last.
+  // Each name that the certificate does not match costs a TLS handshake. So the
+  // endpoint's own name is tried last if it did not match before.
   if (group.is_misnamed(to.named))
     std::rotate(names.begin(), names.begin() + 1, names.end());
   std::string problem;

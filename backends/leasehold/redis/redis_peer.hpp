@@ -38,8 +38,8 @@ struct redis_primary_report {
   bool is_promoting = false;
 };
 
-/// A connection to one server or Sentinel, with the commands that precede a
-/// session. Errors are thrown as `redis_connect_error`.
+/// A connection to one server or Sentinel, with the commands for logging in and
+/// for finding the primary. Errors are thrown as `redis_connect_error`.
 class redis_peer {
 public:
   /// Connects. Connecting, and each later command, may take up to `wait_limit`.

@@ -71,9 +71,10 @@ bool redis_poll::is_ours(const redis_candidate& x) {
   if (std::ranges::any_of(candidates_, is_known))
     return is_known(x);
   auto got = count(x);
-  // If `x` has another identity than before, the store may have been emptied or
-  // replaced. We accept `x` only if a majority of the URL's hosts and of all
-  // votes is for it, because new processes will then choose it too.
+  // If the server `x` has another store identity (a random name) than before,
+  // the store may have been emptied or replaced. We then accept `x` only if a
+  // majority of the URL's hosts and a majority of all nodes that were asked
+  // name its store, because new processes will then choose it too.
   if (has_changed(x))
     return got.seeds_for * 2 > settings_.seeds.size()
            && got.all_for * 2 > votes.size();
@@ -85,9 +86,10 @@ bool redis_poll::is_decisive(const redis_vote& vote) {
   auto* x = at(vote.said.primary);
   if (x == nullptr || has_changed(*x))
     return false;
-  // If the primary has no replicas, or fewer than this Sentinel reports, any
-  // other Sentinel may have promoted a missing one. So all Sentinels must be
-  // asked.
+  // One Sentinel's answer is not enough if the primary has no replicas, or
+  // fewer than this Sentinel reports, because another Sentinel may have
+  // promoted a missing one. Nor is it enough if the group currently takes
+  // another server for the primary.
   if (!settings_.sentinel.empty()
       && (std::ssize(x->peer.info.replicas())
             < std::max<std::int64_t>(vote.said.replicas, 1)

@@ -35,7 +35,8 @@ public:
   /// The candidate at this endpoint; null if no primary has been reached there.
   redis_candidate* at(const std::optional<redis_endpoint>& endpoint);
 
-  /// Whether `vote` can be followed without asking further nodes.
+  /// Whether the primary that `vote` names can be used without asking further
+  /// nodes.
   bool is_decisive(const redis_vote& vote);
 
   /// The vote to follow once all nodes were asked; null if the primary that it

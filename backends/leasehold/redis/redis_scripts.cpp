@@ -413,12 +413,12 @@ end
 return out
 )";
 
-// The fast path for renewals. It renews all of them, or none if any needs a
-// decision, which execute_lua then makes. KEYS: the last token, the hash of
-// records. ARGV from 2: "COUNT:TTL " for each group of leases, with the longest
-// ttl last; the lease keys; then the text with which each record must end,
-// which has its token and holder. Replies with the time and, if it renewed
-// them, 1.
+// The fast path for renewals. It renews either all the leases or none. If any
+// is not a plain extension of a held lease, the caller runs execute_lua
+// instead. KEYS: the last token, the hash of records. ARGV from 2: "COUNT:TTL "
+// for each group of leases, with the longest ttl last; the lease keys; then the
+// text with which each record must end, which has its token and holder. Replies
+// with the time and, if it renewed them, 1.
 constexpr std::string_view renew_lua = R"(
 local refused, full = refusal(KEYS[1])
 if refused then return refused end
@@ -521,11 +521,13 @@ if #keys < tonumber(ARGV[4]) then out[2] = '' end
 return out
 )";
 
-// Lists the records that have changed; see fleet_mirror.hpp. KEYS: the sorted
-// set of lease keys, the hash of records. ARGV from 2: the prefix, the time,
-// the known digest, the modulus. Replies with the time, whether the server is a
-// replica, the sum, the digest, and rows as in a list; with the time alone if a
-// record is damaged.
+// Lists the records with a prefix that have changed since a given time. KEYS:
+// the sorted set of lease keys, the hash of records. ARGV from 2: the prefix,
+// that time, the digest of the previous answer, the modulus of the checksum.
+// Replies with the time, whether the server is a replica, a checksum and a
+// digest of all records with the prefix (see `changes` in fleet_mirror.hpp),
+// and rows as list_lua does. If a record is damaged, it replies with the time
+// alone.
 constexpr std::string_view changes_lua = R"(
 local since, modulus = tonumber(ARGV[3]), tonumber(ARGV[5])
 local out, sum, digest = {at, refusal(KEYS[1]) and 1 or 0, 0, 0}, 0, 0
@@ -552,8 +554,9 @@ return out
 
 // Sweeps one page of records. KEYS: the sorted set of lease keys, the hash of
 // records. ARGV from 2: the start, the retention, whether to include lapsed
-// leases, the limit for rows, the prefixes of wishes and of entities. Replies
-// with the time, the last name read, and the number of deleted records.
+// leases, the limit for rows, and two key prefixes whose lapsed leases are
+// kept: that of operators' requests, such as pauses, and that of entities.
+// Replies with the time, the last name read, and the number of deleted records.
 constexpr std::string_view sweep_lua = R"(
 local keys = redis.call('ZRANGEBYLEX', KEYS[1], '(' .. ARGV[2], '+', 'LIMIT', 0,
   ARGV[5])

@@ -81,8 +81,9 @@ private:
     }
   }
 
-  /// Notes another name of an address that was already visited. That name may
-  /// be a host of the URL, whose vote counts for more.
+  /// Records another name for an address that was already visited. If that name
+  /// is a host of the URL, the node's answer about the primary is credited to
+  /// it, because the answers of the URL's hosts count for more.
   void add_name(const redis_address& of) {
     if (auto* x = poll_.at(of.numeric))
       x->names.push_back(of.named);

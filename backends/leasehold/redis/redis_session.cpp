@@ -26,9 +26,10 @@ local function refusal(key)
 end
 )";
 
-// Takes the spare key off KEYS. That key never exists outside a script. Passing
-// it makes a cluster refuse the script while the slot is being migrated, when
-// some of our keys may already be on another node.
+// Removes the last of KEYS, an extra key that the session passes, and names it
+// `spare`. That key never exists outside a script. Passing a missing key makes
+// a cluster refuse the script while the slot is being migrated, when some of
+// our keys may already be on another node.
 constexpr std::string_view take_spare = R"(
 local spare, KEYS = KEYS[#KEYS], {unpack(KEYS, 1, #KEYS - 1)}
 )";
@@ -127,10 +128,11 @@ redis_session::redis_session(const redis_group_ptr& group,
   : peer(find_primary(group, only, stop)),
     asks_first(peer.info.lets_scripts_write()), replicas(peer.info) {
   auto& settings = group->settings;
-  // The session ends when the group names another primary, unless the group's
-  // count of changes still equals `outdated`. On a cluster this ignores what
-  // the group believes now: this node has just confirmed its role, and others
-  // may know it under another address. What Sentinels say is never ignored.
+  // `is_unwanted`, set below, ends the session when the group names another
+  // primary. On a cluster, only a primary that is named from now on counts, so
+  // `outdated` records how often the group's primary has changed so far. The
+  // reason is that this node has just confirmed its role, and others may know
+  // it under another address. With Sentinels, an earlier answer counts too.
   auto outdated = settings.sentinel.empty() ? group->believed().changes : 0;
   peer.wait_limit = settings.timeout;
   if (settings.database != 0)

@@ -15,10 +15,12 @@ namespace leasehold::internal {
 /// deadline has passed, such as one that a stopped server finds in its socket
 /// when it resumes.
 ///
-/// A server that refuses writes may have been replaced, and not know who holds
-/// what. So a script whose answer is acted upon first calls `refusal(key)`,
-/// with a string key that need not exist, and returns the first result if there
-/// is one. The second result is the error of a server that is out of memory.
+/// A server that refuses writes may no longer be the primary, so its leases may
+/// be out of date. A script that decides about leases therefore first calls the
+/// head's function `refusal(key)`, with a string key that need not exist. Its
+/// first result is an error reply if the server refuses writes, and the script
+/// must then return that reply. Its second result is the error text if the
+/// server is out of memory.
 struct redis_script {
   enum class kind : std::uint8_t {
     /// The script's answer does not wait for any replica.
@@ -59,8 +61,10 @@ struct redis_session {
 
   redis_peer peer;
 
-  /// Whether each script needs a test write before it, because this server lets
-  /// scripts write when it refuses other commands.
+  /// Whether a test write must be sent before each script. With
+  /// `min-replicas-to-write`, a server refuses writes while it has too few
+  /// replicas, but Redis 5 and 6 may still let scripts write. The test write
+  /// fails then, so that the script is not sent.
   bool asks_first;
 
   replica_count replicas;

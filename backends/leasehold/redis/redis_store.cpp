@@ -99,9 +99,10 @@ public:
     auto result = mirror_.list(
       query, [&] { return read_rows(query); },
       [this](auto& x) { return list_changes(x); });
-    // The scan for keys of other programs is costly. It is skipped for queries
-    // with a limit of 1, single leases, later pages, the fleet's records, and
-    // the overview that status pages read repeatedly.
+    // A listing warns if another program has a key with the name of a lease.
+    // The scan for such keys is costly, so it is skipped for queries with a
+    // limit of 1, single leases, later pages, the overview that status pages
+    // read repeatedly (`only_small_states`), and leasehold's internal records.
     if (result.code == ec::none && result.detail.empty() && query.limit != 1
         && query.work_id.empty() && query.after.empty()
         && !query.only_small_states
@@ -349,7 +350,8 @@ private:
     return result;
   }
 
-  /// Fetches a state that was over the inline limit.
+  /// Fetches a checkpoint that was too large to be included in the reply to its
+  /// batch.
   void fetch_state(const operation& op, outcome& into) {
     auto read = op;
     read.kind = op_kind::read;

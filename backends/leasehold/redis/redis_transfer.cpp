@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Export and import for Redis. The seal, a word that stops all grants, is
-// stored in the key of the last token. To freeze a lapsed record, so that no
-// checkpoint revives it, its empty exit is changed to "expired".
+// Export and import for Redis. Both stop all grants by sealing the store: they
+// put a word, the seal, before the number in the key of the token counter. An
+// export also changes the empty exit mode of each lapsed lease to "expired", so
+// that no checkpoint can revive that lease.
 #include "leasehold/redis/redis_store.hpp"
 #include "leasehold/sql/details.hpp"
 
@@ -12,9 +13,10 @@ namespace {
 
 // The script for export and import. KEYS: the last token, the sorted set of
 // lease keys, the hash of records. ARGV from 2: a verb, its arguments, and the
-// seal (the word that stops grants) that the store must still have for a
-// change. A verb that works on a page of records takes the page's start and
-// size, and replies with the time and the last name.
+// expected seal. A seal is a word in the store that stops all grants; a verb
+// that writes fails if the store's seal is not the expected one. A verb that
+// works on a page of records takes the page's start and size, and replies with
+// the time and the last key that it visited.
 constexpr std::string_view transfer_lua = R"(
 local verb, out = ARGV[2], {at}
 local counter = redis.call('GET', KEYS[1]) or '0'
@@ -154,7 +156,8 @@ public:
   }
 
 private:
-  /// Indexes of the scripts.
+  /// The indexes of the two copies of `transfer_lua` in `connection_`. Only
+  /// `writing` waits for the replicas.
   static constexpr std::size_t reading = 0;
   static constexpr std::size_t writing = 1;
 

@@ -25,8 +25,9 @@ redis_turns::await_turn(const std::stop_token& stop) {
       return std::nullopt;
     if (now >= next) {
       turn_begun_ = now;
-      // Another session may start after this delay, because a round may hang in
-      // a name lookup or at a frozen server.
+      // If the caller's round has not ended after this delay, another session
+      // may start one, because a round may hang in a name lookup or at a frozen
+      // server.
       next_turn_ = now + default_attempt_delay;
       return std::nullopt;
     }

@@ -71,8 +71,9 @@ struct redis_answer : server_reply {
   /// The first word of a refusal, for example OOM.
   std::string code;
 
-  /// Set if a permanent error prevents any session. It holds that error's
-  /// `failure::also`, and `message` already includes the advice.
+  /// Set if no session could be opened because of a permanent error. The value
+  /// is that error's second code, such as `config_invalid`, or `none`.
+  /// `message` then already includes the advice for the user.
   std::optional<ec> no_session;
 
   /// Whether the connection was lost over a certificate. With TLS 1.3, a server

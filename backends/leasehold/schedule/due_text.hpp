@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Due times as people and commands write them.
+// Formats and parses due times, the times at which a schedule calls for a run.
 #pragma once
 
 #include "leasehold/schedule.hpp"

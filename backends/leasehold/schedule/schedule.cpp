@@ -25,8 +25,8 @@ using value_set = std::bitset<60>;
 // How far to search for a due time. February 29 on a given weekday may be 40
 // years away.
 constexpr int horizon_days = 41 * 366;
-// The number of expressions is limited, because each member of the fleet
-// publishes its schedule in the store.
+// The number of expressions is limited, because each process that runs a
+// schedule publishes it in the store.
 constexpr int most_cron_lines = 32;
 
 struct cron_field {

@@ -7,8 +7,8 @@
 
 namespace leasehold::internal {
 
-/// The highest token or revision that one store has given this process, in any
-/// session. Copies of this object share the value.
+/// The highest fencing token or etcd revision that one store has given this
+/// process, in any session. Copies of this object share the value.
 class highest_number {
 public:
   std::int64_t get() const noexcept {

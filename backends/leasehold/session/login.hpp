@@ -18,9 +18,9 @@ using backend::credentials;
 /// changed the password. Kubernetes updates a mounted secret only at intervals.
 inline constexpr std::chrono::minutes longest_rotation{5};
 
-/// The credentials that all sessions of a source share (ADR 64). Thread-safe.
-/// `log_in`, `current` and `has_changed` may block and throw a std::exception,
-/// so they belong on the threads of a `session_opener`.
+/// The credentials that all sessions opened from one store URL share (ADR 64).
+/// Thread-safe. `log_in`, `current` and `has_changed` may block and throw a
+/// std::exception, so they belong on the threads of a `session_opener`.
 class login_source {
 public:
   /// `read` fetches the current credentials; if it is empty, those of the URL
@@ -58,10 +58,11 @@ public:
   /// Notes that a server has accepted a login.
   void accepted();
 
-  /// Notes a refused login. Returns the server's `message` without the
-  /// password, and with any likely cause. While the password may be in
-  /// rotation, it throws that text instead, so that the refusal counts as an
-  /// outage.
+  /// Records a refused login. Returns the server's `message` without the
+  /// password, and with any likely cause. If the credentials can be read again,
+  /// a login has worked before, and the refusals began less than
+  /// `longest_rotation` ago, a new password may be on its way. It then throws
+  /// that text instead, so that the refusal counts as a temporary outage.
   std::string refused(const credentials& used, std::string message);
 
   /// Makes the next `current` read the credentials again. Does not wait for a
@@ -91,8 +92,8 @@ private:
   std::string problem_;
   bool is_reading_ = false;
   bool is_stale_ = false;
-  /// Set after a denial: `current` must not return `known_` until the next read
-  /// has ended.
+  /// Set when a server has denied an open session access. `current` must then
+  /// not return `known_` until the credentials have been read again.
   bool is_denied_ = false;
   bool has_worked_ = false;
   /// The least time between two reads. It grows with each read, until a login

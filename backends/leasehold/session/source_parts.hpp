@@ -33,14 +33,16 @@ struct source_parts {
   /// A cheaper check. If set, a process uses it at its start instead of
   /// `check_schema`.
   std::function<failure()> check_briefly = {};
-  /// Opens a session for export and import. Null for plain locks, nodes and the
-  /// memory store.
+  /// Opens a session for export and import. Null for a URL with layout=locks,
+  /// for the memory store, and for a store that is reached through a node
+  /// (another leasehold process).
   std::function<std::unique_ptr<table_transfer>()> open_transfer = {};
   /// Reads how full the store is. It blocks, but returns once the given
   /// descriptor is readable. Null for a store without a quota.
   std::function<store_space(int)> read_space = {};
   /// Reads the store's seal, the word that stops all grants during an export or
-  /// import. Set only for a node, which has no `open_transfer`.
+  /// import. Set only if the store is reached through a node; other stores read
+  /// the seal with `open_transfer`.
   std::function<std::string()> read_seal = {};
 
   /// The store's seal, a word that stops all grants during an export or import

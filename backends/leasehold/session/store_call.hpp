@@ -55,8 +55,8 @@ inline std::int64_t listed_state_limit(const list_query& query) noexcept {
                                    : max_inline_state;
 }
 
-/// Whether a listing may use pages of `history_page_rows`, which is more than
-/// the usual size.
+/// Whether a listing may read `history_page_rows` rows per page, which is more
+/// than usual. It may if it asks for histories, and for no large states.
 inline bool has_large_pages(const list_query& query) noexcept {
   return query.with_history && (!query.with_state || query.only_small_states);
 }

@@ -53,9 +53,10 @@ public:
     return known_seal_ = read_seal();
   }
 
-  /// Seals the store, so that all versions of leasehold are refused grants. It
-  /// replaces the seal of an import atomically. Under `moved_seal`, leases that
-  /// are held keep working.
+  /// Stores `word` as the seal, so that the store refuses grants to all
+  /// versions of leasehold. If an import has already sealed the store, its word
+  /// is replaced atomically. If `word` is `moved_seal`, leases that are held
+  /// keep working.
   void put_seal(const std::string& word) {
     write_seal(word);
     known_seal_ = word;
@@ -77,12 +78,14 @@ public:
   /// `external_state_bytes`.
   virtual record_page read(const std::string& after, std::size_t limit) = 0;
 
-  /// Makes all later tokens higher than `token`. The store must not be sealed
-  /// with `moved_seal`.
+  /// Makes all later tokens higher than `token`. Do not call it on a store that
+  /// is marked as moved elsewhere (`moved_seal`).
   virtual void raise_tokens(std::int64_t token) = 0;
 
-  /// Whether the store's tokens can exceed its time in microseconds in normal
-  /// use, as on Redis; see `jump_after_restore`.
+  /// Whether tokens can, in normal use, be higher than the store's clock in
+  /// microseconds since the Unix epoch, as on Redis. After a restore, the
+  /// counter must then be set further ahead than that clock; see
+  /// `jump_after_restore`.
   virtual bool runs_ahead() const {
     return false;
   }

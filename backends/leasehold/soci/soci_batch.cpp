@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A transaction locks its rows in byte order, and then the counter if it may
-// grant a lease. The counter's lock makes grants exclude each other, even if
-// the row does not exist yet.
+// A transaction locks its rows in the byte order of their keys, and then the
+// row of the token counter if it may grant a lease. The counter's lock makes
+// grants exclude each other, even if the lease has no row yet.
 #include "leasehold/soci/soci_batch.hpp"
 
 namespace leasehold::internal {
@@ -58,9 +58,10 @@ private:
            && !rows_[op.work_id].is_held(now_);
   }
 
-  /// Locks the counter for a grant. A checkpoint that revives a lapsed lease
-  /// locks it too, because the counter's row also says whether an export or
-  /// import has sealed the store, which forbids both.
+  /// Locks the token counter for a grant, or for a checkpoint that revives a
+  /// lapsed lease. Both are forbidden during an export or import, and the
+  /// counter's row records whether one is under way. `missing` has the work IDs
+  /// that had no row; this throws if one of them has a row by now.
   void lock_counter(const std::vector<operation>& ops,
                     const std::vector<std::string>& missing) {
     auto grants = draws_token(ops.front()) && busy_.size() < ops.size();

@@ -196,9 +196,9 @@ login_fault classify_soci_login(const std::exception& error) {
   auto says = [text = soci_message(error)](auto... words) {
     return ((text.find(words) != text.npos) || ...);
   };
-  // Too many connections are checked first, because the message may also have a
-  // refusal: libpq then tries again without TLS, and pg_hba.conf may reject
-  // that attempt.
+  // The check for too many connections comes first, because such a message may
+  // also report a refused login: libpq tries again without TLS, and pg_hba.conf
+  // may reject that attempt.
   if (says("too many", "connection slots"))
     return login_fault::outage;
   if (says("Malformed", "invalid connection option", "Service name",

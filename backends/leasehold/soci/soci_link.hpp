@@ -92,8 +92,10 @@ private:
       = std::make_shared<std::unique_ptr<soci_table>>();
   };
 
-  /// Runs `body` in a transaction, without the commit. Repeats it after a lock
-  /// or a conflict, as long as there is time for the server's next wait.
+  /// Runs `body` in a transaction, without the commit. Repeats it after a
+  /// conflict until three quarters of the time are used, or after a lock
+  /// timeout until half is used, which leaves time for another wait for the
+  /// lock.
   static void prepare(soci_table& x, bool writes, const job& body) {
     auto start = limit_clock::now();
     for (int attempts = 1;; ++attempts) {

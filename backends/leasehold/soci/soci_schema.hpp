@@ -9,8 +9,8 @@ failure check_soci_schema(const soci_options& options);
 
 failure apply_soci_schema(soci_options options);
 
-/// Tests the driver, and warns of what the server and its dialect cannot
-/// promise.
+/// Tests that the driver returns long values whole, and warns of each safeguard
+/// that the server or its dialect lacks.
 failure inspect_soci(const soci_options& options);
 
 } // namespace leasehold::internal

@@ -28,7 +28,8 @@ struct soci_options : table_options {
 /// The dialect of a SOCI backend. Throws `session_error` if it has none.
 backend::soci_dialect soci_dialect_of(const std::string& name);
 
-/// Fills in the placeholders of a dialect.
+/// Replaces the placeholders for timeouts in `text`: {ms} and {s} with
+/// `timeout`, and {lock_ms} and {lock_s} with a quarter of it.
 std::string with_timeouts(std::string_view text, duration timeout);
 
 /// An open session, which knows what its server can do. Each member function
@@ -37,8 +38,9 @@ class soci_session {
 public:
   explicit soci_session(soci_options given);
 
-  /// Runs a statement with `values`, which are soci::into, and calls `on_row`
-  /// for each row. Returns whether there was a row.
+  /// Runs a statement, and calls `on_row` for each row. `values` are the
+  /// soci::into bindings that receive the columns. Returns whether there was a
+  /// row.
   template <class... Values>
   bool run(const std::string& text, const std::function<void()>& on_row = {},
            const Values&... values) {

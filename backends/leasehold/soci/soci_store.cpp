@@ -68,8 +68,9 @@ public:
   }
 
   void freeze() override {
-    // Nothing to do: a checkpoint that would revive a lapsed lease is already
-    // refused while an export has sealed the store (see soci_batch.cpp).
+    // There is nothing to do: once an export has stopped the grants, this store
+    // also refuses checkpoints that would revive a lapsed lease (see
+    // soci_batch.cpp).
   }
 
   void remove_seal() override {

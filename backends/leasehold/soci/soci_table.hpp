@@ -59,8 +59,8 @@ public:
   /// `external_state_bytes`, the stored state is kept.
   void put(const std::string& work_id, backend::record rec, bool is_new);
 
-  /// Changes a record and changes it back, so that the commit waits for the
-  /// replicas.
+  /// Changes a record and changes it back. An operation that changes nothing
+  /// calls this, because only a commit with a write waits for the replicas.
   void touch(const std::string& work_id);
 
   /// Tests whether a row of the largest size is read back unchanged. The caller

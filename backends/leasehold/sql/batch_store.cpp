@@ -142,8 +142,9 @@ void batch_store::acquire(const indexes& all) {
     if (!fault.why.ok())
       isolate(op_kind::acquire, std::exchange(chunk, {}), fault);
   }
-  // The remaining acquires lost every race, so someone else holds their leases.
-  // A last read may tell who.
+  // The acquires that are still unanswered lost a race with another process in
+  // every attempt, so they fail with `lease_held`. `without_held` reads their
+  // rows once more, and fills in the holder where it finds one.
   for (auto i : without_held(std::move(chunk)))
     results_[i].code = ec::lease_held;
   for (auto [i, bytes] : incomplete)
@@ -162,8 +163,8 @@ statement_fault batch_store::refuse_undue(indexes& chunk) {
   if (format_.has_details)
     if (auto fault = read_past_runs(ruled); !fault.why.ok())
       return fault;
-  // `read_past_runs` may just have discovered that the table has format version
-  // 1.
+  // `has_details` is tested again, because `read_past_runs` may just have found
+  // that the table lacks the columns for past runs.
   if (!format_.has_details) {
     std::erase_if(ruled, [this](auto i) { return !has_due_rule(ops_[i]); });
     fail(ruled, outdated());
