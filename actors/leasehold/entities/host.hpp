@@ -12,7 +12,8 @@
 
 namespace leasehold::internal {
 
-/// What the entities of a HOST may use from any thread.
+/// The data of a HOST (the actor that runs entities in this process) that its
+/// entities may use from any thread.
 struct host_facts {
   /// The REGION that has started the HOST; null for a singleton.
   caf::actor_addr region;
@@ -21,11 +22,11 @@ struct host_facts {
   std::atomic<duration> clock_ahead{};
 
   std::mutex mtx{};
-  /// The options for the send-only REGIONs in `other_types`. Their `lease` is
-  /// null once the HOST has ended.
+  /// The options with which the REGIONs in `other_types` are started.
+  /// `options.lease` is null once the HOST has ended.
   entity_options options{};
-  /// By type, the send-only REGIONs through which this HOST's entities reach
-  /// entities of other types.
+  /// The REGION actors through which this HOST's entities send to entities of
+  /// other types, by type name. They run no entities themselves.
   std::map<std::string, region_actor> other_types{};
 };
 
@@ -91,8 +92,8 @@ private:
 
   void end_if_done();
 
-  /// A request that waits for the pending releases of this HOST's shards and
-  /// entities.
+  /// Builds the message that asks the LEASE to reply once the pending releases
+  /// of this HOST's shards and entities are done.
   await_releases own_releases() const;
 
   /// A reference to itself, since its workers, timers and clients refer to the

@@ -32,10 +32,11 @@ using host_time = caf::actor_clock::time_point;
 /// What all parts of a HOST need.
 struct host_context {
   host_impl::base* self;
-  /// With 0 shards, `type` is the work ID of a singleton.
+  /// If `options.shards` is 0, the HOST runs a singleton, and `options.type` is
+  /// its work ID.
   entity_options options;
   fleet::port& io;
-  /// Set by stop_mode::now.
+  /// Whether the HOST has been told to stop at once, with stop_mode::now.
   bool is_hurried = false;
 
   bool is_singleton() const noexcept {

@@ -18,7 +18,7 @@ namespace {
 using namespace std::chrono_literals;
 
 // Shards are acquired in bursts. This delay lets them share one read of the
-// rosters.
+// rosters, which are the stored lists of each holder's active entities.
 constexpr duration scan_delay = 1s;
 
 // The rosters are also read at this interval, since a holder may crash after it

@@ -12,12 +12,14 @@
 
 namespace leasehold::internal {
 
-/// Releases entities whose leases have lapsed. An older version's sweep would
-/// take them for dead work, and delete their state.
+/// Releases the expired leases of entities. If they stayed unreleased, an older
+/// version's cleanup of the store would take the entities for dead work, and
+/// delete their state.
 ///
-/// It finds them in the lapsed pages of rosters (see entity_roster). If a
-/// shard's previous holder kept no roster, it reads all records of the type
-/// instead, in one pass for all such shards.
+/// Each holder stores the IDs of its active entities in a roster (see
+/// entity_roster), and the scan reads the roster pages whose leases have
+/// expired. If a shard's previous holder kept no roster, the scan reads all
+/// records of the type instead, in one pass for all such shards.
 class lapsed_scan {
 public:
   /// `is_active` says whether an entity is active in this process.
@@ -32,7 +34,8 @@ public:
   /// lapsed entities.
   bool remove_shard(std::uint32_t shard);
 
-  /// Whether rosters name all lapsed entities of the shard.
+  /// Whether the stored rosters name all entities of the shard whose leases
+  /// have expired, so that no pass over all records is needed to find them.
   bool is_rostered(std::uint32_t shard) const;
 
   /// Releases an entity once its lease has lapsed, and then calls `done`.

@@ -77,8 +77,8 @@ void marker_scan::add(const token& marker) {
   auto name = fleet::marker_in(marker.work_id());
   if (name.list != how_.list)
     return;
-  // Keep the marker in memory if the cursor has passed it, or if it is due so
-  // soon that a read in flight may move the cursor past it.
+  // Keep the marker in memory if the scan has already read past its place in
+  // the sorted list, or if it is due so soon that a read in flight may do so.
   if (marker.work_id() <= cursor_
       || name.at_us <= store_.now_us() + 2 * marker_lookahead.count()) {
     keep(marker);

@@ -15,9 +15,10 @@
 
 namespace leasehold::internal {
 
-/// The marker of an alarm whose time has come, on its way through the queue of
-/// its entity. If it is destroyed before `is_spent` is set, the marker_scan
-/// delivers it again after a pause.
+/// Tells an entity that its alarm is due, and waits in that entity's queue.
+/// `tok` is the token of the alarm's marker, the record by which the alarm was
+/// found. If this object is destroyed before `is_spent` is set to say that it
+/// was dealt with, the marker_scan delivers it again after a pause.
 struct due_marker {
   token tok;
   bool is_spent = false;
@@ -77,8 +78,9 @@ public:
   /// earlier call.
   void trigger(std::vector<token> markers);
 
-  /// Deletes a marker that no alarm's record names any more. During a backlog,
-  /// the deletion is put off for a while, so that the due alarms come sooner.
+  /// Deletes a marker to which no alarm's record refers any more. While due
+  /// alarms wait for delivery, the deletion is put off for a limited time, so
+  /// that they come sooner.
   void remove(const token& marker);
 
   /// Whether a due_marker has been destroyed since the last tick, so that a
@@ -113,16 +115,19 @@ private:
 
   void hand_on(const token& marker, bool is_triggered);
 
-  /// Moves the markers of this process from `triggered_` to `own_triggered_`.
+  /// Goes through the alarms that an operator wants retried now (`triggered_`).
+  /// Moves those whose shards this process serves to `own_triggered_` for
+  /// delivery, and drops those that belong to the HOST's other scan.
   void sort_triggered();
 
-  /// Stops counting the markers whose handlers are waiting as alarms in
-  /// progress, up to `waiting_room`. Returns whether that has made room.
+  /// Makes room for further alarms: up to `waiting_room` alarms whose handlers
+  /// are slow to answer no longer count against the limit on the alarms in
+  /// progress. Returns whether this call has made any room.
   bool set_waiting_aside();
 
   void delete_spent();
 
-  /// When the list is read from its start again.
+  /// Returns when the stored markers are next read again from the first one.
   fleet::moment next_pass() const;
 
   void read_if_due();

@@ -13,12 +13,15 @@ struct region_facts {
   caf::strong_actor_ptr entity_router;
 };
 
-/// See region_actor. Owns the HOST of this process, if there is one, and ends
-/// after it. Its ENTITY_ROUTER does the routing, and may go on.
+/// Implements region_actor, a process's access to the entities of one type. It
+/// owns the HOST, the actor that runs such entities here, if there is one, and
+/// ends after it. Requests are routed by a separate ENTITY_ROUTER actor, which
+/// may outlive the region.
 class region : public region_actor::base, public shares<const region_facts> {
 public:
-  /// With 0 shards, `type` is the work ID of a singleton. With
-  /// `learns_shards`, the holders say how many shards the type has.
+  /// If `options.shards` is 0, `options.type` is the work ID of a singleton.
+  /// With `learns_shards`, the region learns the number of shards from the
+  /// processes that hold them.
   region(caf::actor_config& cfg, entity_options options,
          bool learns_shards = false);
 

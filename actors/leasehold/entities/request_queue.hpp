@@ -12,15 +12,16 @@
 
 namespace leasehold::internal {
 
-/// A user's message, or else the marker of an alarm.
+/// An item in an entity's queue: either a user's message in `content`, or the
+/// notice in `marker` that the entity's alarm is due.
 struct queued_request {
   host_client_ptr from{};
   std::uint64_t id = 0;
   caf::message content{};
   due_marker_ptr marker{};
 
-  /// No caller waits for an answer, so the message does not expire while its
-  /// queue moves.
+  /// Whether the sender expects no answer. Such a message does not expire as
+  /// long as the entity keeps working through its queue.
   bool is_one_way = true;
   host_time deadline{};
 };

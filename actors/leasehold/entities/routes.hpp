@@ -16,11 +16,12 @@ struct route {
   /// The shard's holder, as the store last showed it.
   fleet::holder_info holder;
 
-  /// Null until the holder has confirmed that it serves this grant.
+  /// The HOST actor that runs the shard's entities. It is null until the holder
+  /// has confirmed that it serves the shard under this lease.
   caf::actor host;
   std::uint64_t session = 0;
 
-  /// Grows with each new `host`.
+  /// A counter that grows each time `host` is set to an actor.
   std::uint64_t epoch = 0;
 
   /// A human-readable explanation of why there is no `host`.

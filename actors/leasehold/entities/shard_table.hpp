@@ -60,12 +60,14 @@ struct hosted_shard {
   }
 };
 
-/// The shards of a HOST: which of them it holds, and their reports.
+/// Tracks which shards a HOST holds, and stores a report with the counts of
+/// entities and requests in the record of each.
 class shard_table {
 public:
   shard_table(host_context& host, lapsed_scan& lapsed);
 
-  /// Ends the SHARDs that a failure of the HOST has left.
+  /// Ends the stand-in workers (SHARDs) of all shards that are still held,
+  /// which happens only if the HOST has failed.
   ~shard_table();
 
   hosted_shard& of_entity(std::string_view id);
@@ -82,7 +84,7 @@ public:
 
   void open(hosted_shard& x, shard_offer& offer);
 
-  /// The shard takes no more requests.
+  /// Makes the shard refuse further requests.
   void close(hosted_shard& x);
 
   /// Ends the SHARD, so that its SLOT releases the lease.

@@ -13,8 +13,9 @@
 
 namespace leasehold::internal {
 
-/// How a HOST reads and writes the records that need no LEASE. The operations
-/// of all its parts share batches, and the answers tell it the store's time.
+/// Lets a HOST read and write records directly in the store, bypassing the
+/// LEASE actor. The operations of all parts of the HOST share batches. The
+/// answers are also used to estimate the store's time.
 class store_calls {
 public:
   using on_outcome = std::function<void(backend::outcome&)>;
@@ -55,7 +56,8 @@ public:
 
   void after(duration pause, std::function<void()> then);
 
-  /// Sends what has been submitted. Call it at the end of each turn.
+  /// Sends the submitted operations. Call it after each message that the actor
+  /// handles.
   void flush();
 
   void tick();

@@ -27,8 +27,9 @@ void end_worker(const caf::actor& worker, const caf::error& why) {
   caf::anon_send_exit(worker, caf::exit_reason::kill);
 }
 
-/// Stores `state`, and then sends `reply` to the sender of `request`. `request`
-/// is absent if the handler has none to answer, which ends the worker.
+/// Stores `state`, and then sends `reply` to the sender of `request`. If
+/// `request` is absent, the calling handler has no message to answer. That is a
+/// misuse, so the worker is ended with an error.
 void store_and_answer(caf::local_actor* self, const assignment& job,
                       std::optional<internal::envelope> request,
                       std::optional<std::string> state, caf::message reply) {
@@ -48,8 +49,8 @@ void store_and_answer(caf::local_actor* self, const assignment& job,
                    "pass it the promise of the request, before the state"));
   if (auto* own = detail::gate::of(worker))
     own->promise(request->id);
-  // This inbox takes the LEASE's answer and replies to the caller directly,
-  // without a turn of the worker.
+  // This callback receives the LEASE's answer to the checkpoint and replies to
+  // the sender of the request, so the worker need not handle another message.
   auto on_stored = inbox::make(
     self->system(),
     [worker, control, tok = job.tok, asked = std::move(*request),

@@ -9,8 +9,9 @@
 
 namespace leasehold::fleet {
 
-/// Finds the units that members name in their rosters, but that have no record.
-/// It is fed the listed records one by one, sorted by work ID.
+/// Finds the units that have no record in the store, although a running pool
+/// names them in its roster (its published list of work IDs). Pass it the
+/// records of a list query one by one, sorted by work ID.
 class absent_units {
 public:
   /// `prefix` and `after` are those of the list query. `judge` must outlive

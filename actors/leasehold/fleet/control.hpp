@@ -31,8 +31,9 @@ blocking::result<holder_info> read_holder(backend::store& store,
 blocking::result<std::vector<run_record>>
 read_history(backend::store& store, std::string_view work_id);
 
-/// Pauses work. Every run that obeys pauses either sees the pause before it
-/// starts, or is in the report. If the wait is cancelled, the pause stays.
+/// Pauses work. No run is missed: a run that obeys pauses either sees the pause
+/// and does not start, or was found running and is counted in the report. If
+/// the wait for running work is cancelled, the pause stays.
 blocking::result<pause_report> pause(backend::store& store,
                                      const pause_request& request,
                                      const waiter& wait = wait_unless());
@@ -49,9 +50,10 @@ resume_exactly(backend::store& store, const std::string& work_id,
 
 /// Moves running units to other holders. Returns when every unit has a result,
 /// at most about 10 s after the timeout. The stored handover request ends with
-/// the call, or within 10 s if the caller dies; a drain stays. Fails before it
-/// stops anything if `from` is unknown, or if `to` is not a member although all
-/// present holders are.
+/// the call, or within 10 s if this process dies. A drain, which keeps new work
+/// away from `request.from`, stays in force. The call fails before it stops
+/// anything if `request.from` is unknown, or if `request.to` runs no pool
+/// although all present holders do.
 blocking::result<handover_report> hand_over(backend::store& store,
                                             const handover_request& request,
                                             const waiter& wait = wait_unless());
@@ -71,9 +73,10 @@ blocking::result<reset_report> reset(backend::store& store,
                                      const reset_request& request,
                                      const waiter& wait = wait_unless());
 
-/// Stops a unit's run and gives its due time up. Fails with lease_held if the
-/// run does not stop in time. If the call fails or its process dies, a run that
-/// it has stopped resumes within 10 s.
+/// Stops a unit's run, and drops the scheduled time that it was for, so that it
+/// is not retried. Fails with lease_held if the run does not stop in time. If
+/// the call fails or its process dies, a run that it has stopped resumes within
+/// 10 s.
 blocking::result<cancel_report> cancel_run(backend::store& store,
                                            const cancel_request& request,
                                            const waiter& wait = wait_unless());
@@ -83,8 +86,8 @@ blocking::result<cancel_report> cancel_run(backend::store& store,
 blocking::result<correction_report>
 correct_checkpoint(backend::store& store, const correction_request& request);
 
-/// Records that units were taken off their list. Returns the units in byte
-/// order of their work IDs.
+/// Records that units were removed from their pool's list of units. Returns the
+/// units in byte order of their work IDs.
 blocking::result<std::vector<removed_unit>>
 declare_removed(backend::store& store, const removal_request& request,
                 const waiter& wait = wait_unless());

@@ -12,9 +12,10 @@ namespace {
 
 constexpr duration least_healthy_run = std::chrono::minutes{10};
 
-/// Whether a run counts against its unit. A lost lease does not, since an
-/// outage is not the unit's fault. Nor does a lease that was abandoned without
-/// a note, which was given up on purpose.
+/// Whether a run counts as a failure of its unit. A lost lease does not, since
+/// an outage is not the unit's fault. Nor does the use of the lease as a plain
+/// lock, or a lease that was abandoned with no details (`note`) about the run,
+/// since that was given up on purpose.
 bool counts_as_failure(const run_record& run) {
   return is_failure(run.ending) && run.ending != run_ending::lost
          && !run.note.is_lock
@@ -107,7 +108,8 @@ void add_success(unit_standing& x, const run_record& run) {
     x.covered_us = run.began_us;
 }
 
-/// Undoes `settle` for the due time of a run.
+/// Makes the scheduled time of a run pending again, after `settle` had recorded
+/// that it needs no further run.
 void reopen(unit_standing& x, const run_note& note) {
   constexpr duration tick = std::chrono::seconds{1};
   x.owed_us = note.due_us;
@@ -124,9 +126,10 @@ void reopen(unit_standing& x, const run_note& note) {
 
 bool count_run(unit_standing& x, const run_record& run) {
   auto& note = run.note;
-  // Runs outside a pool and runs of earlier versions may have no counts
-  // (`standing`) in their notes. A crashed run has only the counts from its
-  // start. In these cases the run is counted here.
+  // A run's note, which is stored in the history, usually has the unit's
+  // failure counts (`standing`). Runs outside a pool and runs of earlier
+  // versions may lack them, and a crashed run has only the counts from its
+  // start. In these cases the run's outcome is counted here.
   if (!note.standing && note.next_us != 0) {
     set_tried_time(x, note.due_us);
     x.owed_us = note.due_us;
@@ -263,9 +266,10 @@ void settle(unit_standing& x, std::int64_t due_us, std::int64_t next_us) {
   x.owed_us = next_us;
   x.attempts = 0;
   auto& all = x.settled;
-  // Forget the due times that were settled while the clock was far ahead, since
-  // they must run again when they really come. But if most settled times lie
-  // that far ahead, the clock is more likely behind now, and they stay.
+  // `settled` holds the ranges of scheduled times that need no further run.
+  // Drop those that were recorded while the clock was far ahead, since they
+  // must run when they really come. But if most of the recorded time lies that
+  // far ahead, the clock is more likely behind now, so keep them.
   auto is_far = [due_us](auto& range) {
     return duration{range.first - due_us} > std::chrono::days{30};
   };

@@ -13,15 +13,16 @@ namespace leasehold::fleet {
 /// healthy: the failures before it are forgotten, even if it fails in the end.
 inline constexpr duration long_run = std::chrono::hours{24};
 
-/// Whether the note is that of a run for a time that an operator has named,
-/// outside the schedule.
+/// Whether `x` describes a run for a time that an operator has named, outside
+/// the schedule.
 inline bool is_for_named_time(const run_note& x) {
   return x.due_us != 0 && x.next_us == 0;
 }
 
-/// Adds the outcome of `run`, which may still be going on, to the counts `x`.
-/// Pass in the counts from the run's note, or those from before the run if the
-/// note has none. Returns whether the run has failed.
+/// Adds the outcome of `run`, which may still be going on, to the failure
+/// counts `x`. On entry, `x` must hold the counts stored with the run
+/// (`run.note.standing`), or else those from before the run. Returns whether
+/// the run has failed.
 bool count_run(unit_standing& x, const run_record& run);
 
 /// Takes back the failure that was counted for a run which seemed to have
@@ -85,7 +86,8 @@ void set_tried_time(unit_standing& x, std::int64_t due_us);
 /// missed.
 void set_named_time(unit_standing& x, std::int64_t due_us, bool has_failed);
 
-/// Records that a due time needs no further run.
+/// Records that the scheduled time `due_us` needs no further run, and that
+/// `next_us` is the next one to run for.
 void settle(unit_standing& x, std::int64_t due_us, std::int64_t next_us);
 
 /// As `settle`, for a due time that has had no success. It is also recorded as

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The records that a type of entities keeps beside those of the entities:
-// alarms, their markers, rosters and trouble reports. backend/catalogue.hpp has
-// their names.
+// The extra records that are stored for a type of entities: alarms, markers
+// (which index the alarms by time), rosters (which list the active entities)
+// and reports of failing shards. backend/catalogue.hpp has their names.
 #pragma once
 
 #include "leasehold/backend/catalogue.hpp"

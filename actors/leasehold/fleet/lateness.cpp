@@ -77,8 +77,9 @@ std::int64_t waiting_since(const unit_report& x, const run_note& expected,
   if (x.runs.empty() || is_success(x.runs[0].ending))
     return 0;
   auto& last = x.runs[0];
-  // If the newest history entry is a mark (an entry without a run), the unit
-  // waits only if it has `rerun` and no due time, or was triggered.
+  // If the newest history entry records no run (`is_mark`), the unit waits only
+  // if it repeats after a delay (`rerun`) and has no time set for its next run,
+  // or if an operator has triggered it.
   auto is_wanted = is_mark(last.ending)
                      ? expected.rerun.count() != 0 && x.due_us == 0
                      : expected.rerun.count() != 0 || expected.next_us != 0

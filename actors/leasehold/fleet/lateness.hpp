@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// When a unit is due, and when it is late. In all functions, the note
-// `expected` says how often the unit is expected to run.
+// These functions compute when a unit should run, and when it is late. Their
+// argument `expected` holds the unit's schedule or interval.
 #pragma once
 
 #include "leasehold/fleet/overview.hpp"

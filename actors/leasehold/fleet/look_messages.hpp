@@ -13,9 +13,10 @@ struct snapshot;
 namespace leasehold::internal {
 
 /// Asks a SNAPSHOT_READER for a snapshot of the fleet. Any snapshot whose read
-/// begins after this request arrives will do. An earlier one will do if it
-/// meets `after_serial` and `not_before`. CAF knows this type and its reply by
-/// their names, so those must stay.
+/// begins after this request arrives will do. An earlier one will do if its
+/// serial number is above `after_serial` and its read began no earlier than
+/// `not_before`. Do not rename this type or its reply, because CAF knows them
+/// by their names.
 struct look_request {
   bool needs_members = false;
   std::uint64_t after_serial = 0;

@@ -37,8 +37,8 @@ enum class missed_mode : std::uint8_t {
 inline constexpr std::uint32_t max_weight = 1000;
 inline constexpr std::uint32_t max_places = 1000;
 
-/// Observes the shares and operators' wishes that affect one pool. The rules of
-/// lease_observer apply to it too.
+/// Observes one pool's share of the units, and the operators' requests
+/// (wishes), such as pauses. The rules of lease_observer apply to it too.
 class observer {
 public:
   virtual ~observer() = default;
@@ -67,9 +67,9 @@ public:
                             std::string_view /*detail*/) {
   }
 
-  /// The store does not support a fleet feature, and the pool goes on without
-  /// it. With config_invalid, another member has a different schedule. Called
-  /// once for each problem.
+  /// Reports a problem, once for each. With the code config_invalid, another
+  /// member has a different schedule. With any other code, the store lacks a
+  /// fleet feature, and the pool goes on without it.
   virtual void on_warning(ec /*code*/, std::string_view /*detail*/) {
   }
 
@@ -112,14 +112,15 @@ struct options {
 
   missed_mode missed = missed_mode::once;
 
-  /// How often members and wishes are read. Zero or less means 1 s.
+  /// How often the pool reads the fleet's members and the operators' requests
+  /// from the store. Zero or less means 1 s.
   duration poll = std::chrono::seconds{1};
 
   /// May be null.
   observer_ptr observer{};
 
   /// If false, the pool is not a member of the fleet, ignores operators'
-  /// wishes, and applies `rerun` to its own runs only.
+  /// requests such as pauses, and applies `rerun` to its own runs only.
   bool enabled = true;
   /// Each unit starts up to this long after its due time: by a delay that
   /// follows from its work ID, and so is the same each time.

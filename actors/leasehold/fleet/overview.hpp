@@ -115,8 +115,8 @@ struct unit_report {
 
 struct list_status;
 
-/// Derives the condition of each unit from its record, the members and the
-/// wishes.
+/// Derives the condition of each unit from its record, the running pools
+/// (members) and the operators' requests, such as pauses.
 class unit_judge {
 public:
   /// `all` must outlive the judge.
@@ -152,9 +152,10 @@ public:
            = {}) const;
 
 private:
-  /// When the unit is expected to run, according to a live pool or else to its
-  /// last runs. Nothing if it was taken off its list. `lister` is a member
-  /// whose roster names the unit, or null.
+  /// Returns the unit's schedule or interval, as a run_note, according to a
+  /// running pool or else to the unit's last runs. Returns nothing if the unit
+  /// was removed from its pool. `lister` is a member that publishes the unit's
+  /// work ID as one of its own, or null.
   std::optional<run_note> expectation(unit_report& x, const list_status& listed,
                                       const member* lister) const;
 
@@ -222,8 +223,9 @@ struct overview {
   condition_counts omitted{};
 };
 
-/// Counts `units` and `omitted`. So that the number of keys stays bounded, a
-/// pool without members counts under "", except for its units in trouble.
+/// Counts the units in `all.units` and `all.omitted`, by pool and condition. To
+/// bound the number of keys, a pool that no process runs is counted under "",
+/// except for its units that need attention.
 condition_counts count_by_pool(const overview& all);
 
 /// The query for the first page of records for `to_overview`. It costs the

@@ -10,8 +10,9 @@
 
 namespace leasehold::fleet {
 
-/// The store and the clock, for the parts of an actor that know nothing of CAF.
-/// Each callback is called once, on a later turn of that actor.
+/// Gives access to the store and the clock, for the parts of an actor that know
+/// nothing of CAF. Each callback is called once, while that actor handles a
+/// later message.
 class port {
 public:
   using on_listing = std::function<void(backend::listing&)>;

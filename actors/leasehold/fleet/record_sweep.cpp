@@ -127,8 +127,9 @@ private:
     });
   }
 
-  /// Whether no member names the record in its roster, and it either belongs to
-  /// no pool or was taken off its pool's list.
+  /// Whether no running pool publishes the record's work ID as one of its
+  /// units, and the record either never belonged to a pool or was removed from
+  /// it.
   bool is_unclaimed(const backend::row& x, std::int64_t now_us) const {
     auto lines = lines_of(x, now_us);
     // Keep shards, and records that have a state but no history. Without a
@@ -173,8 +174,8 @@ private:
         if (plan_.on_found)
           plan_.on_found(std::move(x), page.now_us);
       } else if (x.exit != exit_mode::none || is_waiter(x)) {
-        // A released record can be deleted with its listed token: any change
-        // since the list would have issued a new token.
+        // A released record can be deleted with the token that the query
+        // returned: any change since then would have issued a new token.
         deletions.push_back(backend::operation::forget(token_of_row(x)));
       } else {
         lapsed.push_back(std::move(x));
@@ -209,9 +210,9 @@ private:
     });
   }
 
-  /// Deletes records whose leases have lapsed. A checkpoint could have revived
-  /// such a lease under its old token since the list. So each record is
-  /// acquired first, which shows whether it has changed.
+  /// Deletes records whose leases have expired. A checkpoint could have revived
+  /// such a lease under its old token since the record was read. So each record
+  /// is acquired first, which shows whether it has changed.
   void erase_lapsed(const std::vector<backend::row>& rows) {
     std::vector<backend::operation> grants;
     grants.reserve(rows.size());
@@ -228,9 +229,10 @@ private:
           ends.push_back(backend::operation::forget(token_of_row(x)));
         else if (got.ok())
           ends.push_back(end_grant(x, x.holder_id, got, std::nullopt));
-        // Only an outage, or a refusal for a record under `all_under`, fails
-        // the sweep. So a database user who may only delete can still do what
-        // the store's own sweep does.
+        // A failed acquire fails the sweep only in an outage, or if the store
+        // refuses it for a record under a prefix in `plan_.all_under`. So a
+        // database user who may delete but not acquire can still sweep all
+        // other records that the store's built-in sweep would delete.
         else if (is_outage(got.code)
                  || (got.code == ec::store_failed && is_under_prefix(x)))
           failure = got;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The part of a sweep that depends on the kind and the history of each record
-// (ADR 91). It lists the records, and the store deletes each only if it is
-// still as it was listed.
+// A sweep deletes old records. This file handles those for which the decision
+// depends on the record's kind and history (ADR 91). It reads the records
+// first, and the store deletes each only if it has not changed since.
 #pragma once
 
 #include "leasehold/backend/catalogue.hpp"

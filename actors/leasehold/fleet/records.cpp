@@ -51,7 +51,8 @@ void each_key(member& x, F&& f) {
   f("roster", x.roster);
 }
 
-/// In a member record, these keys follow each line `problem`.
+/// In a member's record, each problem is a line with the key `problem`,
+/// followed by lines with these keys.
 template <class F>
 void each_key(member_problem& x, F&& f) {
   f("problem-pool", x.pool);
@@ -185,10 +186,10 @@ std::optional<wish> decode_wish(const backend::row& record) {
 std::string group_lines(const member& x, const std::string& group,
                         bool has_direct_peers) {
   line_writer out{std::string{group_line_start} + group + '\n'};
-  // With `has_direct_peers`, members that use the store directly run the same
-  // pool. Clear the client's roster (its list of work IDs), so that one of
-  // those members keeps publishing its own. Nodes recognize the pool by that
-  // roster.
+  // With `has_direct_peers`, the client shares its pool with members that use
+  // the store directly. Only the oldest member with the same units publishes
+  // their list (the roster), and nodes recognize the pool by it. So clear the
+  // client's roster, to make a direct member keep publishing its own.
   if (has_direct_peers)
     out("roster", std::string{});
   else

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Members and wishes as records of the store; lines.hpp has their format.
+// Encodes members (running pools) and wishes (operators' requests, such as
+// pauses) as records of the store. lines.hpp has their format.
 #pragma once
 
 #include "leasehold/backend/catalogue.hpp"
@@ -13,7 +14,8 @@
 
 namespace leasehold::fleet {
 
-/// The ttl of the lock that a writer takes on a wish.
+/// The ttl of the short lease that is held while a record is edited, such as
+/// that of an operator's request.
 inline constexpr duration writer_ttl = std::chrono::seconds{5};
 
 /// A member record whose times lie further in the future than this was written
@@ -30,9 +32,9 @@ inline std::string name_or_operator(const std::string& by) {
   return by.empty() ? "operator" : by;
 }
 
-/// The holder ID under which a wish is written. For a trigger or a handover it
-/// is `wish::subject`, so that a node can tell from the holder ID whose work a
-/// call is about. For other wishes it is the operator's name.
+/// The holder ID under which the operator's request `x` is written. For a
+/// trigger or a handover it is `x.subject`, so that a node can tell from the
+/// holder ID whose work a call is about. Otherwise it is the operator's name.
 std::string writer_of(const wish& x);
 
 /// Whether `work_id` is the record of a trigger or a handover of this subject.
@@ -65,7 +67,8 @@ bool is_held(const backend::row& record, std::int64_t now_us);
 
 bool is_in_force(const wish& x, std::int64_t now_us);
 
-/// The records of members that are gone and of wishes that have ended.
+/// Returns the tokens of the records that can be deleted: those of members that
+/// are gone, and of operators' requests that have ended.
 std::vector<token> leftovers(const backend::listing& records);
 
 backend::list_query holder_query(std::string_view work_id);

@@ -69,8 +69,9 @@ backend::operation acquire_listed(const backend::row& record,
                                   const std::string& holder_id, duration ttl) {
   auto op = backend::operation::acquire(
     record.work_id, holder_id, ends_in_lapse(record) ? lapsing_ttl : ttl);
-  // With `repeat`, the store need not return the state (see `may_defer_state`).
-  // With `exit`, the acquire fails for a retired record.
+  // On an acquire, `repeat` lets the store leave the checkpoint out of its
+  // reply (see `may_defer_state`), and `exit` makes the acquire fail if the
+  // record is retired.
   op.repeat = true;
   op.exit = exit_mode::retired;
   return op;
@@ -100,14 +101,14 @@ backend::operation end_grant(const backend::row& record,
     op.reason = release_reason::unused;
     return op;
   }
-  // `scheduled` is used because earlier versions ignore a history entry with
-  // that ending, unless it has a detail.
+  // The new history entry gets the ending `scheduled`, because earlier versions
+  // ignore such an entry unless it has a detail text.
   mark->ending = run_ending::scheduled;
   if (auto past = past_of(record, grant.now_us);
       past.standing != unit_standing{})
     mark->standing = std::move(past.standing);
-  // A release cannot store the exit mode `expired`. So only the note is
-  // written, and the lease is left to lapse again.
+  // A release cannot store the exit mode `expired`. So for a lease that had
+  // expired, only write the history entry, and let the lease expire again.
   return found == exit_mode::expired
            ? backend::operation::annotate(tok, encode_note(*mark))
            : release_with_history_mark(tok, found, *mark);

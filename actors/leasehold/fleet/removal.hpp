@@ -12,7 +12,7 @@
 
 namespace leasehold::fleet {
 
-/// What the history of a unit says about the list that it is on.
+/// What a unit's history says about whether the unit still belongs to a pool.
 struct list_status {
   /// A pool has run the unit, or has put it on its schedule.
   bool is_of_pool = false;
@@ -28,7 +28,7 @@ struct list_status {
   std::uint32_t list = 0;
 };
 
-/// `lines` are as `lines_of` returns them.
+/// Evaluates a unit's history entries, given newest first as by `lines_of`.
 list_status list_status_of(std::span<const run_record> lines);
 
 /// Whether `pool` has a member that runs an earlier version, and whose units
@@ -37,8 +37,9 @@ list_status list_status_of(std::span<const run_record> lines);
 /// take that removal back.
 bool has_earlier_lister(std::span<const member> members, std::string_view pool);
 
-/// Whether the unit's history disagrees with `is_removed`, and can take an
-/// entry that corrects it.
+/// Whether a history entry must be added so that the unit counts as removed
+/// from its pool, or as not removed, as `is_removed` says. Always false for a
+/// retired unit, and for one without a history.
 bool list_status_needs_update(const backend::row& record, std::int64_t now_us,
                               bool is_removed);
 

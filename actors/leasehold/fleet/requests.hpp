@@ -57,15 +57,15 @@ struct pause_report {
   std::vector<running_unit> running{};
 };
 
-/// Withdraws the pause of exactly this prefix or, if `holder_id` is set, the
-/// drain of that holder.
+/// Withdraws the pause of exactly this prefix. If `holder_id` is set, it
+/// instead ends the drain that has kept new work away from that holder.
 struct resume_request {
   std::string prefix{};
   std::string holder_id{};
 };
 
 struct resume_report {
-  /// The wishes that were withdrawn; empty if none matched.
+  /// The pauses or drains that were withdrawn; empty if none matched.
   std::vector<wish> withdrawn{};
 
   /// Pauses that still apply to some work with this prefix.
@@ -110,7 +110,7 @@ enum class handover_result : std::uint8_t {
   /// take it again.
   no_successor,
   /// The holder renews its lease and has not released it: the work is slow to
-  /// stop, or the holder does not obey wishes.
+  /// stop, or the holder does not obey handover requests.
   ignored,
   /// The holder has neither released nor renewed its lease, and may be dead.
   silent,
@@ -229,8 +229,9 @@ struct reset_report {
   std::vector<reset_unit> units{};
 };
 
-/// Stops the current run of a unit or its retries, and gives their due time up
-/// without a failure. The unit must have a schedule, or wait for triggers.
+/// Stops the current run of a unit or its retries. The scheduled time that they
+/// were for is dropped, and no failure is counted. The unit must have a
+/// schedule, or run only when triggered.
 struct cancel_request {
   std::string work_id{};
   /// Who asks, and why. At most 512 bytes each.
@@ -299,7 +300,7 @@ struct removed_unit {
   bool is_changed = false;
 };
 
-/// Asks for the members and wishes.
+/// Asks for the fleet's members and the operators' requests that are in force.
 struct get_view {};
 
 /// Asks who holds a lease.

@@ -16,8 +16,8 @@ inline constexpr moment not_planned = moment::max();
 /// One read of the fleet's records, which the pools and runners of a process
 /// share. It may have failed.
 struct snapshot {
-  /// Counts from 1. The read of each snapshot begins after that of the previous
-  /// one has ended.
+  /// The number of this snapshot, counted from 1. The read of each snapshot
+  /// begins after that of the previous one has ended.
   std::uint64_t serial = 0;
   moment began{0};
   moment ended{0};

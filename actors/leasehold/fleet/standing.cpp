@@ -25,9 +25,10 @@ prior predecessor(const run_record& run, exit_mode kept) {
                                                 : release_reason::none};
 }
 
-/// Whether the failure counts must come from the record's last failure, which
-/// is stored apart from the history (`is_detached`). A process that keeps a
-/// shorter history may have cut off all other entries that had counts.
+/// Whether the failure counts must be taken from the record's last failure,
+/// which is stored apart from the history (`is_detached`). That is so if no
+/// other entry has counts, as after a process has shortened the history, and no
+/// run has succeeded since that failure.
 bool needs_last_failure(const std::vector<run_record>& lines,
                         const backend::row& record) {
   return std::ranges::all_of(lines, [&](const run_record& x) {
@@ -88,13 +89,15 @@ void note_end_of_round(unit_past& past, const run_record& line) {
   auto& x = past.standing;
   auto rerun = line.note.rerun;
   past.has_spent_state |= line.ending == run_ending::skipped;
-  // An operator's corrected checkpoint is meant for the next run, so it does
-  // not expire with the round that was given up.
+  // A checkpoint that an operator has corrected is meant for the next run. So
+  // clear `spent_us`, the time from which the checkpoint counts as outdated, if
+  // that time had already come.
   if (line.ending == run_ending::corrected && past.spent_us <= line.seen_us)
     past.spent_us = 0;
-  // Once `rerun` has passed after the unit was given up, its checkpoint belongs
-  // to an earlier round of work. That does not apply to a quarantined unit with
-  // attempts left and a short `rerun`, whose next run is still a retry.
+  // If the pool has given up retrying, it starts the work anew after the delay
+  // `rerun`, so the checkpoint is outdated from then on (`spent_us`). That does
+  // not apply to a quarantined unit with attempts left and a short `rerun`,
+  // whose next run is still a retry.
   if (past.failed_us != 0 && rerun.count() != 0 && x.has_given_up
       && (x.attempts == 0
           || (x.is_quarantined && rerun >= std::chrono::minutes{1})))
@@ -144,8 +147,8 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
   }
   if (!record.state_bytes)
     past.unfinished_us = 0;
-  // Allow a millisecond for rounding between clocks, since the next round
-  // starts exactly at `spent_us`.
+  // The checkpoint counts as outdated from `spent_us` on. Allow a millisecond
+  // for rounding between clocks, since the next run starts exactly then.
   past.has_spent_state |= past.spent_us != 0 && past.spent_us <= now_us + 1000;
   return past;
 }

@@ -79,7 +79,8 @@ bool catch_up_due_time(unit_past& past, std::int64_t now_us);
 std::optional<run_record> success_for(const backend::row& record,
                                       std::int64_t due_us, std::int64_t now_us);
 
-/// A veto with not_due if a run has already succeeded for this due time.
+/// Returns a refusal with the code not_due if a run has already succeeded for
+/// the time `due_us`; otherwise one with the code `none`.
 veto refuse_if_done(const backend::row& record, std::int64_t due_us,
                     std::int64_t now_us);
 

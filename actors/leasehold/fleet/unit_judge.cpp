@@ -189,8 +189,8 @@ std::optional<run_note> unit_judge::expectation(unit_report& x,
   }
   auto run = std::find_if(x.runs.begin(), end,
                           [](auto& each) { return expects_runs(each.note); });
-  // A run for a time that an operator has named does not note the schedule, so
-  // use the note of the newest scheduled run instead.
+  // The history entry of a run for a time that an operator has named does not
+  // include the schedule, so take that from the newest scheduled run.
   if (x.standing.owed_us != 0)
     if (auto own = std::find_if(
           run, end, [](auto& each) { return each.note.next_us != 0; });
@@ -212,8 +212,8 @@ std::optional<run_note> unit_judge::expectation(unit_report& x,
     return run_note{.pool = live->pool};
   if (live == nullptr || (live->rerun.count() == 0 && live->next_us == 0))
     return result;
-  // The unit may still owe a run for a due time that is older than the pool's
-  // latest one.
+  // The unit may still have to run for a scheduled time that is earlier than
+  // the pool's latest one. `open_us` is the time that its history says is next.
   auto open_us = result.next_us == 0 ? 0 : due_time_of(x, result).at_us;
   result = {};
   result.pool = live->pool;

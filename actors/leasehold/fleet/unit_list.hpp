@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Lists that pass over the records of entities, of which there can be millions.
+// List queries that skip the records of entities, of which there can be
+// millions.
 #pragma once
 
 #include "leasehold/backend/catalogue.hpp"

@@ -60,7 +60,8 @@ struct member {
   std::int64_t joined_us = 0;
   std::int64_t updated_us = 0;
 
-  /// A drain applies to the member, or the member is stopping.
+  /// An operator has asked that new work be kept away from the member (a
+  /// drain), or the member is stopping.
   bool drained = false;
 
   /// When its units are due: `rerun` after a success or, with a schedule, last
@@ -77,11 +78,13 @@ struct member {
   std::int64_t schedule_id = 0;
   /// The name of the semaphore that limits its pool, if one does.
   std::string semaphore{};
-  /// The member takes no new units, and leaves when its runs have ended. In a
-  /// FLEET's reply to another process, this shows only as `drained`.
+  /// The member takes no new units, and leaves when its runs have ended. When a
+  /// FLEET actor sends this struct to another process, the field is left out,
+  /// and only `drained` shows it.
   bool stopping = false;
-  /// These two are copies of the pool's options. A FLEET's reply to another
-  /// process leaves out the fields from here to `is_succeeding`.
+  /// `late_after` and `only_triggered` are copies of the pool's options. When a
+  /// FLEET actor sends this struct to another process, it leaves out the fields
+  /// from here to `is_succeeding`.
   duration late_after{0};
   bool only_triggered = false;
   /// The number of failures in a row that seem to be this member's own fault; 0
@@ -92,13 +95,13 @@ struct member {
   /// of a success.
   bool is_succeeding = false;
 
-  // A FLEET's reply to another process leaves out the remaining fields too.
+  // The remaining fields are not sent to other processes in actor messages.
 
   /// The size of its semaphore; 0 for earlier versions.
   std::uint32_t places = 0;
-  /// The ID of the pool's list of units, which is equal for members that
-  /// started with the same units. Each run notes it in the history. It is 0 for
-  /// earlier versions, which record no removals.
+  /// Identifies the pool's list of units, and is equal for members that started
+  /// with the same units. Each run stores it in its history entry. It is 0 for
+  /// earlier versions, which do not record the removal of units.
   std::uint32_t list = 0;
   /// How many removals of units from its list the member has recorded.
   std::uint32_t removals = 0;
@@ -120,8 +123,8 @@ enum class wish_kind : std::uint8_t {
   drain,
   /// A member runs each of `units` now, unless a run has begun with a higher
   /// token than the unit's `transfer::number`. For a single unit, `subject` is
-  /// its work ID. To retry an entity's alarm now, `units` names the alarm's
-  /// marker (see alarm_record::marker).
+  /// its work ID. To retry an entity's alarm now, `units` names the record that
+  /// indexes the alarm by time (see alarm_record::marker).
   trigger,
 };
 
@@ -131,8 +134,9 @@ bool from_string(std::string_view name, wish_kind& x);
 
 bool from_integer(std::uint8_t raw, wish_kind& x);
 
-/// The grant of one unit that a wish refers to. A handover moves that grant,
-/// and a trigger asks for a run with a higher token than `number`.
+/// Names one lease of a unit in an operator's request, by its holder `from` and
+/// its token `number`. A handover moves that lease to another holder, and a
+/// trigger asks for a run with a higher token.
 struct transfer {
   std::string from{};
   std::int64_t number = 0;
@@ -140,7 +144,7 @@ struct transfer {
   /// The only holder that may take the lease for now; empty = any but `from`.
   std::string to{};
 
-  // A FLEET's reply to another process leaves out the remaining fields.
+  // The remaining fields are not sent to other processes in actor messages.
 
   /// For a trigger: the time that the run is for, if one is named; and whether
   /// the run discards the checkpoint of another time even without `afresh`.

@@ -17,7 +17,8 @@ public:
   struct news {
     const snapshot& got;
     /// The read was a regular poll, and not one that only `check` asked for. A
-    /// poll also reads the members, unless the poller lists only wishes.
+    /// poll also reads the members, unless the poller's prefix selects only
+    /// wishes (operators' requests).
     bool is_poll;
     /// The previous wishes, if the wishes have changed; else null.
     const std::vector<wish>* former;
@@ -47,12 +48,13 @@ public:
   /// Polls as soon as possible.
   void refresh();
 
-  /// Calls `then` after a read of the wishes that begins after this call.
+  /// Calls `then` once the operators' requests have been read afresh, by a read
+  /// that begins after this call.
   void check(std::function<void()> then);
 
-  /// Whether the work of a grant may start, according to the last read. It may
-  /// not if that read met an outage. A store that cannot list wishes counts as
-  /// having none.
+  /// Whether `holder_id` may start the unit, according to the operators'
+  /// requests in the last read. It may not if that read met an outage. A store
+  /// that cannot list such requests counts as having none.
   veto verdict(std::string_view work_id, std::string_view holder_id) const;
 
   void tick();

@@ -15,8 +15,9 @@ bool has_drained_pool(const view& all, std::string_view holder_id) {
   });
 }
 
-/// Whether the wish `x` is a drain that has ended, because the drained holder
-/// has restarted since the wish was made.
+/// Whether `x` is a drain (a request to keep new work away from a holder) that
+/// has ended, because all pools of that holder have started since it was made.
+/// A drain with `stop` does not end in this way.
 bool is_spent(const view& all, const wish& x) {
   if (x.kind != wish_kind::drain || x.stop)
     return false;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Pure functions that apply the wishes in force to one holder.
+// Pure functions that apply the wishes in force to one holder. A wish is an
+// operator's request: a pause, a handover, a trigger, or a drain, which keeps
+// new work away from a holder.
 #pragma once
 
 #include "leasehold/fleet/view.hpp"
@@ -24,8 +26,9 @@ void drop_spent_drains(view& all);
 const wish* obstacle(const view& all, std::string_view work_id,
                      std::string_view holder_id);
 
-/// The wish that stops the run of a grant, or null. A handover counts only if
-/// it was written by `known_us`, so that the successors have read it too.
+/// The operator's pause or handover request that stops the run with the token
+/// `number`, or null. A handover counts only if it was written by the time
+/// `known_us`, so that the successors have read it too.
 const wish* interruption(const view& all, std::string_view work_id,
                          std::int64_t number, std::int64_t known_us);
 
@@ -42,7 +45,8 @@ struct veto {
   std::string detail{};
 };
 
-/// The veto of a wish; none if `cause` is null.
+/// Turns the operator's request `cause` into an error code and a message. The
+/// code is `none` if `cause` is null.
 veto veto_of(const wish* cause, std::string_view work_id);
 
 } // namespace leasehold::fleet

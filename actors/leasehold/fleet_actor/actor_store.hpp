@@ -5,8 +5,8 @@
 
 namespace leasehold::fleet {
 
-/// A session that asks a BACKEND and blocks its thread until the answer, for at
-/// most about `timeout`. It cannot sweep.
+/// Wraps a BACKEND actor as a blocking store. Each call waits for the actor's
+/// answer, for at most about `timeout`. `sweep` is not supported.
 backend::store_ptr as_store(caf::actor_system& sys, backend_actor target,
                             duration timeout);
 

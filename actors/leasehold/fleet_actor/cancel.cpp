@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An operator's call to give a run up. The call writes a handover that names
-// the operator as the successor, and then records the cancellation in the
-// unit's history. So members need to understand only handovers. If the caller
-// dies before it has recorded the cancellation, the run just resumes.
+// Implements an operator's cancellation of a run. The call stores a handover
+// request that names the operator as the successor, and then records the
+// cancellation in the unit's history. So pools need to understand only
+// handovers. If the operator's process dies before it has recorded the
+// cancellation, the run just resumes.
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/standing.hpp"
@@ -36,8 +37,9 @@ unit_standing without_open_run(const unit_past& past) {
     if (last.due_us == x.tried_us && last.next_us != 0)
       settle_missed(x, last.due_us, last.next_us);
     else
-      // Settling the cancelled due time needs the next one, which only a pool
-      // knows. So just note it as missed, and let the pool settle it.
+      // To move the schedule past the cancelled time, the next scheduled time
+      // is needed, which only a pool knows. So just record this time as missed,
+      // and let the pool move on.
       x.covered_us = x.missed_us = x.tried_us;
   }
   if (!x.is_quarantined)
@@ -86,9 +88,10 @@ private:
     auto record = read();
     auto past = past_of(record, steps_.now_us());
     const auto* who = member_for(all, unit_judge{all}, record.work_id, &record);
-    // Whether the unit would stay idle after the cancellation. Without a live
-    // member, the last run's note tells: a pool notes `rerun` unless it has a
-    // schedule or waits for triggers.
+    // `rests` says whether the unit would stay idle after the cancellation,
+    // because it has a schedule or runs only when triggered. If its pool is not
+    // running, the history tells: pools store a `rerun` delay with each run of
+    // all other units.
     auto rests = who != nullptr
                    ? who->next_us != 0 || who->only_triggered
                    : past.standing.owed_us != 0

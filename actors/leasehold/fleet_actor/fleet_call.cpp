@@ -58,8 +58,8 @@ private:
                                                              const Request&,
                                                              const waiter&),
                             const Request& request) {
-    // The promise is filled in last, so that CAF still answers the request if
-    // the thread cannot start.
+    // The real promise is made only after the thread has started. If starting
+    // it throws, CAF then still answers the request with an error.
     auto promise = std::make_shared<caf::typed_response_promise<Report>>();
     body_.emplace([this, call, request, promise]() mutable {
       blocking::result<Report> got{blocking::failure{}};
@@ -151,8 +151,8 @@ private:
 
 fleet_call_actor spawn_fleet_call(caf::actor_system& sys, backend_actor store,
                                   duration timeout, std::stop_token stop) {
-  // The actor gets its own thread, because a handover must renew its wish even
-  // while the scheduler is busy.
+  // The actor gets its own thread, because a handover must keep renewing its
+  // short-lived request in the store even while CAF's scheduler is busy.
   return internal::spawn_placed<fleet_call>(
     sys, internal::own_thread, std::move(store), timeout, std::move(stop));
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The caller of a handover directs it, by rewriting a short-lived wish in the
-// store as units move. So holders keep no state for a handover, and it ends
-// when its caller dies.
+// The process that asks for a handover also directs it. It stores a short-lived
+// request (a `wish`), and rewrites that as units move. So holders keep no state
+// for a handover, and it ends if that process dies.
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
@@ -41,8 +41,9 @@ public:
     let_finish();
     if (!wish_.units.empty()) {
       auto done = attempt([this] { return direct(); });
-      // try_to_withdraw would not recognise the stored wish, since `wish_` has
-      // changed since it was written. If the withdrawal fails, the wish lapses.
+      // Delete the stored request unconditionally. try_to_withdraw would not
+      // recognise it, since `wish_` has changed since it was written. If the
+      // deletion fails, the request soon expires.
       (void)attempt([this] {
         steps_.withdraw(wish_);
         return true;
@@ -213,8 +214,8 @@ private:
                    : handover_result::moved,
                  true);
     } else if (held) {
-      // The old holder may have begun another run before the wish was written,
-      // so the wish must follow its new token.
+      // The old holder may have begun another run before the handover request
+      // was stored, so update the token in the request.
       changed_ = std::exchange(open.number, x->number) != x->number || changed_;
       if (now_us - wish_.since_us >= request_.timeout.count())
         conclude(x->updated_us > wish_.since_us ? handover_result::ignored
@@ -236,7 +237,8 @@ private:
 
   session steps_;
   const handover_request& request_;
-  /// The handover wish. It names the units that have no result yet.
+  /// The handover request for the store. It names the units that have no result
+  /// yet.
   wish wish_;
   wish drain_;
   bool changed_ = false;

@@ -111,9 +111,10 @@ veto name_time(const trigger_request& request, const view& all,
       why.code != ec::none)
     return why;
   auto past = past_of(record, all.now_us);
-  // The unit is held, and its holder may yet change what is checked here. So
-  // lower the trigger's token: the present run then counts as the answer to the
-  // trigger, and no member starts another run on the basis of this check.
+  // The unit is held, and its holder may yet change what is checked here. A
+  // trigger is satisfied by any run with a token above `call.number`. So set
+  // that below the present run's token, and no member starts another run on the
+  // basis of this check.
   if (is_held(record, all.now_us))
     call.number = record.number - 1;
   call.discards = request.discards && past.unfinished_us != 0;

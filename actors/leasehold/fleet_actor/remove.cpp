@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// An operator's call to record that units were taken off their list.
+// Implements an operator's request to record that units no longer belong to
+// their pool.
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/records.hpp"
@@ -77,11 +78,11 @@ private:
       return pos->second;
     if (record == nullptr || !judge.may_be_run(id))
       return nullptr;
-    // No roster (a member's published list of work IDs) names the unit, but a
-    // roster may be incomplete. If a member still runs with the list that had
-    // the unit last, assume that it has the unit, or it would have recorded the
-    // removal. Do not assume that for a unit in trouble, where the recording
-    // may have failed.
+    // No member publishes this work ID, but the published lists may be
+    // incomplete. If a member still runs with the same list of units (`list`)
+    // that last included this one, assume that it still has the unit, since it
+    // would otherwise have recorded the removal. Do not assume that for a unit
+    // that needs attention, since that recording may have failed.
     auto pos = std::ranges::find_if(all.members, [&found](const member& x) {
       return x.pool == found.pool && x.list == found.list;
     });
@@ -131,10 +132,10 @@ private:
     return mark ? removed_unit{.work_id = id, .is_changed = true} : busy;
   }
 
-  /// Makes the members read the records of the removed units, by a trigger that
-  /// starts no run because its tokens are 0. A member that still has such a
-  /// unit, although its published roster had no room for the name, then takes
-  /// the removal back.
+  /// Makes the members read the records of the removed units, by storing a
+  /// trigger. A trigger with token 0 counts as answered by any earlier run, so
+  /// it starts none. A member that still has such a unit, although its
+  /// published list had no room for the name, then takes the removal back.
   void tell_members() {
     hint_.by = by_;
     hint_.reason = "no run starts; members look at a declared removal";

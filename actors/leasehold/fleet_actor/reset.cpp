@@ -63,7 +63,8 @@ std::vector<reset_unit> reset_each(session steps,
                 .by = name_or_operator(request.by),
                 .reason = request.reason};
   // A member that has given a unit up does not poll its record. This trigger
-  // makes it read the record, and starts no run because its tokens are 0.
+  // makes it read the record. The trigger starts no run, because it names token
+  // 0 and so counts as answered by any earlier run.
   wish hint{wish_kind::trigger, {}, note.by, "it was reset"};
   std::vector<reset_unit> result;
   steps.each_past({ids.begin(), ids.end()}, [&](auto& id, auto* record) {

@@ -78,9 +78,9 @@ void session::each_unit(const std::string& prefix,
 }
 
 void session::write(wish& x, duration period, const std::string& warning) {
-  // Write again if the lease on the wish's record has lapsed before the write.
-  // A pool that has seen that lease lapse may still delete the record, unless
-  // it gets a new token.
+  // If our lease on the request's record expired before the write, a pool that
+  // saw it expired may still delete the record with that token. So write again,
+  // which gives the record a new token.
   for (int tries = 0; tries < 3; ++tries) {
     auto tok = lock(x);
     auto locked_us = tok.expires_us() - writer_ttl.count();
@@ -96,7 +96,7 @@ void session::withdraw(const wish& x) {
   auto tok = lock(x);
   unlock(tok, std::nullopt, warning_);
   // The deletion may fail, since not every database role may delete. That does
-  // no harm, because an empty record is no wish.
+  // no harm, because the record is now empty, and readers ignore it.
   apply(backend::operation::forget(tok));
 }
 
@@ -159,7 +159,9 @@ token session::lock(const wish& x) {
 
 bool session::unlock(const token& tok, std::optional<std::string> state,
                      const std::string& warning) {
-  // A withdrawn wish is retired, because sweeps delete only retired wishes.
+  // Without a state, the operator's request is being withdrawn. Its record is
+  // then retired, because cleanup deletes such records only if they are
+  // retired.
   auto mode = state ? exit_mode::finished : exit_mode::retired;
   auto got
     = apply(backend::operation::checkpoint(tok, writer_ttl, std::move(state)));

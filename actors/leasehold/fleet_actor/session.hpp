@@ -36,7 +36,7 @@ public:
     // nop
   }
 
-  /// The store's time at the last list.
+  /// The store's time, as of the last call of `list`.
   std::int64_t now_us() const {
     return now_us_;
   }
@@ -64,9 +64,10 @@ public:
     warning_ = std::move(text);
   }
 
-  /// Stores the wish `x`, to last for `period` from now, or for ever if that is
-  /// zero. Sets `x.until_us`, and `x.since_us` if that is 0. From the moment at
-  /// which the wish may be stored, failures include the text `warning`.
+  /// Stores the operator's request `x`, to last for `period` from now, or for
+  /// ever if that is zero. Sets `x.until_us`, and `x.since_us` if that is 0.
+  /// Once the request may have been stored, failures include the text
+  /// `warning`.
   void write(wish& x, duration period, const std::string& warning);
 
   void withdraw(const wish& x);
@@ -75,7 +76,7 @@ public:
   /// sleep.
   void rest(std::size_t rows = 0);
 
-  /// Whether a wish that was written is still in force, unchanged.
+  /// Whether the stored request `x` is still in force, unchanged.
   bool is_still_in_force(const wish& x);
 
   /// Executes one operation. Unlike the other steps, it returns a failure
@@ -95,8 +96,8 @@ public:
   /// to the history as a mark (an entry without a run).
   void write_history_mark(const borrowed_lease& lease, const run_note& note);
 
-  /// Withdraws a wish that was written, unless it has been replaced. If that
-  /// fails, the wish lapses.
+  /// Withdraws the stored request `x`, unless another has replaced it. Errors
+  /// are ignored, since the request expires by itself.
   void try_to_withdraw(const wish& x);
 
   template <class Answer>
@@ -109,11 +110,12 @@ public:
 private:
   [[noreturn]] void raise(ec code, ec also, const std::string& detail) const;
 
-  /// Acquires the record of a wish, waiting for other writers.
+  /// Acquires the lease on the record of the operator's request `x`, waiting
+  /// for other writers.
   token lock(const wish& x);
 
-  /// Stores `state` in the wish's record and releases it. Returns false if the
-  /// lock had lapsed before the state was stored.
+  /// Stores `state` in the record that `lock` has acquired, and releases it.
+  /// Returns false if the lease had expired before the state was stored.
   bool unlock(const token& tok, std::optional<std::string> state,
               const std::string& warning);
 

@@ -33,8 +33,9 @@ public:
     auto named = checked_names(request_);
     std::optional<unit_judge> judge{std::in_place, all};
     auto alarms = find_alarms(steps_, *judge, named, request_.prefix);
-    // A trigger for a named time waits while other runs are in its way, and is
-    // checked anew after each of them.
+    // If the request names a time to run for (`due`), a unit may be busy with a
+    // run for another time. The loop then waits and checks the units again,
+    // until the timeout.
     auto end_us = all.now_us + request_.timeout.count();
     auto is_busy
       = [](auto& x) { return x.second.report.code == ec::lease_held; };
@@ -229,9 +230,10 @@ private:
         report.note.detail = "it was cancelled by " + printable(run.note.by);
         x.has_ended = true;
       }
-      // Skip history entries without a run, and grants that may only be a
-      // pool's check of the unit. A real run for a named time always notes its
-      // start.
+      // Skip history entries without a run. Also skip a held lease with no
+      // recorded start, since a pool may hold it only to check the unit. Such a
+      // lease counts as a run after `longest_check`, unless the trigger names a
+      // time, since such runs always record their start.
       if (is_mark(run.ending)
           || (run.ended_us == 0 && !run.note.standing
               && (call.due_us != 0
@@ -260,8 +262,8 @@ private:
 
   session steps_;
   const trigger_request& request_;
-  /// The trigger. Only a run with a greater token than the one in the unit's
-  /// transfer answers it.
+  /// The trigger request for the store. Only a run whose token is greater than
+  /// the unit's `number` in `call_.units` answers it.
   wish call_;
   std::map<std::string, followed> units_;
   /// When a run of any unit was last seen.

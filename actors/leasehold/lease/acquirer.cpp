@@ -161,9 +161,9 @@ void acquirer::submit(std::uint64_t id, const std::string& work_id,
   op.due = attempted.due;
   if (attempted.skips_retired)
     op.exit = exit_mode::retired;
-  // On an acquire, `repeat` lets the store leave a large state out of its
-  // reply. It is set if another acquire is in flight, which bounds the bytes in
-  // transit.
+  // On an acquire, `repeat` lets the store leave a large checkpoint out of its
+  // reply, to be fetched separately. It is set while another acquire is in
+  // flight, so that many large checkpoints do not arrive at once.
   op.repeat = in_flight_++ > 0;
   auto conclude = [this, id, attempted, resolves_doubt](
                     const std::string& unit, backend::outcome& got,
@@ -286,8 +286,9 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
     x.outage.on_answer();
   else if (waits_out(id, got, sent))
     return;
-  // If a call that waits out outages is cancelled, it reports the outage only
-  // if a grant is in doubt. Otherwise it reports the cancellation.
+  // A call that retries through outages gets here if it was cancelled. If a
+  // lost reply may have granted it the lease, it reports the outage. Otherwise
+  // (`would_go_on`) it reports the cancellation.
   auto would_go_on = is_outage(got.code) && !x.outage.is_in_doubt()
                      && x.request.repeats > acquire_repeats::in_doubt;
   if (got.ok()) {
@@ -354,8 +355,9 @@ bool acquirer::retries_without_rule(std::uint64_t id,
       || pos->second.due_ignored != ec::none)
     return false;
   no_rules_ = got.also == ec::schema_outdated ? got.also : got.code;
-  // Leave out optional due rules for a minute. Then try them again, since the
-  // store's table may have been upgraded.
+  // The store cannot apply a due rule (a condition on when the lease may be
+  // acquired). Leave out optional ones for a minute, and then try them again,
+  // since the store's table may have been upgraded.
   no_rules_until_ = self_->clock().now() + 1min;
   attempt(id);
   return true;

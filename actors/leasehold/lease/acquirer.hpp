@@ -24,8 +24,8 @@ namespace leasehold::internal {
 /// store may have granted the lease.
 class acquirer {
 public:
-  /// Turns a successful outcome into a held lease. Returns nothing if its
-  /// window has already closed.
+  /// Turns a successful outcome into a held lease. Returns nothing if the reply
+  /// came so late that the lease can no longer be safely used.
   using installer = std::function<std::optional<grant>(
     const token&, const lease_terms_ptr&, bool managed, backend::outcome&,
     const send_time&)>;
@@ -94,7 +94,8 @@ private:
     /// The attempt goes to the store together with this process's release of
     /// the same lease; see `hand_off`.
     bool local_handoff = false;
-    /// Why the attempt leaves out the request's optional due rule, or `none`.
+    /// Why the attempt leaves out `request.due`, the optional condition on when
+    /// the lease may be acquired; `none` if it does not.
     ec due_ignored = ec::none;
     outage_wait outage;
   };
@@ -146,8 +147,8 @@ private:
                   unanswered attempted, backend::outcome& got,
                   const send_time& sent);
 
-  /// Repeats an attempt without its optional due rule if the store cannot apply
-  /// that rule. Returns whether it has done so.
+  /// Repeats an attempt without its optional condition `request.due` if the
+  /// store cannot apply that condition. Returns whether it has done so.
   bool retries_without_rule(std::uint64_t id, const backend::outcome& got);
 
   /// Schedules another attempt and returns true if the call waits out this
@@ -190,7 +191,8 @@ private:
   /// Attempts with an unknown outcome. The next attempt for the work ID reuses
   /// the request ID, which recovers a grant whose reply was lost.
   std::unordered_map<std::string, unanswered> unanswered_;
-  /// Why optional due rules are left out, and when to try them again.
+  /// The error with which the store refused an optional `due` condition, and
+  /// until when such conditions are therefore left out.
   ec no_rules_ = ec::none;
   time_point no_rules_until_;
   std::size_t in_flight_ = 0;
