@@ -31,9 +31,9 @@ struct globals {
 /// An environment variable of this process.
 std::optional<std::string> from_environment(const std::string& name);
 
-/// Whether a flag's value comes from the environment variable `name`. A
-/// variable reaches every command, so a command that does not support its value
-/// ignores it instead of failing.
+/// Whether the environment variable `name` is set to `value`, which suggests
+/// that a flag got its value from there. Every command sees the variable, so a
+/// command that does not support such a value ignores it instead of failing.
 bool is_exported(const std::string& name, const std::string& value);
 
 } // namespace leasehold::app

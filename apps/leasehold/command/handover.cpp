@@ -48,7 +48,8 @@ holder_set members_alive_since(const backend::store_source& source,
   return result;
 }
 
-/// Why a unit is not where it was asked to go; empty if all is well.
+/// Returns why the handover of the unit `x` has not gone as requested, or an
+/// empty string if it has. `alive` names the holders known to be running.
 std::string_view handover_problem(const fleet::handed_unit& x,
                                   const fleet::handover_request& request,
                                   const holder_set& alive) {

@@ -19,8 +19,9 @@ namespace leasehold::app {
 
 namespace {
 
-/// Whether `wish` asks to drain a holder that is not listed as a drained
-/// member, usually because that holder is not running anymore.
+/// Whether the operator's request `wish` asks a holder to give up its work (a
+/// drain), but no drained member has that holder ID. Usually the holder is not
+/// running anymore.
 bool has_no_member(const fleet::view& all, const fleet::wish& wish) {
   return wish.kind == fleet::wish_kind::drain
          && std::ranges::none_of(all.members, [&](const fleet::member& x) {

@@ -23,9 +23,9 @@ void take_seal_off(const globals& flags, const std::string& name,
               ? "deletes the records of its unfinished import"
               : "keeps the records that its unfinished import has replaced"));
   if (was_empty) {
-    // An import's seal ends with a random number. Replace it by one without
-    // that number before clearing, so that an import that is still running
-    // fails.
+    // The seal is a stored text that keeps the store from granting leases, and
+    // an import appends a random number to it. Remove that number before
+    // clearing the table, so that an import that is still running fails.
     table.put_seal(std::string{filling_seal});
     table.clear();
   }

@@ -21,9 +21,10 @@ struct verify_options {
   std::int64_t number = 0;
 };
 
-/// Whether `verify` asks the leasehold process that runs the caller, and not
-/// the store: the caller runs under this lease and has no store configured.
-/// JSON and YAML output need the store, which alone knows all their fields.
+/// Whether `verify` should ask the runner (the leasehold process that holds the
+/// lease) instead of the store. It should if it was started under the lease on
+/// `work_id` and has no store configured. JSON and YAML output always need the
+/// store, which alone knows all their fields.
 bool is_for_runner(const globals& flags, const std::string& work_id) {
   return flags.store.empty() && flags.config.empty()
          && !asks_for_document(flags)

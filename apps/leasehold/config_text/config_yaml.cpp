@@ -103,7 +103,8 @@ private:
     open_.resize(shared_with(parts));
     while (open_.size() + 1 < parts.size()) {
       auto& part = parts[open_.size()];
-      // An empty line before a top-level group, unless it has a comment.
+      // Put an empty line before a top-level group, unless a YAML comment
+      // precedes it. Such a comment ends with a period.
       if (open_.empty() && base_.empty() && !text_.ends_with(".\n"))
         text_ += "\n";
       text_ += fmt::format("{}{}:\n", indent(), part);

@@ -92,8 +92,8 @@ private:
     std::size_t shown = 0;
   };
 
-  /// Lists at most `most` units, but at least one of each group, and links to
-  /// the others.
+  /// Lists the first unit of each group, and further ones while fewer than
+  /// `most` are listed in all. A link leads to the rest of each group.
   template <class Describe>
   static html items(std::vector<group> groups, std::size_t most,
                     Describe describe) {
@@ -290,8 +290,8 @@ private:
       holder.empty() ? markup("<span class=soft>–</span>")
                      : colors_.label(holder),
       progress, axis.draw(x));
-    // Users reach a filtered view from a shortened list of troubled units, so
-    // the view shows what is wrong with each unit, as that list does.
+    // A filtered view also says what is wrong with each unit, because the "and
+    // N more" links in the lists of troubled units lead to it.
     auto* failure = past_failure(x, now_us_);
     if (!query_.failure.empty() && failure != nullptr)
       return result + remark(past_trouble_of(*failure));

@@ -10,10 +10,10 @@ namespace leasehold::app::http {
 /// Returns the name in a `Host:` header, without the port and in lower case.
 std::string name_in_host(std::string_view host);
 
-/// Whether a server may answer to that name. This prevents DNS rebinding, by
-/// which a web page makes its own name resolve to our address. Safe names are
-/// addresses, names without a dot or with a reserved ending, this machine's
-/// name, and those in `more`.
+/// Whether the server may answer a request whose `Host:` header has `name`. The
+/// check prevents DNS rebinding, by which a web page makes its own name resolve
+/// to our address. Safe names are addresses, names without a dot or with a
+/// reserved ending, this machine's name, and those in `more`.
 /// @param own The name of this machine.
 bool may_answer_to(const std::string& name, const std::string& own,
                    const std::vector<std::string>& more);

@@ -138,8 +138,10 @@ html timeline::draw(const fleet::unit_report& x) const {
     bars = bar(x.due_us, now_us_, "gap", "nobody has worked on it");
   for (auto& run : x.runs) {
     auto end_us = run.ended_us == 0 ? now_us_ : run.ended_us;
-    // The work of a crashed run ended before its lease did. The same holds for
-    // a run that an earlier version of leasehold has quarantined.
+    // A crashed run stopped working before its lease ended, so its bar ends at
+    // its last sign of life. A quarantined run without failure counts
+    // (`standing`) was recorded by an older leasehold, and its bar ends where
+    // it begins.
     auto work_end_us
       = run.ending == run_ending::crashed ? run.seen_us
         : run.ending == run_ending::quarantined && !run.note.standing

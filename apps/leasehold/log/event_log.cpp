@@ -238,7 +238,8 @@ std::string explain_loss(const event_view& loss, duration ttl) {
   if (loss.result.code == ec::fenced)
     return "someone else holds it now, it was revoked (leasehold break), or "
            "its record was deleted; see leasehold show";
-  // The renewal succeeded, but only after the worker had given up the lease.
+  // No renewal has failed, and the last confirmation is recent. So the store
+  // has confirmed a renewal, but only after the worker had given up the lease.
   if (loss.result.also == ec::none && loss.attempt == 0
       && loss.span < ttl - ttl / 4)
     return "the store confirmed a renewal only after the command had to be "

@@ -15,8 +15,8 @@
 
 namespace leasehold::app {
 
-/// Writes the events of one pool, election or vacuum as the log lines of
-/// docs/reference/logs.md. Thread-safe.
+/// Writes the events of one pool, one election, or the periodic sweep of old
+/// records, as the log lines of docs/reference/logs.md. Thread-safe.
 class event_log {
 public:
   /// @param pool The `pool` field of lines about leases and slots.
@@ -35,8 +35,9 @@ public:
     return failures_;
   }
 
-  /// Marks a run whose work ended because its lease was lost. If its slot then
-  /// reports only a backoff, the log still gets a `stopped` line.
+  /// Remembers that the run with this token has ended because its lease was
+  /// lost. If its slot then reports only a backoff, the log still gets a
+  /// `stopped` line.
   void note_lost_run(const token& tok);
 
 private:
@@ -50,7 +51,8 @@ private:
 
   void write_stopped(const event_view& x, ec cause);
 
-  /// Removes the mark of note_lost_run, and returns whether there was one.
+  /// Returns whether `note_lost_run` was called for this token, and forgets
+  /// that call.
   bool take_lost_run(const token& tok);
 
   logger& log_;

@@ -17,9 +17,9 @@ namespace leasehold::app {
 /// thread-safe.
 class outage_log {
 public:
-  /// @param settled How long no call must have failed before a successful
-  /// health probe may end an outage. It must exceed the pause between two
-  /// attempts.
+  /// @param settled A successful health probe ends an outage only if no call to
+  /// the store has failed for this long. It must exceed the pause between two
+  /// retries of a failed call.
   explicit outage_log(logger& log, duration settled = std::chrono::seconds{10})
     : log_(log), settled_(settled) {
     // nop

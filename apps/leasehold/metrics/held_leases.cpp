@@ -18,8 +18,8 @@ void held_leases::read(const std::string& pool, duration ttl, duration margin,
   auto code = x.result.code;
   auto extend = [&](held_lease& lease) {
     lease.expiry = std::chrono::steady_clock::now() + ttl;
-    // The LEASE counts its window from before the request was sent, so do the
-    // same here.
+    // The window is the time in which the holder may safely work. The lease
+    // actor counts it from before the request was sent, so do the same here.
     lease.window_end = lease.expiry - x.result.took - margin;
   };
   std::lock_guard guard{mtx_};

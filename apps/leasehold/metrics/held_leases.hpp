@@ -31,8 +31,8 @@ struct held_lease {
 /// not released, so their successors have to wait. Thread-safe.
 class held_leases {
 public:
-  /// Returns a reader for the events of one LEASE. The arguments are the name
-  /// and the settings of its pool.
+  /// Returns a reader for the events of one lease actor. The arguments are the
+  /// name and the settings of that actor's pool.
   event_reader reader(std::string pool, duration ttl, duration margin);
 
   /// The token number under which a unit is held; 0 if it is not held.

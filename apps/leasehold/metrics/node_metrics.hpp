@@ -13,7 +13,8 @@ class Registry;
 
 namespace leasehold::app {
 
-/// Counts the work of a node in `registry`, which must outlive the node.
+/// Returns an observer that keeps the metrics of a node (a process that serves
+/// leases to others) in `registry`, which must outlive the node.
 std::shared_ptr<node_observer> count_node_in(prometheus::Registry& registry);
 
 } // namespace leasehold::app

@@ -9,9 +9,9 @@
 
 namespace leasehold::app {
 
-/// Judges the remaining records once an overview is full. Up to a limit, it
-/// adds the units that are in trouble, paused, running or in a pool, and it
-/// only counts the others.
+/// Handles the records that remain when an overview has reached its size limit.
+/// It still adds the units that are in trouble, paused, running or in a pool,
+/// up to a second limit, and only counts the others.
 class later_units {
 public:
   /// `to` already has the units up to the work ID `after`. At most `most` units

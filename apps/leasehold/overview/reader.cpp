@@ -59,9 +59,9 @@ bool shorten_histories(std::vector<backend::row>& rows, std::size_t count) {
   return result;
 }
 
-/// Drops the units without a record that exceed the limit, and returns their
-/// number. The limit is needed because a member's list of units can name any
-/// number of them in a few bytes.
+/// Keeps at most `most_overview_rows` of the units that have no record in the
+/// store, and returns how many it has dropped. The limit is needed because a
+/// member's list of units can name any number of them in a few bytes.
 std::size_t limit_absent_units(fleet::overview& all) {
   std::size_t absent = 0;
   auto dropped = std::erase_if(all.units, [&](auto& x) {
@@ -94,8 +94,9 @@ bool lacks_states(const backend::listing& records) {
   });
 }
 
-/// Reads the records beyond the first pages, and adds the units that matter to
-/// `all`, so that a large fleet hides no trouble.
+/// Reads the records beyond the first `most_overview_rows`, and adds the units
+/// that are in trouble or in use to `all`, so that a large fleet hides no
+/// trouble.
 backend::listing read_later_units(backend::store& from, fleet::overview& all,
                                   backend::list_query query,
                                   overview_reading& result) {

@@ -19,7 +19,8 @@ struct fleet_snapshot {
   /// Why the latest read failed; `all` is then older.
   backend::failure failure = {};
 
-  /// A human-readable reason why `all` is incomplete; or empty.
+  /// A warning for viewers that `all` is incomplete or may be out of date, or
+  /// that the store is out of use. Empty if there is none.
   std::string caveat = {};
 
   bool is_known() const noexcept {

@@ -49,8 +49,8 @@ private:
       spec.directory = "/";
     if (x.lacks_file && spec.output == process::output_mode::file)
       spec.output = process::output_mode::prefix;
-    // The command holds no lease. A window that is never extended serves as its
-    // timeout.
+    // The command holds no lease, but it is killed when its `window` (normally
+    // the time left on a lease) ends. So a fixed window serves as its timeout.
     auto& clock = system_window_clock();
     spec.window
       = std::make_shared<lease_window>(clock, clock.now() + on_failure_limit);

@@ -32,8 +32,9 @@ void log_wishes(logger& log, const std::vector<fleet::wish>& some,
 
 } // namespace
 
-/// Handles the fleet events of one pool: passes its views to the `fleet_watch`,
-/// and logs its next due time and its warnings.
+/// Handles the fleet events of one pool. It passes each view (the members and
+/// the operators' requests, as read from the store) to the `fleet_watch`, and
+/// logs the pool's next scheduled time and its warnings.
 struct fleet_watch::pool_reader {
   fleet_watch& owner;
   std::string pool;
@@ -133,10 +134,10 @@ fleet::options fleet_watch::options_for(const live_settings_ptr& live,
     result.share = x.share == config::share_mode::move
                      ? fleet::share_mode::move
                      : fleet::share_mode::even;
-  // Fleet features need fencing tokens, which a table of plain locks lacks.
-  // Enable them there anyway if the pool has a schedule, a semaphore or
-  // triggers. The pool then fails, instead of ignoring such an option when a
-  // reload has added it.
+  // Coordination with other processes needs fencing tokens, which a table of
+  // plain locks lacks. Enable it even there if the pool has a schedule, a
+  // semaphore or `only-triggered`. A pool that a reload adds with such an
+  // option then fails, instead of silently ignoring the option.
   result.enabled = has_fencing_tokens(context_.source)
                    || !x.schedule.cron.empty() || x.places != 0
                    || x.only_triggered;

@@ -12,8 +12,9 @@
 
 namespace leasehold::app {
 
-/// Passes the fleet views that the pools of a process read to its monitor and
-/// its log. Thread-safe; outlives the actors.
+/// Passes the views that the pools of a process read from the store (the
+/// fleet's members and the operators' requests) to the monitor and the log of
+/// that process. Thread-safe; outlives the actors.
 class fleet_watch {
 public:
   fleet_watch(const pool_context& context, const config::store_options& store)

@@ -13,7 +13,8 @@ namespace {
 // again, so that another candidate can take over.
 constexpr duration term_gap = std::chrono::seconds{1};
 
-/// Keeps a POOL or LEADER running until it ends or is stopped.
+/// Keeps a pool actor, or the leader actor of an election, running until it
+/// ends or is stopped.
 class keeper : public caf::event_based_actor {
 public:
   keeper(caf::actor_config& cfg, caf::actor kept, keeper_options options)
@@ -70,7 +71,8 @@ protected:
     own_.lease = nullptr;
   }
 
-  /// Starts a new run if the last has ended and the new list `has_work`. The
+  /// Finishes the handling of a new list of units. It starts the pool or
+  /// election again if that has ended, was not stopped, and `has_work`. The
   /// sender of the list has called `activity::begin`; the matching
   /// `activity::end` comes at the end of the new run, or here if there is none.
   void restart(bool has_work) {
@@ -220,8 +222,8 @@ run_policy election_policy(duration rerun, duration backoff, logger& log,
       return std::nullopt;
     if (got.code == ec::none)
       return term_gap + rerun;
-    // A fenced leader stands by again without a pause: another process leads
-    // already, and nothing has failed here.
+    // A leader whose token the store has rejected is a candidate again without
+    // a pause: another process leads already, and nothing has failed here.
     if (got.code == ec::fenced)
       return duration::zero();
     if (got.code == ec::paused || got.code == ec::handover) {

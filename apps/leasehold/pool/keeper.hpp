@@ -77,15 +77,16 @@ struct keeper_options {
 caf::actor spawn_pool_keeper(caf::actor_system& sys, const pool_actor& pool,
                              keeper_options options);
 
-/// Returns the policy that makes a LEADER a candidate again after each term,
-/// until its work retires or fails for good. `log` must outlive the policy.
+/// Returns the policy that makes a leader actor a candidate again after each
+/// term as leader, until it is stopped, or its work retires or fails for good.
+/// `log` must outlive the policy.
 run_policy election_policy(duration rerun, duration backoff, logger& log,
                            std::shared_ptr<repeat_filter> failures);
 
-/// Spawns an actor that runs a LEADER with `election_policy`. It accepts
-/// stop_pool and an exit message, as the keeper of a pool does. After a call of
-/// `activity::begin`, replace_work_ids restarts an election that has failed for
-/// good.
+/// Spawns an actor that runs `leader`, which uses `election_policy`. The actor
+/// accepts stop_pool and an exit message, as that of `spawn_pool_keeper` does.
+/// It takes replace_work_ids as a request to restart an election that has
+/// failed for good; the sender must first call `activity::begin`.
 caf::actor spawn_election_keeper(caf::actor_system& sys,
                                  const leader_actor& leader, duration poll,
                                  keeper_options options);

@@ -12,8 +12,9 @@ namespace leasehold::app {
 /// fleet while none of its real pools is running. Belongs to one thread.
 class problem_publisher {
 public:
-  /// `count` is the activity that the process waits for before it ends. The
-  /// empty pool counts toward it only while it is stopping.
+  /// The process does not end before `count` has dropped to zero. The empty
+  /// pool is counted only while it is stopping, so that it never keeps the
+  /// process running but can still end cleanly.
   problem_publisher(const pool_context& context, activity& count);
 
   /// Starts the empty pool, unless it is running.

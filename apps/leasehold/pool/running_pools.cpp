@@ -66,7 +66,7 @@ T checked(caf::expected<T> got, const std::string& name) {
   return std::move(*got);
 }
 
-/// Whether a command lists the units of this pool.
+/// Whether this pool gets its list of units from a `work.command`.
 bool is_listed_in(const config::file& settings, const std::string& pool) {
   return std::ranges::any_of(settings.pools, [&pool](auto& x) {
     return x.name == pool && !x.source.command.empty();
@@ -151,9 +151,9 @@ void running_pools::stop(bool now) {
 
 changes running_pools::apply(const config::file& fresh) {
   changes done;
-  // Count the reload as activity, so that the process does not end halfway. A
-  // unit that moves to another pool looks held to that pool until the old one
-  // has released it.
+  // Count the reload as activity, so that the process does not end halfway
+  // through it. The order of the pools does not matter: if a unit moves to
+  // another pool, the new pool waits until the old one has released the lease.
   activity_.begin();
   pending_options pending;
   warn_of_restart(settings_, fresh, context_.log, pending);
@@ -215,7 +215,8 @@ changes running_pools::apply(const config::file& fresh) {
 
 void running_pools::apply_updates() {
   auto goes_on = activity_.any() || !settings_.network.listen.empty();
-  // Count this as activity: the first units of a list may arrive when all other
+  // Count this update as activity, so that the process does not end halfway
+  // through it. The first units from a `work.command` may arrive when all other
   // pools have ended.
   activity_.begin();
   for (auto& [settings, work_ids] : lists_.take())

@@ -46,9 +46,9 @@ protected:
       this,
       [this](caf::exit_msg&) {
         leaving_ = true;
-        // Clear this lister's entry on the problem board, unless the process is
-        // stopping: the pool must then still know that its list of units may be
-        // wrong.
+        // Withdraw any problem that this actor has reported, unless the process
+        // is stopping: the pool must then still know that its list of units may
+        // be wrong.
         if (!*options_.is_stopping)
           options_.problems->set(problem_source::list, {.pool = options_.pool});
         if (running_)
@@ -84,8 +84,8 @@ private:
                      options_.source.command.end());
     spec.label = options_.pool + " work.command";
     withhold_variables(spec, options_.run);
-    // The command holds no lease. A window that is never extended serves as its
-    // timeout.
+    // The command holds no lease, but it is killed when its `window` (normally
+    // the time left on a lease) ends. So a fixed window serves as its timeout.
     auto& window_clock = system_window_clock();
     spec.window = std::make_shared<lease_window>(
       window_clock, window_clock.now() + list_timeout);
@@ -149,8 +149,9 @@ private:
     }
   }
 
-  /// Publishes whether the command has failed. The text never quotes the
-  /// command's output, because it is written to the store.
+  /// Tells the fleet whether the command has failed or has printed nothing. The
+  /// text never quotes the command's output, because it is written to the
+  /// store.
   void publish(const config::unit_list& got) {
     if (got.problem.empty())
       failures_.on_success({});

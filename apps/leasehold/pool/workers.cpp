@@ -30,9 +30,9 @@ process::output_mode to_process(config::output_mode mode) {
   }
 }
 
-/// Returns the part of the plan that pools and elections share. It also sets
-/// `progress_within` on `run`: that limit is set anew for each run, because a
-/// reload may change it.
+/// Returns the settings and callbacks for one run of a command, as far as pools
+/// and elections share them. It also sets `progress_within` on `run`, anew for
+/// each run because a reload may change that limit.
 child_plan plan_of(const pool_context& context, const settings_ptr& settings,
                    const assignment& run) {
   run.control->progress_within = settings->progress_within;

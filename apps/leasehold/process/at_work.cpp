@@ -37,8 +37,8 @@ std::vector<pid_t> find_at_work(const std::string& work_id,
   std::vector<pid_t> result;
   for (auto pid : numbered_entries("/proc")) {
     auto all = environment_of(pid);
-    // Requiring LEASEHOLD_PRIOR_EXIT excludes the --on-lost hook, which lacks
-    // it.
+    // The --on-lost hook has the same three variables, but does not work under
+    // the lease. It lacks LEASEHOLD_PRIOR_EXIT, so require that variable too.
     if (all.find(work) != std::string::npos
         && all.find(holder) != std::string::npos
         && all.find(token) != std::string::npos

@@ -30,8 +30,9 @@ launched launch_into(const descriptor& output,
   return launch(plan, system_window_clock().now() + limit);
 }
 
-/// Reads one message from the guard. Returns nothing while the command runs, an
-/// empty string if it has succeeded, and otherwise how it has failed.
+/// Reads one message from the guard, the command's parent process. Returns
+/// nothing while the command runs, an empty string if the command has
+/// succeeded, and otherwise how it has failed.
 std::optional<std::string> read_ending(const descriptor& line, duration limit) {
   guard_message got;
   if (::recv(line.get(), &got, sizeof got, MSG_WAITALL) != sizeof got)

@@ -16,10 +16,10 @@ struct captured_output {
   std::string problem;
 };
 
-/// Runs a command below a guard, and blocks until it has ended. The command is
-/// killed if it runs longer than `limit` or prints more than `max_bytes`. It
-/// has no input, and its standard error is discarded. Works on any thread, with
-/// or without a supervisor in the process.
+/// Runs a command, and blocks until it has ended. A guard process is the
+/// command's parent, and kills it if it runs longer than `limit` or prints more
+/// than `max_bytes`. The command has no input, and its standard error is
+/// discarded. Works on any thread, with or without a supervisor in the process.
 captured_output capture_output(const std::vector<std::string>& argv,
                                duration limit, std::size_t max_bytes);
 

@@ -94,8 +94,8 @@ void bypass_relay() {
 
 int run_detached(const std::vector<std::string>& argv) {
   constexpr auto failed = 126;
-  // Guards ignore a process with this name, so waiting here does not delay the
-  // end of the run.
+  // The guard, which kills a command's leftover processes, ignores a process
+  // with this name. So waiting here does not delay the end of the run.
   ::prctl(PR_SET_NAME, detached_name);
   auto result = make_pipe();
   auto subreaper = result ? ::fork() : -1;

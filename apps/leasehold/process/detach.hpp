@@ -11,9 +11,10 @@ namespace leasehold::process {
 /// copies that pipe.
 inline constexpr const char* relay_variable = "LEASEHOLD_OUTPUT_RELAY";
 
-/// Runs a program that, with its descendants, outlives the calling command, and
-/// returns its exit code as a shell would. It has a session of its own, and its
-/// parent is a subreaper that guards do not kill.
+/// Runs a program so that it and its descendants may outlive the leased command
+/// that asks for it. Waits for the program, and returns its exit code as a
+/// shell would. The program has a session of its own, and its parent is a
+/// subreaper that the cleanup after a run does not kill.
 /// @pre No other thread exists.
 int run_detached(const std::vector<std::string>& argv);
 

@@ -100,9 +100,9 @@ int light_start::pass(int fd) {
   if (fd >= large_table && used_slots_ < low_slots.count
       && ::dup3(fd, low_slots.numbers[used_slots_], O_CLOEXEC) >= 0) {
     fd = low_slots.numbers[used_slots_++];
-    // Later starts also avoid copying the whole descriptor table. The flag is
-    // never reset, because a later `fd` may have a low number although the
-    // table is still large.
+    // From now on, each start copies only the low end of the descriptor table.
+    // The flag is never reset, because a later `fd` may have a low number
+    // although the table is still large.
     low_slots.are_in_use = true;
   }
   pass_in_place(fd);

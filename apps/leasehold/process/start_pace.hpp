@@ -12,10 +12,10 @@ namespace leasehold::process {
 /// Returns how long to pause before the next of `waiting` commands is started,
 /// given that the last start `took` so long.
 ///
-/// A start needs only a fraction of a millisecond. Any further time was spent
-/// waiting for a processor, and a renewal suffers that delay at each of its
-/// many steps. If the delay is large compared with the lease's `window`, every
-/// pool on the machine notices it and slows its starts down.
+/// A start needs only a fraction of a millisecond, so any further time was
+/// spent waiting for a processor. Renewals wait in the same way, and a lease is
+/// lost if they do not finish within its `window`. So if the delay is large
+/// compared with the window, starts slow down to relieve the machine.
 inline window_time pause_after_start(window_time took, window_time window,
                                      std::size_t waiting) noexcept {
   using namespace std::chrono_literals;

@@ -186,7 +186,7 @@ term_report leased_command::end_term(const run_report& run,
     x.lost = is_loss;
     return x;
   }
-  // The supervisor stops a command shortly before its window closes, so a
+  // The supervisor stops a command shortly before its lease runs out, so a
   // stopped command suggests a lost lease. For `lock`, only a stop for that
   // reason counts: a lock that an operator's pause or handover has stopped is
   // not lost, even if its release fails.
@@ -195,8 +195,8 @@ term_report leased_command::end_term(const run_report& run,
                      && (settings_.is_lock ? x.child->is_cut_off : was_stopped);
   x.lost = x.code != ec::none && !x.obeyed_wish() && !x.timed_out()
            && (x.lost || was_cut_off || is_loss || x.code == ec::lease_expired);
-  // If the holder was fenced, keep the RUNNER's text, which names the new
-  // holder.
+  // Prefer the explanation from `on_lease_lost`, unless the store has rejected
+  // our token: `run.detail` then names the new holder.
   if (x.lost && x.code != ec::fenced && !ended.why_lost.empty())
     x.detail = ended.why_lost;
   return x;

@@ -17,9 +17,10 @@
 
 namespace leasehold::app {
 
-/// The command of `run`, `lead` or `lock`: starts it, forwards signals to it,
-/// and records its outcome in the current term. Thread-safe; the worker,
-/// the supervisor and the main thread all call it.
+/// The command of `run`, `lead` or `lock`. This class starts it, forwards
+/// signals to it, and records the outcome of each term (one attempt to get the
+/// lease and run the command). Thread-safe; the worker, the supervisor and the
+/// main thread all call it.
 class leased_command {
 public:
   /// @param passed Descriptors from our parent process that the command
@@ -43,8 +44,9 @@ public:
 
   void on_lease_lost(std::string reason);
 
-  /// Returns the report of the term that has just ended, made of the RUNNER's
-  /// report `run` and the command's outcome. Resets `term_` for the next term.
+  /// Returns the report of the term that has just ended. It combines `run`, the
+  /// library's report on the lease, with the command's outcome. Resets `term_`
+  /// for the next term.
   term_report end_term(const run_report& run, bool killed_by_user);
 
 private:

@@ -43,8 +43,8 @@ constexpr auto debounce = 1s;
 
 constexpr duration hook_timeout = 10s;
 
-// The pause between two attempts to acquire the lease, between two terms, and
-// between two updates of the wait display.
+// The pause between two attempts to acquire the lease, between two runs of the
+// command under `lead`, and between two updates of the wait display.
 constexpr duration poll_interval = 1s;
 
 /// Divides the signals into those that we handle and those that our parent left
@@ -80,8 +80,9 @@ process::supervisor_options supervisor_options_for(const run_settings& settings,
   return options;
 }
 
-/// Makes one call to a RUNNER or LEADER. Stop requests pass through this actor,
-/// so that they cannot overtake the call.
+/// Spawns an actor that sends the request `call` to `target`, the runner or
+/// leader actor that acquires the lease and runs the work. Stop requests pass
+/// through the new actor too, so that they cannot overtake `call`.
 template <class Stop, class Handle, class Call>
 caf::actor spawn_caller(caf::actor_system& sys, const Handle& target, Call call,
                         const std::function<void()>& on_reply) {
@@ -167,7 +168,7 @@ private:
     auto& sys = sys_.emplace(cfg_);
     auto store = own(spawn_store(sys));
     lease_ = own(*spawn_lease(sys, store, lease_setup()));
-    // For the RUNNER and the LEADER, a timeout of zero means no limit.
+    // In the requests `elect` and `run_work`, a timeout of zero means no limit.
     duration timeout{0};
     auto waits = settings_.wait != duration{0};
     if (waits && settings_.wait)
@@ -212,8 +213,8 @@ private:
     return options;
   }
 
-  /// Builds the options of the RUNNER or LEADER. `Options` is runner_options or
-  /// leader_options.
+  /// Builds the options of the actor that acquires the lease and runs the work:
+  /// leader_options for `lead`, and runner_options for `run` and `lock`.
   template <class Options>
   Options setup(const backend_actor& store) {
     auto plan = command_.plan();
@@ -278,7 +279,8 @@ private:
     }
   }
 
-  /// Reports a term. Returns the pause before the next one, if there is one.
+  /// Reports the outcome of a term: one attempt to get the lease and run the
+  /// command. Returns the pause before the next term, if there is one.
   std::optional<duration> on_term(const run_report& run) {
     auto x = command_.end_term(run, killed_);
     if (auto holder = display_.holder_text();
@@ -314,8 +316,8 @@ private:
     exit_code_ = repeats && !settings_.once ? exit_code::ok : code;
     if (!repeats)
       return std::nullopt;
-    // After being fenced, try again at once. Only another process can fence us,
-    // so this cannot become a busy loop.
+    // If the store has rejected our token, try again at once. Only another
+    // process can cause that, so this cannot become a busy loop.
     return x.code == ec::fenced ? duration{0} : poll_interval;
   }
 
@@ -348,8 +350,8 @@ private:
     if (number == SIGTERM || number == SIGINT)
       stop(number);
     else if (number == SIGHUP && settings_.is_election && hangup_.is_gone())
-      // The terminal is gone, so stop. A forwarded HUP would end only this
-      // term, and `lead` would restart the command with nobody watching.
+      // The terminal is gone, so stop. A forwarded HUP would end only the
+      // command, and `lead` would restart it with nobody watching.
       stop(SIGTERM);
     else
       forward(number);
@@ -390,8 +392,8 @@ private:
                         {"LEASEHOLD_HOLDER_ID", settings_.holder},
                         {"LEASEHOLD_TOKEN", std::to_string(lost_token)}};
     spec.removed_environment = {"LEASEHOLD_STORE"};
-    // The hook holds no lease. A window that is never extended serves as its
-    // timeout.
+    // The hook holds no lease, but it is killed when its `window` (normally the
+    // time left on a lease) ends. So a fixed window serves as its timeout.
     auto& clock = system_window_clock();
     spec.window
       = std::make_shared<lease_window>(clock, clock.now() + hook_timeout);
@@ -432,8 +434,8 @@ private:
   std::atomic<steady_clock::time_point> granted_at_{};
   steady_clock::time_point stopped_at_;
   int running_hooks_ = 0;
-  /// `exit_code_` and `new_lock_` are set at the end of the last term. The main
-  /// thread reads them after the RUNNER or LEADER has replied.
+  /// `on_term` sets `exit_code_` and `new_lock_` in an actor's thread. They
+  /// need no mutex, because the main thread reads them only after the last run.
   int exit_code_ = 0;
   token new_lock_;
   std::atomic<bool> done_{false};

@@ -46,7 +46,7 @@ struct run_settings {
   duration late_after{0};
   duration time_limit{0};
   bool afresh = false;
-  /// The due time that this run serves; 0 if there is none.
+  /// The scheduled time that this run is for; 0 if there is none.
   std::int64_t due_us = 0;
   std::uint32_t places = 0;
   bool keeps_stderr = false;

@@ -37,7 +37,7 @@ struct term_report {
   /// The exit mode that the store has recorded; `none` if it has recorded none.
   exit_mode recorded = exit_mode::none;
 
-  /// The lease was lost while the command ran.
+  /// The lease was lost, either while the command ran or before it started.
   bool lost = false;
 
   /// The signal that ended the wait before the command started; 0 if none did.
@@ -52,7 +52,8 @@ struct term_report {
   /// The command was in the terminal's foreground, so only it saw Ctrl-C.
   bool had_terminal = false;
 
-  /// The user ended the program, by a signal to us or a key for the command.
+  /// The user has asked this program to end: with a signal to it, or with
+  /// Ctrl-C or Ctrl-\ while the command had the terminal.
   bool stopped = false;
 
   /// A pause or a handover has prevented or ended the run.
@@ -70,7 +71,7 @@ struct term_report {
 /// of the error. `held_exit` is for a lease held by someone else.
 int exit_code_of(const term_report& x, int held_exit);
 
-/// Whether `lead` stands by again after this term.
+/// Whether `lead` tries to become the leader again after the attempt `x`.
 bool should_repeat(const term_report& x, const run_settings& settings);
 
 /// Explains the outcome on standard error, if it needs explaining.

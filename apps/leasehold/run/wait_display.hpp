@@ -26,7 +26,8 @@ public:
 
   void update(const backend::listing& record);
 
-  /// The current text, if the cause is another holder.
+  /// Returns the displayed text if we are waiting because another holder has
+  /// the lease, and nothing otherwise.
   std::optional<std::string> holder_text() const;
 
   /// Ends the display, if there was a wait. Call it before any other output.

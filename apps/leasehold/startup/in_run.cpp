@@ -19,7 +19,9 @@ namespace {
 
 using process::read_result;
 
-/// Fails with the runner's error, if it has replied with one.
+/// Returns `got` if the request has succeeded, and otherwise fails with its
+/// error. The request went to the runner: the leasehold process that holds the
+/// lease for this command.
 checkpoint_result require_reply(checkpoint_result got) {
   if (got.ok())
     return got;

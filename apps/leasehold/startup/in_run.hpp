@@ -19,8 +19,9 @@ using process::checkpoint_result;
 /// No pool accepts a larger state.
 inline constexpr auto max_input_bytes = std::size_t{512} * 1024 * 1024;
 
-/// Reads the state to store from standard input. If it is too large, it is
-/// still sent to `runner`, so that the runner logs the refusal.
+/// Reads the state to store from standard input, and fails if it exceeds
+/// `limit`. Such a state is first sent to `runner`, the leasehold process that
+/// holds the lease, so that the refusal also appears in its log.
 std::string read_input(std::size_t limit, bool may_be_empty,
                        const checkpoint_client* runner = nullptr);
 

@@ -50,8 +50,9 @@ bool use_given_store(const globals& flags, config::file& settings);
 /// the display name of the store in use.
 std::string explain_given_store(const globals& flags, std::string_view store);
 
-/// The flags that a suggested command needs to reach the same store, such as "
-/// -c leasehold.yaml". Empty if none are needed or they contain a password.
+/// Returns the flags that a suggested command needs to reach the same store,
+/// each with a space before it. The result is empty if none are needed, or if
+/// they contain a password.
 std::string store_flags(const globals& flags);
 
 /// Whether the store's tokens grow, so that they reveal a late write. Those of

@@ -26,8 +26,8 @@ public:
 
   health_reading result;
 
-  /// Returns the entity types that have records besides those of the entities.
-  /// It reads only the first record of each type and kind of record.
+  /// Returns the entity types that have auxiliary records, such as alarms or
+  /// trouble reports. It reads only the first record of each type and kind.
   std::set<std::string> types() {
     std::set<std::string> all;
     backend::list_query query{.prefix = std::string{entity_prefix}, .limit = 1};
@@ -53,8 +53,9 @@ public:
     x.overdue = static_cast<std::uint32_t>(overdue.size());
     if (x.failing == 0)
       return;
-    // Read the due time and the error from the alarm's own record. Its marker,
-    // which `find_overdue` has read, has only the time of the next attempt.
+    // Read when the example's alarm was due, and its last error, from the
+    // alarm's own record. `find_overdue` has seen only the time of the next
+    // attempt.
     for (auto& row :
          list({.work_id = fleet::alarm_work_id(x.type, x.example_id),
          .with_state = true})
@@ -73,8 +74,9 @@ public:
     });
     if (got.rows.empty())
       return;
-    // A trouble report counts only while the lease that it was written under is
-    // still held.
+    // A trouble report is a record in which a holder says why requests to its
+    // shard or singleton fail. It counts only while the lease of that shard or
+    // singleton is still held under the token in the report.
     std::map<std::string, std::int64_t> grants;
     for (auto& held : {list({.prefix = fleet::shard_prefix(x.type)}),
                        list({.work_id = x.type})})
@@ -100,8 +102,10 @@ private:
     return got;
   }
 
-  /// Returns the entities that have overdue alarm markers in the list `kind`.
-  /// Stores the first of them in `x`, as the example for messages.
+  /// Returns the IDs of the entities whose alarms are late (`kind` is `wake`)
+  /// or keep failing (`retry`). It lists their markers, which are records
+  /// sorted by the alarm's time. Stores the first ID in `x`, as the example for
+  /// messages.
   std::set<std::string> find_overdue(fleet::type_health& x,
                                      fleet::marker_list kind) {
     std::set<std::string> found;

@@ -22,14 +22,15 @@ void require_leases(const backend::store_source& source, std::string_view what);
 void require_new_table(const backend::store_source& source,
                        const backend::failure& found, std::string_view what);
 
-/// Calls `require_leases` and `require_new_table` for the options in a file
-/// that need them.
+/// Fails if `settings` has an option that needs fencing tokens or a newer table
+/// than the store has. `found` is the result of a check of the schema.
 void require_support(const backend::store_source& source,
                      const config::file& settings,
                      const backend::failure& found = {});
 
-/// Reads the fleet's view for a command that also works without it. After a
-/// failure, it warns and returns an empty view.
+/// Reads the fleet's view (its members and the operators' requests) for a
+/// command that also works without it. After a failure, it warns and returns an
+/// empty view.
 fleet::view try_view(const backend::store_source& source, backend::store& from);
 
 /// Reads the fleet's view into `all`, and then calls `take` with each unit

@@ -8,9 +8,9 @@ namespace leasehold::process {
 
 namespace {
 
-// This many admitted requests are enough to keep the parsing thread busy. An
-// owner that has no admitted request may exceed the limit, if there is enough
-// memory.
+// This many admitted requests are enough to keep the thread that parses them
+// busy. A checkpoint server (an `owner`) that has no admitted request may
+// exceed the limit, if there is enough memory.
 constexpr std::size_t max_admitted = 4;
 
 } // namespace

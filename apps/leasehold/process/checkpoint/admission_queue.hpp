@@ -74,8 +74,9 @@ private:
   std::uint64_t last_key_ = 0;
   std::map<std::uint64_t, const void*> admitted_;
   std::map<std::uint64_t, request> waiting_;
-  /// For each owner, the key of its last admitted request, which decides whose
-  /// turn is next. Cleared when no request waits.
+  /// For each owner, the value of `last_key_` when it last had a request
+  /// admitted. The owner with the lowest value is next. Cleared when no request
+  /// waits.
   std::map<const void*, std::uint64_t> last_turns_;
   std::size_t bytes_ = 0;
 };

@@ -33,7 +33,7 @@ constexpr std::size_t max_reply_bytes = std::size_t{1024} * 1024 * 1024;
 constexpr auto socket_return_timeout = 3s;
 
 // A runner with a thousand busy commands may take seconds to answer a `window`
-// request.
+// request, which asks how long the lease is still safe to use.
 constexpr auto window_timeout = 10s;
 
 checkpoint_result failed_result(ec code, int exit_code, std::string message) {
@@ -48,8 +48,9 @@ checkpoint_result failed_result(ec code, std::string message) {
   return failed_result(code, checkpoint_exit_code(code), std::move(message));
 }
 
-/// Whether the directory that contained the runtime folder is gone. A runner
-/// never removes that directory, so something else has.
+/// Whether the directory above the socket's "leasehold-..." folder, such as
+/// $TMPDIR, is gone. A runner never removes that directory, so a missing socket
+/// then does not mean that the run is over.
 bool is_base_removed(const std::string& socket) {
   auto folder = socket.substr(0, socket.rfind('/'));
   auto base = folder.substr(0, folder.rfind('/'));

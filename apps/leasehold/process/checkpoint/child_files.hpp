@@ -34,9 +34,9 @@ public:
   /// Writes the state file. Returns false on failure, with errno set.
   bool make_state(std::string_view bytes);
 
-  /// Recreates the files that were removed. Returns the new socket; the result
-  /// is empty if the caller still `has_socket`, or on failure. See
-  /// socket_file::renewal.
+  /// Recreates the files that were removed. `has_socket` says whether the old
+  /// socket is still there. Returns a new socket if it is not; otherwise, and
+  /// on failure, the result is empty.
   socket_file renew(bool has_socket);
 
   const std::string& socket_path() const noexcept {

@@ -43,7 +43,8 @@ std::int64_t now() noexcept {
   return time.tv_sec * 1'000'000'000 + time.tv_nsec;
 }
 
-/// The signal that the kernel sends to the guard when its owner dies.
+/// The signal that the kernel sends to the guard when its owner, the leasehold
+/// process, dies.
 int owner_died() noexcept {
   return SIGRTMAX;
 }
@@ -211,8 +212,9 @@ private:
         ask(target, number);
   }
 
-  /// Whether `ask_all` signals this process group as a whole, which it does if
-  /// the group's leader is alive.
+  /// Whether `ask_all` signals this process group as a whole, so that its
+  /// members need no signal of their own. It does if the group's leader is
+  /// alive.
   bool is_group_signalled(pid_t group) const noexcept {
     return group == task_.command ? !has_ended_ : ::getpgid(group) == group;
   }
@@ -226,8 +228,8 @@ private:
     for (std::size_t i = 0; i < all.size(); ++i) {
       auto pid = all.begin()[i];
       pid_t target = 0;
-      // A nested guard is left out, because the leasehold that owns it forwards
-      // the signal.
+      // Skip detached processes, the stop command, and the guard of a nested
+      // leasehold, which itself forwards the signal to its command.
       if (!is_detached(pid) && pid != stop_pid_ && !is_guard(pid)) {
         auto group = ::getpgid(pid);
         if (group == pid && pid != task_.command)
@@ -392,9 +394,9 @@ private:
     }
     if (!is_alone())
       return;
-    // Disarm the tripwire, which would kill the command's process group when
-    // the guard exits. Any process that is still in that group is about to
-    // detach, and must survive.
+    // Disarm the tripwire, a pipe that would make the kernel kill the command's
+    // process group when the guard exits. Any process still in that group comes
+    // from `leasehold detach`, is about to leave it, and must survive.
     aim_tripwire(tripwire_ends, 0);
     if (task_.stop_command != nullptr && !is_done_) {
       start_stop_command();

@@ -22,7 +22,8 @@ struct guard_message {
     /// Send the signal `number` to all descendants of the command. From then
     /// on, the command counts as stopping.
     ask_all = 'a',
-    /// Kill everything at `time`, on the window clock; 0 means never.
+    /// Kill all of the command's processes at `time`, in nanoseconds of
+    /// CLOCK_BOOTTIME; 0 means never.
     kill_at = 'e',
     kill_now = 'k',
 
@@ -86,9 +87,9 @@ inline constexpr std::size_t max_names = 16;
 
 inline constexpr int longest_stop_seconds = 30;
 
-/// Where a guard keeps both ends of its tripwire, a private pipe that carries
-/// no data. When the guard dies the kernel closes one end and signals
-/// the owner of the other.
+/// The descriptors of a guard's tripwire: a private pipe that carries no data,
+/// and serves to kill the command if the guard dies. The kernel then closes one
+/// end, and signals the process group that F_SETOWN has set for the other.
 inline constexpr int tripwire_ends[] = {3, 4};
 
 /// Makes the tripwire send SIGKILL to a process group when the guard dies; 0
@@ -101,7 +102,8 @@ struct guard_task {
   /// The command: a child of ours, and leader of a process group.
   pid_t command = 0;
   pid_t owner = 0;
-  /// When to kill everything, on the window clock; 0 means never.
+  /// When to kill all of the command's processes, in nanoseconds of
+  /// CLOCK_BOOTTIME; 0 means never.
   std::int64_t kill_at = 0;
   /// The time from `kill_at` to the end of the lease, in nanoseconds.
   std::int64_t reserve = 0;

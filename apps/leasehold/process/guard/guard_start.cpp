@@ -55,7 +55,8 @@ const numeric_identity* read_identity(const char* word) {
   return &result;
 }
 
-/// Returns the words of a start order, indexed by position; null if the
+/// Sorts the strings of a start order, which describes the command to run, into
+/// an array: the variable `7=WORD` becomes element 7. Returns null if the
 /// variables are not a start order. An emulator may have reordered the
 /// variables and added its own.
 char** sort_words(char* const* variables) {
@@ -202,9 +203,9 @@ void execute(const start_order& x) {
     ::setsid();
   else
     ::setpgid(0, 0);
-  // Arm the tripwire, which kills the command's process group if the guard
-  // dies. Do it now: before the command can start any process, and while we
-  // still have the guard's privileges.
+  // Arm the tripwire, a pipe that makes the kernel kill the command's process
+  // group if the guard dies. Do it now: before the command can start any
+  // process, and while we still have the guard's privileges.
   aim_tripwire(x.tripwire, born.pid);
   // All signals are blocked, so this call from the background does not suspend
   // us with TTOU.
@@ -313,8 +314,8 @@ void carry_out_order(char* const* variables) noexcept {
   // statuses of our children.
   std::signal(SIGCHLD, SIG_DFL);
   adopt_orphans();
-  // Other processes recognize a guard by this name, which a fork of leasehold
-  // does not have yet.
+  // Other processes recognize a guard by this name. A guard that is a fork of
+  // leasehold, and not the program lease-guard, does not have it yet.
   ::prctl(PR_SET_NAME, guard_name);
   fork_command(order);
   if (order.task.stop_command != nullptr)

@@ -3,12 +3,14 @@
 
 #include "leasehold/process/guard/guard_loop.hpp"
 
-/// How a guard starts its command. It neither allocates nor locks, and needs no
-/// C++ library, so it runs in the small program and in a fork alike.
+/// How a guard, the parent process of a command, starts that command. The code
+/// neither allocates nor locks, and needs no C++ library, so it runs both in
+/// the program lease-guard and in a fork of leasehold.
 namespace leasehold::process {
 
-/// Parses the words OWNER KILL-AT RESERVE CGROUP USER. Call it only once in a
-/// process.
+/// Parses five strings into the fields `owner`, `kill_at`, `reserve`, `cgroup`
+/// and `user`, in this order. Call it only once in a process, because `user`
+/// points to static storage.
 guard_task read_task(char* const* words) noexcept;
 
 /// Starts the command that `variables` describe (see start_order.hpp), and

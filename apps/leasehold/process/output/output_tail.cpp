@@ -14,8 +14,8 @@ namespace {
 // which has up to 1,024 frames.
 constexpr std::size_t watched_error_bytes = std::size_t{128} * 1024;
 constexpr std::size_t kept_error_bytes = 512;
-// A run's entry in the history may have room for only this much, so stack
-// traces in a longer text are shortened.
+// The stored history of a run may have room for only this many bytes of error
+// output, so stack traces in a longer text are shortened.
 constexpr std::size_t certain_error_bytes = 400;
 constexpr std::size_t longest_trace_message = 200;
 constexpr std::size_t longest_trace_frame = 70;
