@@ -17,8 +17,9 @@ struct seen_row {
   std::int64_t at_us = 0;
 };
 
-/// Compresses rows by storing only how each differs from the one before, which
-/// takes about 30 bytes if they are sorted. Leaves out states and histories.
+/// Compresses rows by storing only how each differs from the one before. A row
+/// takes about 30 bytes if the rows are sorted. States and histories are left
+/// out.
 std::string pack_rows(std::span<const seen_row> rows);
 
 /// Decodes the result of `pack_rows`, and appends the rows to `to`.

@@ -25,8 +25,9 @@ struct found_lease {
 };
 
 struct paging {
-  /// Another thread reads the next page while `take` runs. `take` may then use
-  /// the session only during the first page.
+  /// Whether another thread reads the next page while the callback `take` of
+  /// `list_pages` runs. If so, `take` may use the store's session only while it
+  /// handles the first page.
   bool reads_ahead = false;
 
   /// Includes the records of entities even if the query does not ask for them.
@@ -90,12 +91,14 @@ backend::listing list_work_or_entity(backend::store& from,
                                      backend::list_query query,
                                      bool needs_run = true);
 
-/// For work without a record: "it has not run yet", with its pool and its
-/// condition, if a running pool names it. Otherwise empty.
+/// Explains why work has no lease yet: "it has not run yet", with its pool and
+/// its condition. The result is empty if the work has no record and no running
+/// pool names it, or if the store cannot tell.
 std::string awaited_text(const backend::store_source& source,
                          backend::store& from, const std::string& work_id);
 
-/// Fails if there is no such lease. Finds entities as list_work_or_entity does.
+/// Opens the store and reads the lease `work_id`, or fails if there is none. It
+/// finds entities as `list_work_or_entity` does.
 found_lease find_lease(const globals& flags, const std::string& work_id,
                        bool with_state = false, bool needs_run = false);
 
@@ -103,8 +106,8 @@ found_lease find_lease(const globals& flags, const std::string& work_id,
 void require_token(const globals& flags, const found_lease& found,
                    std::int64_t expected, const std::string& holder = {});
 
-/// Runs an operation with the token that was found, so it has no effect if the
-/// lease has changed since. Fails on any error.
+/// Runs `op` with the holder and the fencing token of the lease in `on`, so it
+/// has no effect if that lease has changed hands since. Fails on any error.
 void execute(found_lease& on, backend::operation op);
 
 } // namespace leasehold::app

@@ -57,7 +57,8 @@ private:
 
 std::unique_ptr<backend::listener>
 watch_quota(const backend::store_source& source, on_space tell) {
-  // A node watches the quota for all its clients.
+  // The kind "leasehold" is a store that is reached through a node. The node
+  // watches the quota for all its clients.
   if (!source.parts().read_space || source.kind() == "leasehold")
     return nullptr;
   return internal::start_listener(quota_reader{source, std::move(tell)});

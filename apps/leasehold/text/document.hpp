@@ -24,8 +24,9 @@ namespace leasehold::app {
 /// Whether `--output` asks for a document: json, ndjson or yaml.
 bool wants_document(const globals& flags);
 
-/// Like `wants_document`, but ignores LEASEHOLD_OUTPUT. It is for commands
-/// whose plain output other programs read.
+/// Like `wants_document`, but false if the format is that of the environment
+/// variable LEASEHOLD_OUTPUT. It is for commands whose plain output other
+/// programs read.
 bool asks_for_document(const globals& flags);
 
 /// The text of one document, with a newline at its end. Bytes that are not
@@ -44,9 +45,9 @@ nlohmann::ordered_json text_or_null(const std::string& text);
 /// Returns the time in RFC 3339 format, or null for 0.
 nlohmann::ordered_json time_or_null(std::int64_t time_us);
 
-/// Writes JSON or YAML field by field, so that a long list needs no memory.
-/// YAML is in block style, with the strings of JSON. Keys must need no
-/// escaping; in a list they are empty.
+/// Writes JSON or YAML field by field, so that a long list need not be held in
+/// memory. YAML is in block style, with strings quoted as in JSON. Keys must
+/// need no escaping. For the items of a list, pass an empty key.
 class document_writer {
 public:
   /// `output` is json, ndjson or yaml.

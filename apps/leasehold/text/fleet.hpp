@@ -17,10 +17,10 @@ namespace leasehold::app {
 /// `work that starts with "shard-"`, or `all work`.
 std::string prefix_text(std::string_view prefix);
 
-/// What a pause applies to.
+/// Names the work that an operator's pause request applies to.
 std::string paused_text(const fleet::wish& x);
 
-/// The next three due times.
+/// The next three times after `now_us` at which the schedule calls for a run.
 std::array<std::int64_t, 3> next_due_times(const fleet::schedule& times,
                                            std::int64_t now_us);
 
@@ -41,7 +41,8 @@ std::map<std::string, std::string> schedule_conflicts(const fleet::view& all);
 /// members can run. The texts are safe to print.
 std::map<std::string, std::string> failing_members(const fleet::view& all);
 
-/// The command that mends the trouble of a unit; empty if it has none.
+/// The command to suggest to an operator for a unit that is paused or in
+/// trouble; empty for any other unit.
 std::string remedy_of(const fleet::unit_report& x, const fleet::view& all);
 
 /// One line that says what an operator's request applies to, who made it, why
@@ -52,14 +53,16 @@ std::string wish_text(const fleet::wish& x);
 /// remains visible if the line is truncated.
 std::string wish_summary(const fleet::wish& x, std::int64_t now_us);
 
-/// The prefix of a pause or the holder of a drain; empty for a handover.
+/// What an operator's request applies to: the work ID or prefix that it pauses,
+/// or the holder that it drains. Empty for a handover request.
 std::string subject_of(const fleet::wish& x);
 
-/// The pause or handover of a unit, short enough for a table; or empty.
+/// Describes an operator's pause or handover request for a unit, briefly enough
+/// for a table. Empty if there is none.
 std::string wish_note(const fleet::view& all, std::string_view work_id);
 
-/// Names the overdue alarms of a type, and its shards that fail requests. Empty
-/// if it has neither.
+/// Describes the problems of an entity type: its overdue alarms, and its shards
+/// whose requests fail. Empty if it has neither.
 std::string health_text(const fleet::type_health& x, std::int64_t now_us);
 
 /// "12 active, 40 requests/s" for a shard of entities; else the unit's

@@ -18,7 +18,8 @@ void print(std::string_view text);
 /// exit code for that.
 int finish_output(int code);
 
-/// Lets closed standard streams behave like /dev/null instead of failing.
+/// Points standard input and output to /dev/null if they are open only in the
+/// wrong direction, so that using them does not fail.
 void do_without_closed_streams();
 
 /// Writes a line to standard error, ignoring failures.
@@ -27,8 +28,9 @@ void print_stderr(std::string_view text);
 /// Prints an error or a warning on standard error, as "leasehold: TEXT".
 void print_diagnostic(std::string_view text);
 
-/// Appends the lines of `print_stderr` and `print_diagnostic` to `to` instead
-/// of writing them, until it is called with null. For the main thread.
+/// Makes `print_stderr` and `print_diagnostic` append their lines to `to`
+/// instead of writing them, until this is called with null. Use it only on the
+/// main thread.
 void hold_messages(std::vector<std::string>* to);
 
 /// Prints an error, and ends the command with `code` by throwing

@@ -56,8 +56,9 @@ bool was_left_unused(const backend::row& x) {
 }
 
 /// Whether the record was last used as a lock, and not for a run. A release
-/// without a run does not prove that by itself: a pool also gives a lease back
-/// without a run when the unit must still wait after a failure.
+/// without a run does not prove that: a pool also releases a unit unused while
+/// it must wait after a failure. So the unit's `standing`, which counts its
+/// failures, must be empty too.
 bool shows_lock(const fleet::unit_report& x) {
   return x.record && was_left_unused(*x.record)
          && x.standing == unit_standing{};
@@ -269,8 +270,8 @@ void print_records(const globals& flags,
   constexpr std::array<std::size_t, 1> elastic{note_column};
   constexpr std::array<std::size_t, 3> last{left_column, progress_column,
                                             note_column};
-  // The holder is shortened only as a last resort, when it takes half a line by
-  // itself.
+  // The holder column is shortened only as a last resort, if the table is still
+  // too wide after all other measures.
   constexpr std::array<std::size_t, 1> holder{holder_column};
   print(to_table(lines, minor, elastic, on,
                  {.last = last, .name = work_column, .last_elastic = holder}));

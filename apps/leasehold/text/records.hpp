@@ -22,8 +22,8 @@ std::string_view state_of(const backend::row& x, std::int64_t now_us);
 /// better, and otherwise the state of its record.
 std::string_view state_of(const fleet::unit_report& x, std::int64_t now_us);
 
-/// The fields of docs/reference/json.md, without the state; unknown values are
-/// null, never absent.
+/// Returns a record as JSON, with the fields of docs/reference/json.md but
+/// without its checkpoint. Unknown values are null, never absent.
 nlohmann::ordered_json to_json(const backend::row& x, std::int64_t now_us);
 
 /// Writes the fields of `to_json`, and the times of the `last` run unless that
@@ -41,11 +41,12 @@ const std::string& holder_of(const backend::row& x);
 /// longer if it is renewed".
 std::string describe_lease(const backend::row& x, std::int64_t now_us);
 
-/// "held", with a symbol on a terminal; `state` comes from `state_of`.
+/// A table cell for a result of `state_of`, such as "held". On a terminal it
+/// has a symbol in front.
 cell state_cell(std::string_view state, const canvas& on);
 
-/// How a released lease ended, in the words of `history`; "unused" without a
-/// run.
+/// How the run of a released lease ended, in the words of `leasehold history`;
+/// "unused" if the lease was released without a run.
 std::string release_word(const backend::row& x, std::int64_t now_us);
 
 /// The run of the last holder if it is over; else null.
@@ -60,15 +61,15 @@ cell previous_ending_cell(const fleet::unit_report& x, const canvas& on);
 /// columns for progress and notes, and only the first has a header.
 enum class table_part : std::uint8_t { whole, first, later };
 
-/// Prints the table of `list`. `when`, if not
-/// empty, labels each row in an extra first column.
+/// Prints the table of `leasehold list`. `when`, if not empty, labels each row
+/// in an extra first column.
 void print_records(const globals& flags,
                    const std::vector<fleet::unit_report>& units,
                    const fleet::view& all, table_part part,
                    const std::vector<std::string>& when = {});
 
-/// Prints the table of `list` for bare records, without what members and
-/// operators' requests add.
+/// Prints the table of `leasehold list` from the records alone, without
+/// information from pool members or operators' requests.
 void print_records(const globals& flags, const std::vector<backend::row>& rows,
                    std::int64_t now_us,
                    const std::vector<std::string>& when = {});

@@ -220,7 +220,7 @@ std::string quoted_lines(const std::string& output) {
 }
 
 std::string run_text(const run_record& x, std::int64_t now_us) {
-  // Lock tables do not record times.
+  // A run has no times if it comes from a table of plain locks.
   if (x.began_us == 0)
     return ending_text(x.ending) + " on " + x.holder_id;
   constexpr duration week = std::chrono::hours{6 * 24};

@@ -16,8 +16,8 @@
 
 namespace leasehold::app {
 
-/// "3m12s ago" or "2h in the future"; "-" for 0, as lock tables record no
-/// times.
+/// Formats a time as "3m12s ago" or "2h in the future". The time 0 means
+/// unknown, as in a table of plain locks, and gives "-".
 std::string time_ago(std::int64_t when_us, std::int64_t now_us);
 
 /// Formats a time in this machine's time zone; `format` is that of strftime.
@@ -34,7 +34,8 @@ tone tone_of(run_ending x);
 
 tone tone_of(fleet::unit_condition x);
 
-/// A cell whose text gets the symbol of its tone in front, on a terminal.
+/// Returns a table cell of this color. On a terminal, the color's symbol
+/// precedes the text.
 cell marked_cell(std::string text, tone color, const canvas& on);
 
 /// Why a run ended as it did; empty if there is nothing to say.
@@ -63,8 +64,8 @@ std::string brief_text(const fleet::unit_report& x, const fleet::view& all);
 /// The run that makes a unit quarantined, failed or failing; else null.
 const run_record* trouble_run(const fleet::unit_report& x);
 
-/// "Mon 2027-03-01 02:00 CET", in this machine's time zone; empty if the run
-/// has no due time.
+/// The time for which a run was scheduled, such as "Mon 2027-03-01 02:00 CET",
+/// in this machine's time zone; empty if it has none.
 std::string due_time_text(const run_record& x);
 
 /// The last failure of a unit, if it is at most seven days old and its
@@ -78,7 +79,7 @@ struct unit_run {
   run_record run;
 };
 
-/// The table of `history`.
+/// Returns the table that `leasehold history` prints.
 std::string runs_table(const std::vector<unit_run>& all, std::int64_t now_us,
                        bool with_work, bool with_header, const canvas& on);
 

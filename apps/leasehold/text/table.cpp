@@ -127,7 +127,8 @@ void shrink(widths& all, std::span<const std::size_t> elastic,
 }
 
 /// Narrows column `name` to the widest of its cells that leaves room for the
-/// other columns. A cell of up to 24 columns never counts as too long.
+/// other columns. A cell that is up to 24 characters wide always counts as
+/// fitting.
 void narrow_to_fit(widths& all, std::size_t name,
                    const std::vector<std::vector<cell>>& lines,
                    std::size_t limit) {

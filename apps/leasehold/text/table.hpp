@@ -29,11 +29,12 @@ struct canvas {
   /// In columns; 0 means unlimited.
   std::size_t width = 0;
 
-  /// "●", or "*" where UTF-8 cannot be shown.
+  /// The symbol for a tone, such as "●" for `good`, or "*" without UTF-8.
   std::string_view symbol(tone x) const noexcept;
 };
 
-/// Obeys `--color`, NO_COLOR, TERM, COLUMNS and the locale.
+/// Finds out what standard output supports. It obeys `--color`, NO_COLOR, TERM,
+/// COLUMNS and the locale.
 canvas canvas_of(const globals& flags);
 
 struct cell {
@@ -53,7 +54,8 @@ struct table_fallback {
   /// Columns to drop, in order, if shortening others is not enough.
   std::span<const std::size_t> last = {};
 
-  /// A column whose longest cells get a line to themselves, as in df.
+  /// A column of names, which are not shortened. A name that is too long gets a
+  /// line to itself, and its row continues on the next line.
   std::optional<std::size_t> name = {};
 
   /// Columns to shorten as a last resort.

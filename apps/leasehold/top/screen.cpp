@@ -265,8 +265,9 @@ void screen::add_news(lines& to, const canvas& on, std::size_t most) const {
              to_string(wishes[i].kind) + ' '
                + on_one_line(wish_summary(wishes[i], now_us)),
              tone::attention, on);
-  // Name the most important past failure here, because its unit is sorted far
-  // down, among the healthy ones.
+  // Name one recent failure here, because its unit has recovered and is sorted
+  // far down. A run that failed ranks above other endings, such as a crash, and
+  // then the latest wins.
   const unit_report* worst = nullptr;
   auto rank = [](auto* x) {
     auto& run = *x->last_failure();

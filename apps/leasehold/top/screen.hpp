@@ -46,8 +46,8 @@ private:
 
   void add_members(lines& to, const canvas& on, std::size_t most) const;
 
-  /// Adds lines for the requests of operators, and for the last failure that no
-  /// unit's condition shows.
+  /// Adds lines for the requests of operators, and for one recent failure that
+  /// no unit's condition shows any more.
   void add_news(lines& to, const canvas& on, std::size_t most) const;
 
   void add_units(lines& to, const canvas& on, std::size_t rows);

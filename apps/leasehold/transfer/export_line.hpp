@@ -12,8 +12,8 @@ namespace leasehold::app {
 
 struct export_head {
   std::int64_t version = 1;
-  /// Whether the export is a move: the store was sealed, so it has issued no
-  /// token after the export.
+  /// Whether `export --move` made the export. That blocks all grants in the old
+  /// store, so it has issued no token after the export.
   bool is_move = false;
 };
 
@@ -28,7 +28,7 @@ struct export_end {
 
 using export_line = std::variant<export_head, exported_record, export_end>;
 
-/// The error for an invalid line. Its message never contains a state.
+/// The error for an invalid line. Its message never quotes a checkpoint.
 struct bad_line : std::runtime_error {
   using std::runtime_error::runtime_error;
 };

@@ -31,8 +31,8 @@ std::string name_of_record(const internal::named_record& x) {
 
 void record_sample::add(const internal::named_record& x) {
   constexpr std::int64_t most_named = 20;
-  // The records of members are not counted: those of stopped members have no
-  // effect, and would crowd out the other names.
+  // The records that announce pool members are not counted: those of stopped
+  // members have no effect, and would crowd out the other names.
   if (!fleet::is_member_record(x.work_id) && ++count <= most_named)
     names.push_back(name_of_record(x));
 }
@@ -54,8 +54,9 @@ void importer::prepare(const globals& flags, mode how) {
                  "database or ?table=");
   if (found.starts_with(filling_seal))
     return clear();
-  // The store is checked twice: before it is sealed, so that a wrong URL does
-  // not block a store in use, and again afterwards, when it cannot change.
+  // The store's records are checked twice. The first check precedes the seal,
+  // which blocks all grants, so that a wrong URL does not block a store in use.
+  // The second follows it, when the records can no longer change.
   if (check_existing_records(how, found.empty()) && how == mode::replace) {
     report_.deleted = survey_records(source_);
     confirm(flags, fmt::format("--replace deletes from {} its {}",
@@ -108,8 +109,9 @@ void importer::jump_tokens(std::int64_t last_token) {
 }
 
 void importer::keep_tokens_ahead(std::int64_t last_token) {
-  // With tokens=clock the token counter is not advanced, because the store's
-  // clock should soon catch up with the imported tokens.
+  // With tokens=clock in the URL, tokens come from the store's clock. The
+  // counter is then not advanced, because that clock should soon catch up with
+  // the imported tokens.
   if (!to_.runs_ahead() && internal::is_ahead_of(last_token, now_us_)
       && last_token < now_us_ + internal::long_lead_us
       && !has_clock_tokens(source_))

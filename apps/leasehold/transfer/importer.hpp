@@ -51,8 +51,8 @@ public:
     // nop
   }
 
-  /// Creates the store's table and seals the store. If an earlier import was
-  /// not finished, this one takes its place.
+  /// Creates the store's table and seals the store, which blocks all grants. If
+  /// an earlier import was not finished, this one takes its place.
   void prepare(const globals& flags, mode how);
 
   /// Imports all records. It reads the next batch while the store writes the
@@ -63,9 +63,11 @@ public:
   /// further tokens after `last_token`.
   void jump_tokens(std::int64_t last_token);
 
-  /// Call it after a move. If the tokens are only slightly ahead of the store's
-  /// clock, as those of Redis are, it advances them far ahead. A later restore
-  /// can then still tell that the tokens run ahead of the clock.
+  /// Call it after importing an `export --move`. If `last_token` is only
+  /// slightly above the store's time in microseconds, as tokens from Redis are,
+  /// this advances the counter far beyond that time. Otherwise the clock would
+  /// catch up, and a later restore could not tell that tokens had been ahead of
+  /// it.
   void keep_tokens_ahead(std::int64_t last_token);
 
   /// Deletes all records.
@@ -73,7 +75,8 @@ public:
 
   void unseal();
 
-  /// The seal that this import has put on the store; empty if it has left none.
+  /// The seal, a word that blocks all grants, that this import has written to
+  /// the store; empty if it has left none there.
   const std::string& seal() const noexcept {
     return seal_;
   }

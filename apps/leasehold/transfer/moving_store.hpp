@@ -14,7 +14,8 @@ namespace leasehold::app {
 inline constexpr std::string_view filling_seal = "filling_";
 inline constexpr std::string_view merging_seal = "merging_";
 
-/// Calls `use` with a session, and reports its errors. Returns the exit code.
+/// Opens the store for an export or import, calls `use`, and prints any store
+/// error. Returns the exit code.
 int with_transfer(const backend::store_source& source,
                   const std::function<void(internal::table_transfer&)>& use);
 
@@ -38,11 +39,12 @@ struct record_survey {
 /// Reads all records, and returns a summary of them.
 record_survey survey_records(const backend::store_source& source);
 
-/// Why a store with this seal grants no leases, and the next step.
+/// Explains why a store with this seal (see `filling_seal`) grants no leases,
+/// and what the user can do.
 std::string explain_seal(std::string_view seal);
 
-/// Reads the store's seal and explains it. The result is empty if there is no
-/// seal, and after an error.
+/// Returns a warning if an export or import has sealed the store, so that it
+/// grants no leases. The result is empty otherwise, and after an error.
 std::string seal_warning(const backend::store_source& source);
 
 /// Prints `line` if INT or TERM ends the process. `line` must be a string

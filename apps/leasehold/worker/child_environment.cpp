@@ -51,7 +51,8 @@ std::string path_of(const process::child_spec& spec) {
   return path + ':' + own;
 }
 
-/// Formats a due time as 2027-03-01T02:00:00Z; empty for 0.
+/// Formats the time for which a run is scheduled as 2027-03-01T02:00:00Z; empty
+/// for 0.
 std::string due_variable(std::int64_t due_us) {
   return due_us == 0 ? "" : internal::due_text(due_us);
 }
@@ -83,7 +84,8 @@ void add_lease_variables(process::child_spec& spec, const assignment& job,
   set("LEASEHOLD_PLACE", info.place.work_id());
   set("LEASEHOLD_PLACE_TOKEN",
       info.place.empty() ? "" : std::to_string(info.place.number()));
-  // Only the stop command gets this variable, from the guard.
+  // Only the user's stop command gets this variable. The guard process, which
+  // supervises the command, sets it.
   spec.removed_environment.emplace_back("LEASEHOLD_STOP_REASON");
   // The store's URL may contain a password.
   spec.removed_environment.emplace_back("LEASEHOLD_STORE");

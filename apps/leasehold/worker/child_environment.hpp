@@ -19,7 +19,8 @@ void add_lease_variables(process::child_spec& spec, const assignment& job,
 /// LEASEHOLD_STORE.
 void withhold_variables(process::child_spec& spec, const config::command& run);
 
-/// Sets the variables of `on-failure`.
+/// Sets the LEASEHOLD_ variables that describe the failed run `last` to a
+/// pool's `on-failure` command.
 void add_failure_variables(process::child_spec& spec, const token& tok,
                            const run_note& last);
 

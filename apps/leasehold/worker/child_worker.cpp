@@ -31,15 +31,15 @@ using namespace std::chrono_literals;
 constexpr auto signal_spread = 250ms;
 
 // How often the worker checks for a renewal, after it has stopped a command
-// because the window was closing.
+// because its lease was about to expire.
 constexpr auto renewal_poll = 100ms;
 
 // Progress is stored at most this often: only people read it, and each write
 // costs a statement.
 constexpr auto progress_interval = 1s;
 
-// The history notes that a lease serves only as a lock after this delay. A lock
-// that is released sooner saves that write.
+// If a lease serves only as a lock, the worker waits this long before it
+// records that in the history. A lock that is released sooner saves that write.
 constexpr std::chrono::milliseconds lock_note_delay{100};
 
 process::child_reply refusal_of(const caf::error& err) {
@@ -58,8 +58,8 @@ bool was_stopped_by_others(const process::child_exit& how) {
              || signal == SIGQUIT);
 }
 
-/// Makes the LEASE retry a request of the child only for as long as the child
-/// stays connected.
+/// Makes the lease actor retry a request of the child only for as long as the
+/// child stays connected.
 internal::repeats_ptr repeats_for(const process::child_request& request) {
   struct until_hang_up : internal::call_repeats {
     explicit until_hang_up(const std::stop_token& hang_up)
@@ -218,8 +218,9 @@ private:
       plan_.on_start(child_);
   }
 
-  /// Notes which time limit the child has exceeded, if any. `why` is the second
-  /// error code of an exit message from the SLOT.
+  /// Records which time limit the child has exceeded, if any. `why` comes from
+  /// the slot actor's exit message: `deadline_exceeded` means that the run took
+  /// too long, and `work_failed` that it made no progress.
   void note_limit(ec why) {
     if (why == ec::deadline_exceeded || why == ec::work_failed)
       overdue_ = why;
@@ -243,8 +244,8 @@ private:
       else if (!std::exchange(end.has_waited, true))
         return remind(end, signal_spread);
     }
-    // A kill after a lost lease is not reported here, because `on_lost` reports
-    // it.
+    // `on_killed` is not called after a lost lease, because `on_lost` reports
+    // that case.
     if (how.killed && how.stop_requested && !how.is_cut_off
         && job_.window->held() && plan_.on_killed)
       plan_.on_killed(job_);
@@ -264,8 +265,9 @@ private:
   }
 
   void deny_success() {
-    // In a pool the run counts as failed, because only a failure makes the pool
-    // wait before it repeats a run that is due.
+    // The command was a dry run or stopped by its own choice, so it has not
+    // succeeded. In a pool the run counts as failed, because after any other
+    // ending the pool would repeat it at once.
     if (plan_.is_in_pool) {
       result_
         = failed("the command was a dry run, or stopped by its own choice");
@@ -296,15 +298,15 @@ private:
     check_final_state();
   }
 
-  /// Tells the user why the program does not end yet, and limits the wait for
-  /// the store.
+  /// Runs while the check of the final state still waits for the store. It
+  /// tells the user why the program does not end yet, and limits that wait.
   void watch_final_check() {
     if (!is_checking_)
       return;
     auto left
       = ended_at_ + internal::longest_release_wait - steady_clock::now();
     if (left <= 0s) {
-      // The wait for the store is over. Tell the SLOT to stop at once, or the
+      // The time limit has passed. Tell the slot actor to stop at once, or the
       // release would wait another minute for the store.
       return post_anon(job_.slot, slot_stop{stop_mode::now});
     }
@@ -331,9 +333,9 @@ private:
         [this](const caf::error& err) { on_final_check(err); });
   }
 
-  /// Finds out whether the state file or the command's last transaction is
-  /// newer. Comparing the states cannot tell that, nor reveal a transaction
-  /// that has stored the same state again.
+  /// Finds out which is newer: the file of --state-out, or a checkpoint that
+  /// the command stored in an SQL transaction. It compares their times, because
+  /// their contents cannot tell that.
   void compare_times() {
     list_request request;
     request.query.work_id = job_.tok.work_id();
@@ -368,9 +370,10 @@ private:
     end_check();
   }
 
-  /// Ends the check, and drops the state from --state-out if a transaction has
-  /// stored a newer one. `is_file_older` says whether the state file is older
-  /// than the command's last transaction; it is absent if that is unknown.
+  /// Ends the check of the final state, and drops the state from --state-out if
+  /// the command has stored a newer one in an SQL transaction. `is_file_older`
+  /// says whether the file is older than the last such transaction; it is
+  /// absent if that is unknown.
   void end_check(std::optional<bool> is_file_older = std::nullopt) {
     is_checking_ = false;
     store_delayed();
@@ -385,8 +388,9 @@ private:
 
   // -- after a cut-off --------------------------------------------------------
 
-  /// Records the run as lost. The command was stopped because the window was
-  /// closing, so it has neither failed nor finished, whatever its exit code.
+  /// Records the run as lost. The command was stopped because its lease was
+  /// about to expire, so it has neither failed nor finished, whatever its exit
+  /// code.
   void mark_as_lost() {
     note_.ending = run_ending::lost;
     note_.detail = "it was stopped, as no renewal was confirmed in time";
@@ -412,9 +416,11 @@ private:
             [this](const caf::error&) { handle(event::saved); });
   }
 
-  /// Marks the window as lost, so that the LEASE reports a loss like any other.
-  /// The exit mode `abandoned` makes the SLOT release the lease, which nobody
-  /// could otherwise acquire for a whole ttl.
+  /// Gives up a lease that was renewed only after its command had been stopped.
+  /// Marking its window (the time in which it may be relied on) as lost makes
+  /// the lease actor report an ordinary loss. The exit mode `abandoned` makes
+  /// the slot actor release the lease, so that nobody has to wait for its
+  /// expiry.
   void give_up() {
     store_note();
     result_.exit = exit_mode::abandoned;
@@ -445,7 +451,8 @@ private:
 
   // -- checkpoints and progress -----------------------------------------------
 
-  /// Detects a state that the command has stored in a transaction of its own.
+  /// Reads the stored state, so that `tracker_` notices if the command has
+  /// changed it in an SQL transaction. Calls `then` afterwards.
   void read_state(const std::function<void(const caf::error&)>& then,
                   internal::repeats_ptr repeats = nullptr) {
     ask_lease(read_request{job_.tok, {}, std::move(repeats)})
@@ -510,8 +517,9 @@ private:
     if (wait <= wait.zero() || state_.interrupt == worker_interrupt::stop
         || job_.control->stop_requested())
       return store_delayed();
-    // Read the stored state as a baseline: a transaction that changes it later
-    // is newer than this put.
+    // Read the stored state now. If the command changes it in an SQL
+    // transaction during the delay, that state is newer, and this checkpoint is
+    // dropped.
     read_state([](auto&) {});
     if (delayed_.size() == 1)
       remind(checkpoint_due{}, wait);
@@ -541,8 +549,9 @@ private:
     if (tracker_.is_request_superseded())
       return reply(success());
     last_put_ = steady_clock::now();
-    // Viewers can read the progress from a small JSON state, but prefer a value
-    // in the history. So once the history has one, update it from each state.
+    // Status displays can read the progress from a small JSON state, but prefer
+    // a value in the run's history entry. So once that entry has one, keep it
+    // up to date from each new state.
     if (!progress && note_.progress && state)
       progress = progress_in(*state);
     auto digest = state_tracker::digest_of(state);
@@ -574,8 +583,8 @@ private:
   work_result result_;
   run_note note_;
   process::output_tail_ptr errors_;
-  /// The error code of the time limit for which the SLOT has stopped the child;
-  /// `none` if it has not.
+  /// The error code of the time limit for which the slot actor has stopped the
+  /// child; `none` if it has not.
   ec overdue_ = ec::none;
   bool is_checking_ = false;
   /// Whether the command has reported a dry run or a stop by its own choice.
@@ -623,8 +632,9 @@ work_result result_of(const process::child_exit& how,
 
 void set_limits(process::child_spec& spec, duration ttl, duration grace) {
   spec.grace = grace;
-  // While renewals fail, the work may run until shortly before the end of its
-  // window. It then gets a short grace, and is killed before the window closes.
+  // While renewals fail, the command may run until shortly before its lease
+  // could expire. It is then asked to stop, and is killed while the lease is
+  // still valid.
   spec.stop_before = std::min(grace, ttl / 10);
   spec.kill_before = std::clamp<duration>(ttl / 40, 50ms, 500ms);
   if (spec.stop_command.empty())

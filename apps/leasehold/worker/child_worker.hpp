@@ -30,8 +30,9 @@ struct checkpoint_due {};
 struct progress_due {};
 
 struct final_check_due {
-  /// Whether to repeat the check of the final state. If false, that check is
-  /// still under way.
+  /// True tells the worker to repeat the check of the command's final state,
+  /// after an outage of the store. False tells it to see whether that check is
+  /// taking too long.
   bool is_repeat = false;
 };
 
@@ -47,15 +48,17 @@ struct child_plan {
   /// Runs before the child starts. Returns an error text, which is empty on
   /// success.
   std::function<std::string(const assignment&)> prepare;
-  /// Describes the child. The worker adds the lease's variables, state and
-  /// window to the result.
+  /// Returns how to start the child. The worker then adds the LEASEHOLD_
+  /// variables, the last checkpoint, and the time for which the lease is valid.
   std::function<process::child_spec(const assignment&)> spec;
   std::function<work_result(const process::child_exit&)> result;
-  /// `state_time` returns when the state in the result was written. `store` is
-  /// asked when a transaction last stored a state, so that the newer one wins.
+  /// The command can leave a state in a file, and also store one in an SQL
+  /// transaction; the newer one wins. `state_time` returns when the file was
+  /// written, and `store` is asked for the time of the transaction.
   std::function<std::chrono::system_clock::time_point()> state_time;
   backend_actor store;
-  /// Called in the supervisor's thread. The worker sets `on_request` itself.
+  /// Callbacks for the child's events, which run in the supervisor's thread.
+  /// The worker sets `on_request` itself.
   process::child_events events;
   /// Called when the child was handed to the supervisor. It may have ended
   /// already.
@@ -76,15 +79,18 @@ struct child_plan {
   /// Whether the history entry of a failed run includes the end of the
   /// command's standard error.
   bool keeps_stderr = false;
-  /// The value for `run_note::late_after`.
+  /// How long after its scheduled time the unit counts as late if it has not
+  /// succeeded. The worker only copies this into the run's history entry.
   duration late_after{0};
   /// False for tables of plain locks, whose tokens are random.
   bool has_tokens = true;
   /// Whether a success clears the checkpoint.
   bool is_afresh = false;
-  /// False for `run`, `lead` and `lock`.
+  /// Whether a pool runs the command, and not `leasehold run`, `lead` or
+  /// `lock`.
   bool is_in_pool = false;
-  /// Whether the lease serves only as a lock; see used_as_lock.
+  /// Whether the lease serves only as a lock, so that the run never counts as a
+  /// success of the unit.
   bool is_lock = false;
   /// The least time between two checkpoints.
   duration min_interval{0};
@@ -96,8 +102,8 @@ struct child_plan {
 caf::actor spawn_child_worker(caf::actor_system& sys, assignment job,
                               child_plan plan, process::supervisor& children);
 
-/// Sets how long before the end of its window a child is stopped and killed, if
-/// renewals fail.
+/// Sets how long before its lease could expire a child is asked to stop, and
+/// how long before that expiry it is killed, if renewals fail.
 void set_limits(process::child_spec& spec, duration ttl, duration grace);
 
 /// How long a worker may need to end once it is asked to.

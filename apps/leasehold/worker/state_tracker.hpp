@@ -22,8 +22,8 @@ public:
     return std::hash<std::string_view>{}(x ? *x : std::string_view{});
   }
 
-  /// How many puts had ended, and how many had been requested, when a read of
-  /// the state began.
+  /// How many puts (checkpoints sent through the worker) had ended, and how
+  /// many had been requested, when a read of the state began.
   struct read_ticket {
     std::uint64_t ended_puts;
     std::uint64_t requests;

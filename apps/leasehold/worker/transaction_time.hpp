@@ -8,10 +8,10 @@
 
 namespace leasehold::app {
 
-/// Returns how long before the listing `record` the run with the token `number`
-/// last stored a checkpoint in a transaction, rounded down. `record` must
-/// include the history. Absent if there was no such checkpoint, or if the SQL
-/// routine does not record the time.
+/// Returns the age of the last checkpoint that the run with the token `number`
+/// stored in an SQL transaction, rounded down. `record` is a listing of the
+/// lease with its history, and the age is as of that listing. Absent if there
+/// was no such checkpoint, or if the database has not recorded its time.
 std::optional<duration> transaction_age(const backend::listing& record,
                                         std::int64_t number);
 

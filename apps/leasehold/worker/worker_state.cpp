@@ -23,8 +23,9 @@ std::optional<worker_step> next(worker_state state, worker_event event) {
   }
   if (is_stop)
     state.interrupt = std::max(state.interrupt, worker_interrupt::stop);
-  // In `awaiting_renewal`, a stop request starts an extra poll of the window.
-  // The result of another poll may then arrive in a later phase. Ignore it.
+  // In `awaiting_renewal`, a stop request starts an extra check for a renewal,
+  // while another is already scheduled. The second result may then arrive in a
+  // later phase, and is ignored.
   if ((event == renewed || event == not_renewed)
       && (now == phase::saving || now == phase::giving_up))
     return go(now);

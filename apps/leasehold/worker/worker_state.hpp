@@ -12,16 +12,16 @@ enum class worker_phase : std::uint8_t {
   running,
   /// The child has ended. Its final state is compared with the stored one.
   checking,
-  /// Like `checking`, for a child that was cut off: stopped because its window
-  /// was closing.
+  /// Like `checking`, for a child that was cut off: stopped because its window,
+  /// the time in which its lease may be relied on, was about to close.
   checking_cut_off,
   /// After a cut-off, the worker waits until either the window closes or a
   /// renewal is confirmed.
   awaiting_renewal,
   /// The lease survived the cut-off, so the final state is stored.
   saving,
-  /// The window is marked as lost, and the worker waits for the HOLD actor to
-  /// end.
+  /// The worker has declared the lease lost, and waits for the down message
+  /// that confirms this.
   giving_up,
   done,
 };
@@ -42,7 +42,7 @@ struct worker_state {
 };
 
 enum class worker_event : std::uint8_t {
-  // Events from the SLOT and the HOLD.
+  // Events from other actors: the slot's requests, and the end of the lease.
   stop_requested,
   kill_requested,
   lease_ended,
@@ -61,20 +61,22 @@ enum class worker_effect : std::uint8_t {
   none,
   stop_child,
   kill_child,
-  /// Makes the supervisor look at the window, and stop the child if it is lost.
+  /// Makes the supervisor check the lease now, and stop the child if it is
+  /// lost.
   enforce_window,
   /// `check` and `check_as_lost` lead to the event `checked`. `check_as_lost`
   /// also records the run as lost, whatever the child's result was.
   check,
   check_as_lost,
-  /// Both polls lead to the event `renewed` or `not_renewed`.
+  /// These two check, now or after a pause, whether the lease has been renewed.
+  /// They lead to the event `renewed` or `not_renewed`.
   poll_window,
   poll_window_later,
-  /// Leads to `saved`.
+  /// Stores the child's final state, if any, and leads to the event `saved`.
   save,
-  /// Leads to `lease_ended`.
+  /// Declares the lease lost, and leads to the event `lease_ended`.
   give_up,
-  /// Sends the result to the SLOT and quits.
+  /// Sends the result to the slot actor and quits.
   finish,
 };
 

@@ -88,9 +88,9 @@ bool has_history_of_place(const backend::row& record) {
       is_noted = is_noted || is_note_of_place(note);
     }
   }
-  // The record of a semaphore's place may have an empty history, because a pool
-  // releases its places as unused, which adds no run. Such a record counts as a
-  // place if it has no state.
+  // A place is one of the leases that make up a semaphore. Its history may be
+  // empty, because a pool releases its places without adding a run. So a record
+  // without runs counts as a place if it has no state.
   return has_runs ? is_noted : !record.state_bytes;
 }
 

@@ -20,17 +20,19 @@ namespace leasehold::fleet {
 enum class record_kind : std::uint8_t {
   /// A unit, an election, a singleton, a lock or a plain lease.
   work,
-  // The work IDs of the next three kinds have no reserved prefix, so ordinary
-  // work can have work IDs of the same form.
+  // A place is one of the leases that make up a semaphore, and a waiter waits
+  // for one. A shard is a lease on a group of entities. These three kinds have
+  // no reserved prefix, so ordinary work can have work IDs of the same form.
   place,
   place_waiter,
   shard,
-  // The work IDs of these begin with `reserved_prefix`. A wish is an operator's
-  // request to pause, hand over or drain.
+  // The work IDs of these begin with `reserved_prefix`. A member is a process
+  // in a pool. A wish is an operator's request to pause, hand over or drain.
   member,
   wish,
-  // The work IDs of these begin with `entity_prefix`. Markers sort alarms by
-  // time, and a roster lists the active entities of a server.
+  // The work IDs of these begin with `entity_prefix`. A marker says when to
+  // check an entity's alarm, a roster lists the active entities of a process,
+  // and a trouble report says why requests to a shard fail.
   entity,
   alarm,
   marker,
@@ -41,7 +43,7 @@ enum class record_kind : std::uint8_t {
   unknown,
 };
 
-/// How many places each semaphore has.
+/// How many places each semaphore has, which is how many may hold it at once.
 using semaphore_sizes = std::map<std::string, std::uint32_t, std::less<>>;
 
 /// The kind that the work ID alone shows. That is never a place, a waiter or a
@@ -53,7 +55,8 @@ record_kind kind_of(std::string_view work_id) noexcept;
 record_kind kind_of(const backend::row& record,
                     const semaphore_sizes& in_use = {});
 
-/// Says why `prefix` cannot select the work for a sweep; empty if it can.
+/// Says why `prefix` cannot select the work IDs for a sweep, which deletes old
+/// records; empty if it can.
 std::string_view sweep_prefix_problem(std::string_view prefix) noexcept;
 
 // -- members and wishes -------------------------------------------------------
@@ -83,8 +86,8 @@ inline constexpr duration waiter_ttl = std::chrono::seconds{5};
 /// semaphore.
 inline constexpr std::size_t waiter_suffix_bytes = 22;
 
-/// Earlier versions recognize a place of a semaphore only by this text in the
-/// `reason` of its note.
+/// The `reason` in the history entry of a semaphore's place. Earlier versions
+/// recognize a place only by this text.
 inline constexpr std::string_view place_reason = "it is a place of a semaphore";
 
 /// The prefix of the work IDs of a semaphore's places and waiters, such as
@@ -104,7 +107,8 @@ place_name place_in(std::string_view work_id) noexcept;
 
 bool is_place_of(const semaphore_sizes& all, std::string_view work_id);
 
-/// Records in `note` that the lease is a place of a semaphore.
+/// Records in `note`, the details of a history entry, that the lease is a place
+/// of a semaphore.
 void note_place(run_note& note);
 
 bool is_note_of_place(const run_note& note) noexcept;
@@ -113,8 +117,9 @@ std::string waiter_work_id(std::string_view name, std::uint64_t random);
 
 bool is_waiter(const backend::row& record);
 
-/// Whether the record is the library's own bookkeeping, such as a member, a
-/// wish or a semaphore's waiter. Commands that go through all units skip it.
+/// Whether the record is the library's own bookkeeping, such as a pool member,
+/// an operator's request or a semaphore's waiter. Commands that go through all
+/// units skip it.
 inline bool is_hidden(const backend::row& record) {
   return is_fleet_record(record.work_id) || is_waiter(record);
 }
@@ -197,8 +202,8 @@ marker_name marker_in(std::string_view work_id) noexcept;
 /// "leasehold.entity/order#active/".
 std::string roster_prefix(std::string_view type);
 
-/// The prefix of a type's trouble reports, such as
-/// "leasehold.entity/order#trouble/". The index of a shard follows it.
+/// The prefix of the records that say why requests to a type's shards fail,
+/// such as "leasehold.entity/order#trouble/". The index of a shard follows it.
 std::string trouble_report_prefix(std::string_view type);
 
 } // namespace leasehold::fleet

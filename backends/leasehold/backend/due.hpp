@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Decides whether a free lease is due. The Redis store has the same rules in
-// Lua.
+// Decides whether periodic or scheduled work is due, so that its free lease may
+// be granted. The Redis store has the same rules in Lua.
 #pragma once
 
 #include "leasehold/backend/store.hpp"
@@ -12,8 +12,8 @@
 
 namespace leasehold::internal {
 
-/// The times of a record that a due rule depends on. All are 0 if there is no
-/// record.
+/// The facts of a record that decide whether its work is due. The times are 0
+/// if there is no record.
 struct past_runs {
   std::int64_t success_began_us = 0;
   std::int64_t success_ended_us = 0;
@@ -39,16 +39,17 @@ inline bool is_success(exit_mode exit, release_reason reason) noexcept {
          && reason == release_reason::none;
 }
 
-/// The end of a pause that began at `from_us`. If that start is further in the
-/// future than the pause's length plus ten minutes, a wrong clock has dated it,
-/// and the pause counts as over.
+/// The end of a pause between runs that began at `from_us`. If that start is
+/// further in the future than the pause's length plus ten minutes, it comes
+/// from a wrong clock. The result is then 0, so the pause counts as over.
 inline std::int64_t end_of_pause(std::int64_t from_us, duration pause,
                                  std::int64_t now_us) noexcept {
   auto reach = pause + std::chrono::minutes{10};
   return from_us - now_us > reach.count() ? 0 : from_us + pause.count();
 }
 
-/// The answer to an acquire that skips the retired record with this token.
+/// The refusal for an acquire that does not want retired work, and has found a
+/// retired record. `number` and `holder_id` are those of the record.
 inline backend::outcome refuse_retired(std::int64_t number,
                                        std::string holder_id,
                                        std::int64_t now_us) {

@@ -49,9 +49,9 @@ changes changes_in(backend::listing whole, const change_query& query) {
 
 bool fleet_mirror::copy::apply(changes got) {
   auto has_states = got.digest != digest;
-  // If the digest has changed but none of the returned rows has, the copy is
-  // not trusted. That happens after an edit by hand, which updates no row's
-  // time.
+  // If the server's hash of all tokens and states has changed, one of the
+  // returned rows must differ from our copy. Otherwise the copy is not trusted:
+  // an edit by hand changes a row without updating its time.
   auto is_explained = !has_states || digest < 0;
   auto& rows = whole.rows;
   for (auto& x : got.recent.rows) {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Makes repeated listings of the fleet's records (members and wishes) cheap, by
-// reading only what has changed.
+// Makes repeated listings of the records of pool members and operators'
+// requests cheap, by reading only what has changed.
 #pragma once
 
 #include "leasehold/backend/store.hpp"
@@ -11,7 +11,8 @@
 namespace leasehold::internal {
 
 struct change_query {
-  /// The records to list: `reserved_prefix` or `wish_prefix`.
+  /// The records to list: `reserved_prefix` for members and operators'
+  /// requests, or `wish_prefix` for the requests alone.
   std::string prefix;
   std::int64_t since_us = 0;
   /// The `changes::digest` of the previous answer; negative if there is none.
@@ -37,9 +38,9 @@ struct changes {
 /// that list at hand.
 changes changes_in(backend::listing whole, const change_query& query);
 
-/// A session's copy of the records of members and wishes. Each list asks the
-/// server only for changes. It reads all rows again if the updated copy does
-/// not match the server's checksums.
+/// A session's copy of the records of pool members and operators' requests.
+/// Each listing asks the server only for changes. It reads all rows again if
+/// the updated copy does not match the server's checksums.
 class fleet_mirror {
 public:
   /// Lists the fleet's records with the help of the copy. Any other query goes

@@ -76,11 +76,14 @@ std::string first_work_id(const list_query& query);
 bool add_row(listing& to, const list_query& query, const std::string& work_id,
              const record& rec);
 
-/// Whether a sweep deletes the record.
+/// Whether a sweep deletes the record. It must be older than the retention, and
+/// either be retired or, with `include_expired`, have lapsed unreleased. The
+/// records of operators' requests and of entities must be retired.
 bool is_swept(std::string_view work_id, const record& rec,
               const sweep_query& query, std::int64_t now);
 
-/// Whether a sweep deletes a record that is neither a wish nor an entity.
+/// Like the overload above, but without the exception for operators' requests
+/// and entities, which only the work ID reveals. Prefer that overload.
 bool is_swept(const record& rec, const sweep_query& query, std::int64_t now);
 
 /// Serializes a record in a form that all later versions will read, on any

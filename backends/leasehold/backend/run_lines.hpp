@@ -48,7 +48,8 @@ std::string to_text(const run_line& x);
 /// Returns nothing unless `text` is one whole line.
 std::optional<run_line> parse_line(std::string_view text);
 
-/// The first `count` lines.
+/// The first `count` lines of a history, in which each line begins with a
+/// newline.
 std::string_view first_lines(std::string_view lines, std::size_t count);
 
 /// Changes the exit of the run with token `number` from "expired" to "lost",

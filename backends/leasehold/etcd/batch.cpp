@@ -21,8 +21,8 @@ constexpr int most_rounds = 8;
 /// records.
 constexpr std::size_t most_timers = 16;
 
-/// How long a holder pauses its writes so that a competing writer can win; see
-/// `ask_for_turns`.
+/// How long a holder pauses its writes, so that a competing write such as that
+/// of `leasehold break` can succeed; see `ask_for_turns`.
 constexpr std::chrono::milliseconds turn_length{200};
 
 bool extends(const operation& op) noexcept {
@@ -48,8 +48,8 @@ struct task {
   basis rests_on = basis::none;
   observed_entry seen = {};
 
-  /// Whether to fetch a second key into `extra`: the state for a read, and the
-  /// past runs for other operations.
+  /// Whether to fetch a second key into `extra`: the checkpoint for a read
+  /// operation, and the history for other operations.
   bool wants_extra = false;
   std::string extra = {};
 
@@ -70,7 +70,7 @@ public:
   task begin(const operation& op, outcome& result, bool is_alone) const {
     task x{&op, &result};
     // Several acquires at once are mostly polls that will be refused, so only a
-    // single acquire fetches the past runs in advance.
+    // single acquire fetches the record's history in advance.
     x.wants_extra
       = op.kind == op_kind::acquire
           ? is_alone
@@ -120,10 +120,11 @@ private:
     return why;
   }
 
-  /// A holder that writes without a pause would win every race against a fence
-  /// operation (`leasehold break`). So an operation that does not extend the
-  /// lease, and has lost twice, gives the record a new revision. The holder
-  /// then loses one race, and pauses for `turn_length`.
+  /// A holder that writes without a pause would win every race against another
+  /// writer, such as `leasehold break`. So an operation that does not extend
+  /// the lease, and has lost twice, rewrites the record unchanged. The holder's
+  /// next write then fails; it sees the unchanged record with a new revision,
+  /// and pauses for `turn_length`.
   void ask_for_turns(const std::vector<task>& tasks) {
     transaction steps;
     for (auto& x : tasks)
@@ -186,7 +187,8 @@ private:
     offset_revision_ = found.revision;
   }
 
-  /// Raises the token offset if the next token would be below `known`. That
+  /// Tokens are computed from etcd's revision plus a stored offset. This raises
+  /// the offset if the next token would be below the token `known`. That
   /// happens when keys were copied from a cluster with a higher revision.
   void jump_if_behind(std::int64_t known) {
     auto key = table_.keys.token_offset();
@@ -207,8 +209,10 @@ private:
            && before == after;
   }
 
-  /// Applies the rules, and sets the task's result and its next record. Returns
-  /// whether that record must be written.
+  /// Applies the task's operation to the record that it has seen, and sets its
+  /// result and its next record. Returns whether that record must be written.
+  /// If it returns false and the task is not done, the record must be read
+  /// again.
   bool decide(task& x, moment at) const {
     auto& op = *x.op;
     auto& rec = x.next.rec;
@@ -315,9 +319,9 @@ private:
     // ended, etcd rejects the whole transaction.
     for (auto id : timers)
       steps.put(table_.keys.timer(id), "", id);
-    // Announces the freed leases. The key is also written if no timer key was.
-    // etcd checks permissions only for steps that are not nested, so the
-    // transaction needs at least one such write.
+    // Listeners watch the key `freed` to learn which leases were freed. It is
+    // also written if no timer key was: etcd checks permissions only for steps
+    // that are not nested, so the transaction needs at least one such write.
     if (!freed.empty() || timers.empty())
       steps.put(table_.keys.freed(), freed);
     auto got = session_.write(steps);
@@ -339,8 +343,9 @@ private:
       x.result->previous.state = std::move(state.value);
     x.next.revision = got.revision;
     x.is_done = true;
-    // The holder's window began before `at`, so it closes no later than
-    // `lasts_us` after `at`.
+    // Caches the record as written. The holder counts its lease's time from
+    // before `at`, so it stops relying on the lease at most `lasts_us` after
+    // `at`.
     table_.seen.note({x.op->work_id, x.next, at.running_us + x.next.lasts_us},
                      at);
   }

@@ -13,8 +13,8 @@ namespace leasehold::internal::etcd {
 
 /// One moment on two clocks, in microseconds.
 struct moment {
-  /// Calendar time since 1970, for display and for due rules. Other clients may
-  /// have a slightly different time.
+  /// Calendar time since 1970, for display and for deciding when scheduled work
+  /// is due. Other clients may have a slightly different time.
   std::int64_t now_us = 0;
 
   /// The machine's uptime. It never jumps, but means nothing to other machines.
@@ -35,7 +35,7 @@ public:
   /// changed since.
   bool is_unset() const;
 
-  /// Whether the member that was asked last sent its time.
+  /// Whether the etcd server's reply to the last `set` included its time.
   bool has_date() const noexcept {
     return has_date_;
   }

@@ -30,14 +30,15 @@ public:
   std::int64_t start_timer(std::chrono::seconds length);
 
   /// Writes a random name to the key `identity`, if the URL has several hosts
-  /// and the store has no such name yet (ADR 80).
+  /// and the store has no such name yet. The name reveals a host that belongs
+  /// to another cluster (ADR 80).
   void give_identity();
 
   /// Begins a watch on a new connection, which then serves nothing else.
   grpc_channel& watch(const std::string& key);
 
-  /// Whether another session of this source has switched to another member.
-  /// There must be a connection.
+  /// Whether another session with this cluster has switched to a different etcd
+  /// server than this one uses. This session must be connected.
   bool has_moved() const noexcept {
     return member_->turn != cluster_->turn;
   }

@@ -46,8 +46,9 @@ struct key_names {
 };
 
 /// How many records one transaction can change, which is also the number of
-/// tokens per revision. etcd allows 128 operations; the rest are for nested
-/// steps. Stored tokens depend on this value, so it must never change.
+/// fencing tokens that each revision of etcd yields. It stays below etcd's
+/// limit of 128 operations, to leave room for other steps. Stored tokens depend
+/// on this value, so it must never change.
 inline constexpr std::size_t records_per_transaction = 100;
 
 /// The value of a record's main key, `key_names::lease`.
@@ -74,9 +75,9 @@ struct entry {
   friend bool operator==(const entry&, const entry&) = default;
 };
 
-/// The token of a record that was granted in the transaction that made
-/// `revision`, but at least `least`. `position` is the record's index in that
-/// transaction plus the store's token offset.
+/// Computes the fencing token of a grant from the `revision` of etcd that its
+/// transaction made. `position` is the record's index in that transaction plus
+/// the store's token offset. The result is at least `least`.
 std::int64_t token_at(std::int64_t revision, std::uint64_t position,
                       std::int64_t least) noexcept;
 
@@ -89,23 +90,24 @@ inline std::int64_t offset_for(std::int64_t token,
 /// Keeps tokens below 2^53, up to which JSON carries numbers exactly.
 inline constexpr std::int64_t highest_token_offset = 8'000'000'000'000'000;
 
-/// Parses the key `token-offset`, which also holds the store's seal: a word
-/// that stops all grants during an export or import. A missing key means offset
-/// 0.
+/// Parses the value of the key `token-offset`: the number that is added to all
+/// new tokens, and the seal, a word that stops all grants during an export or
+/// import. A missing key means offset 0.
 /// @throws call_failed
 sealable_counter read_token_offset(const key_value& found);
 
-/// Serializes an entry. A grant passes its `position`, because its token
-/// depends on the revision of this write, and readers must compute it.
+/// Serializes an entry. A grant's token depends on the revision of this very
+/// write, which is not known yet. So a grant passes the `position` for
+/// `token_at`, and readers compute the token.
 std::string entry_bytes(const entry& x,
                         std::optional<std::uint64_t> position = {});
 
-/// The first word of an entry that contains its token. The entry of a fresh
-/// grant instead begins with the digits of its position, from which readers
-/// compute the token. This tag sorts after all digits.
+/// The first word of a serialized entry whose token is stored in it. An entry
+/// that a grant wrote begins with the digits of its `position` instead. This
+/// tag sorts after all digits, so a comparison in etcd can tell the two apart.
 inline constexpr const char* final_token_tag = "S";
 
-/// Parses a key `lease`.
+/// Parses the value of a record's main key, as `entry_bytes` wrote it.
 /// @throws call_failed if the value is not an entry of leasehold.
 entry read_entry(const key_value& found);
 

@@ -7,11 +7,11 @@ namespace leasehold::internal::etcd {
 
 namespace {
 
-/// The time left that is reported for a lease that may have lapsed, but not
-/// provably. Waiters ask again after this time.
+/// If a lease has lapsed by the wall clock, but that is not proven yet, it is
+/// reported as held for this much longer. Waiters then ask again.
 constexpr std::int64_t recheck_us = 250'000;
 
-/// How long a lapsed lease that nobody asks for is remembered.
+/// How long `entry_cache` keeps a lapsed lease that is not read again.
 constexpr std::int64_t memory_us = 60'000'000;
 
 } // namespace

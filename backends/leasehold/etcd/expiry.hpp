@@ -15,13 +15,13 @@
 
 namespace leasehold::internal::etcd {
 
-/// An entry as this process has read or written it, with the time by which its
-/// lease has certainly ended.
+/// A record's main key (`entry`) as this process has read or written it, with
+/// the time by which its lease has certainly ended.
 struct observed_entry {
   std::string work_id;
   entry stored = {};
 
-  /// The `moment::running_us` after which the holder no longer relies on the
+  /// This machine's uptime after which the holder no longer relies on the
   /// lease; -1 if that time is known to have passed.
   std::int64_t ended_after_us = -1;
 

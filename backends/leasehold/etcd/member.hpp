@@ -41,9 +41,9 @@ struct cluster : cluster_settings {
   login_token token;
   cluster_clock clock;
 
-  /// Selects the member to use. It counts through the hosts, and then through
-  /// the addresses of each. All sessions share it, so only one of them waits
-  /// for a frozen member.
+  /// A counter that selects the etcd server to use. Raising it moves on to the
+  /// next host and, after the last host, to each host's next address. All
+  /// sessions share it, so only one of them waits for a frozen server.
   std::atomic<std::size_t> turn{0};
 
   /// Whether there is another member to try: the URL has several hosts, or its
@@ -55,7 +55,8 @@ struct cluster : cluster_settings {
   std::atomic<std::int64_t> id{0};
   highest_number seen_revision;
 
-  /// See `store_fingerprint::identity`.
+  /// The digest of the store's random name in the key `identity`; 0 if no such
+  /// name is known.
   std::atomic<std::uint64_t> identity{0};
 };
 
@@ -64,7 +65,7 @@ struct store_fingerprint {
   /// etcd's own ID. It is not enough alone: separate servers that were started
   /// with the defaults have the same one.
   std::int64_t cluster_id = 0;
-  /// The digest of the key `identity`; 0 without one.
+  /// The digest of the random name in the key `identity`; 0 without one.
   std::uint64_t identity = 0;
 
   friend bool operator==(const store_fingerprint&, const store_fingerprint&)

@@ -42,9 +42,9 @@ void take_parameters(url_reader& in, table& to) {
 }
 
 /// Serves as both `schema check` and `schema apply`, since etcd needs no
-/// schema. Connecting checks the login and its permission. The tokens of the
-/// first records are noted, so that the next grant detects a counter that is
-/// behind.
+/// schema. Connecting checks the login and its permission. It also remembers
+/// the highest token among the first records, so that this process's next grant
+/// raises the token counter if that is lower.
 failure check_cluster(const std::shared_ptr<table>& on) {
   constexpr std::size_t sample_records = 64;
   auto found = make_store(on)->list({.limit = sample_records});

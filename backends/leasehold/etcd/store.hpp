@@ -6,14 +6,16 @@
 
 namespace leasehold::internal::etcd {
 
-/// Reads a URL that has been through `tidy_url`. Throws `invalid_url`.
+/// Parses an etcd:// URL that `tidy_url` has normalized. Throws `invalid_url`.
 std::shared_ptr<table> table_of(const std::string& url,
                                 const backend::store_options& options);
 
-/// See `store_source::inspect`.
+/// Runs the costly checks of `schema check`: whether all hosts are in one
+/// cluster, and whether etcd is in danger of filling up.
 failure inspect(const std::shared_ptr<table>& on);
 
-/// See `source_parts::read_space`.
+/// Reads how much of its quota etcd uses. It stops waiting once the descriptor
+/// `stop` is readable.
 store_space read_space(const std::shared_ptr<table>& on, int stop);
 
 std::unique_ptr<table_transfer> make_transfer(const std::shared_ptr<table>& on);

@@ -9,8 +9,8 @@ std::vector<key_value> table_session::get(std::span<const std::string> keys,
                                           std::int64_t revision) {
   std::vector<key_value> result;
   while (!keys.empty()) {
-    // A request reads one key more than a full batch has records, so that the
-    // key `token-offset` fits into the same request.
+    // A request may read `records_per_transaction` keys plus one, so that a
+    // full batch of records and the key `token-offset` need only one request.
     auto count = std::min(keys.size(), records_per_transaction + 1);
     transaction steps;
     for (auto& key : keys.first(count))

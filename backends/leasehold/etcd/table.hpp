@@ -37,8 +37,8 @@ public:
   std::vector<key_value> get(std::span<const std::string> keys,
                              std::int64_t revision = 0);
 
-  /// Parses a key `lease` that was just read, and notes it in the cache of the
-  /// source. `found` is empty if the key is missing.
+  /// Parses the value of a record's main key that was just read, and stores it
+  /// in the cache `shared.seen`. `found` is empty if the key is missing.
   observed_entry see(std::string work_id, const key_value& found);
 
   /// For the leases that may have lapsed, asks etcd whether their timers
@@ -46,8 +46,8 @@ public:
   /// lapsed.
   void check_timers(const std::vector<observed_entry*>& all);
 
-  /// Reads the keys `lease` in a range, and passes them through `see` and
-  /// `check_timers`.
+  /// Reads the main keys of the records in a range, and passes them through
+  /// `see` and `check_timers`.
   page read_page(const key_range& range);
 
   /// Returns a timer (a lease of etcd) that ends no earlier than `lasts_us`

@@ -118,8 +118,8 @@ private:
     auto found = session_.get(std::vector{keys_.token_offset()}).front();
     require_seal(read_token_offset(found).seal == known_seal_);
     steps.if_revision_is(keys_.token_offset(), found.revision);
-    // The empty write to `freed` makes etcd check that we may write. It checks
-    // permissions only for steps that are not nested.
+    // The empty write to the key `freed` makes etcd check that we may write. It
+    // checks permissions only for steps that are not nested.
     require_seal(!session_.write(steps.put(keys_.freed(), "")).steps.empty());
   }
 

@@ -339,11 +339,10 @@ mysql_reply mysql_connection::exchange(std::string_view sql,
   return result;
 }
 
-// Galera rolls back a transaction that conflicts with another node's, and
-// reports that to the next packet, not to the next statement. The rest of a
-// packet would then run and commit alone. So each statement is its own packet
-// there, and the server waits for the client in between. No value contains a
-// semicolon, because text is sent in hex.
+// Sends each statement in a packet of its own, for a Galera cluster. Galera
+// rolls back a transaction that conflicts with another node's, but reports that
+// only to the next packet. The rest of a longer packet would run and commit
+// alone. Splitting at semicolons is safe, because text values are sent in hex.
 mysql_reply mysql_connection::exchange_each(std::string_view sql,
                                             limit_clock::time_point end) {
   mysql_reply result;

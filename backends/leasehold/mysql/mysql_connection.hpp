@@ -64,9 +64,9 @@ private:
   unsigned long* lengths_ = nullptr;
 };
 
-/// The server's response to a packet. If it was refused, the statement at
-/// `position` had no effect, later ones did not run, and the message may
-/// contain bound values.
+/// The server's response to a packet, which is several statements sent at once.
+/// If it was refused, the statement at `position` had no effect, later ones did
+/// not run, and the message may quote values from the statement.
 struct mysql_reply : server_reply {
   /// Which statement of the packet was refused, from 0.
   std::size_t position = 0;
@@ -192,7 +192,8 @@ private:
   /// `limits`.
   mysql_reply inspect_server(limit_clock::time_point end, std::string& limits);
 
-  /// Records a refusal, which calls return until the next connection attempt.
+  /// Records why the server refuses us or is unfit for use. Calls return that
+  /// error until the next connection attempt.
   mysql_reply refuse(unsigned number, std::string why);
 
   mysql_reply run_once(std::string_view sql, limit_clock::time_point end,

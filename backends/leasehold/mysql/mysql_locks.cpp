@@ -58,6 +58,7 @@ protected:
   }
 
 private:
+  /// Sends a packet of statements, and returns the locks that it has read.
   /// `change` is the position of the statement that writes, or 0 for none.
   lock_answer ask(const std::string& packet, std::size_t change,
                   limit_clock::time_point end) {

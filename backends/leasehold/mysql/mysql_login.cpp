@@ -115,8 +115,8 @@ void set_tls(MYSQL* conn, const mysql_connection_options& options) {
   ::mysql_options(conn, MYSQL_OPT_PROTOCOL, &protocol);
 }
 
-/// A socket that we have connected for this thread's current login; see
-/// `on_login_wait`.
+/// A socket that we have connected to an address of our choice, for this
+/// thread's current login. `on_login_wait` makes libmariadb use it.
 thread_local descriptor chosen_socket;
 
 /// libmariadb can neither adopt a socket, nor verify another host name than the

@@ -198,8 +198,8 @@ failure upgrade(mysql_connection& connection, const mysql_options& options,
 } // namespace
 
 // A server that is too old runs most of our statements, but not the one that
-// acquires leases. Its version number alone does not prove that it is too old,
-// because compatible servers have their own numbering.
+// acquires leases. A low version number is no proof, because compatible servers
+// have their own numbering. So such a server is tested for JSON_TABLE.
 mysql_reply check_version(mysql_connection& connection,
                           limit_clock::time_point end) {
   auto result = connection.connect(end);

@@ -248,8 +248,8 @@ private:
     }
   }
 
-  /// Answers acquires. It reads the records first, so that a refusal takes no
-  /// lock.
+  /// Runs a chunk of acquire operations. It reads the records first, so that
+  /// refusing a held lease takes no row lock.
   statement_fault claim(const indexes& chunk, bool,
                         omissions& incomplete) override {
     constexpr int held = 0;
