@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Lists are edited with reloads and deploys, pools overlap, and machines never
-// return. Each second, what `check` would say is compared with what the workers
-// have really done.
+// Tests `leasehold check`. The pools' lists of units are edited by reloads and
+// deploys, two pools get the same unit, and machines are lost for good. Each
+// second, what `check` would say is compared with what the workers have done.
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/roster.hpp"
@@ -107,13 +107,14 @@ private:
   static constexpr int events = 4;
   static constexpr duration rerun = 20s;
 
-  /// How long a unit may go without a run before `check` must notice: `rerun`,
-  /// plus the least lateness, plus the ttl of a grant whose work never ran.
+  /// How long a unit may go without a run before `check` must notice. It covers
+  /// `rerun`, the delay that `check` tolerates before it calls a unit late, and
+  /// the ttl of a lease whose work never ran.
   static constexpr ticks allowance = 36 * second;
 
   struct machine {
-    /// The list that a new process would start with, and the list that the
-    /// running one should have.
+    /// `file` lists the units that a new process would start with. `running`
+    /// lists those that the running process should have.
     list file;
     list running;
     bool is_gone = false;
@@ -266,7 +267,8 @@ private:
     return fleet::to_overview(got, fleet::to_view(got));
   }
 
-  /// Why `check` would not say OK, for one unit or else for all.
+  /// Returns why `check` would not say OK for the unit `id`, or for any unit if
+  /// `id` is empty. The result is empty if it would say OK.
   std::string alarm(const fleet::overview& all, const std::string& id = {}) {
     for (const auto& x : all.units)
       if (is_trouble(x.condition) && (id.empty() || id == x.work_id))
@@ -329,9 +331,9 @@ private:
   }
 
   /// Whether both pools have run the unit, one of them recently, but the store
-  /// does not show both as having it. That happens while one pool is away. It
-  /// also happens when they stop sharing the unit, which is then due only
-  /// `rerun` after the other pool's last run.
+  /// does not show both as having it. `check` need not report such a unit. This
+  /// happens while one pool has no running member, and when one pool drops the
+  /// unit, whose next run then waits for `rerun` after that pool's last.
   bool is_shared_in_silence(const std::string& id, ticks now) {
     auto p = ran_at_.find({"p", id});
     auto q = ran_at_.find({"q", id});
@@ -355,7 +357,7 @@ private:
   std::array<machine, members + 1> machines_;
   stage* world_ = nullptr;
   int last_name_ = 0;
-  /// The ledger: when a worker of each pool last did each unit.
+  /// When a worker last ran, by pool name and work ID.
   std::map<std::pair<std::string, std::string>, ticks> ran_at_;
 };
 

@@ -197,8 +197,9 @@ private:
     if (got.previous.exit == exit_mode::expired)
       stage_->complain("ttl", op.work_id,
                        op.holder_id + " got it after it had lapsed");
-    // An attempt to acquire counts as the moment `start` only if it is granted,
-    // so the recorded call is relabelled here.
+    // Recorded calls are labelled with the phase (`moment`) of their process.
+    // An acquire belongs to the phase `start` only if it is granted, which is
+    // known only now, so its label is corrected here.
     auto place = static_cast<std::size_t>(op.holder_id.front() - 'a');
     auto& now = books_.front().moments[place];
     if (now == moment::work)

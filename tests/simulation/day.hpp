@@ -25,7 +25,8 @@ struct day_plan {
 struct day_call {
   ticks at = 0;
   std::size_t place = 0;
-  /// How far the process had come with the first entry of `day_plan::ways`.
+  /// The phase, such as waiting or working, that the process was in with the
+  /// lease of the first of `day_plan::ways`.
   moment when = moment::waiting;
   /// The operation and its subject, such as "renew pool".
   std::string what;
@@ -49,7 +50,8 @@ struct day_report {
 /// Whether the store is unreachable during this fault.
 bool hits_store(const fault& x);
 
-/// Two days with the same seed and ways are equal up to the first event.
+/// Simulates one day. Two days with the same seed and `what.ways` are identical
+/// up to the first of `what.events`.
 day_report play_day(const run_options& how, const day_plan& what);
 
 /// Plays the day, and judges it by `quiet`, the same day without events. The

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The scenes "table" and "ordinary": which events fall on an ordinary day, and
-// when.
+// Chooses the outages, stops and handovers of a simulated day (see day.hpp).
+// The scene "table" tries each of them at each kind of call to the store. The
+// scene "ordinary" draws them at random.
 #include "simulation/day.hpp"
 #include "simulation/day_limits.hpp"
 
@@ -76,8 +77,9 @@ ticks in_flight(const day_call& x) {
   return x.at + 50 * microsecond;
 }
 
-/// Polls and renewals repeat, so this keeps the first two of each kind of call
-/// in each moment of each process.
+/// Selects the store calls of a day without faults at which to inject events.
+/// Polls and renewals repeat, so it keeps only the first two calls of each kind
+/// per process and phase (`moment`), and one of those that are simultaneous.
 std::vector<day_call> distinct_calls(const day_report& quiet) {
   std::map<std::tuple<std::size_t, moment, std::string>, int> seen;
   std::set<std::tuple<std::size_t, moment, ticks>> times;
@@ -90,8 +92,9 @@ std::vector<day_call> distinct_calls(const day_report& quiet) {
 }
 
 bool has_overlap(const std::vector<fault>& events) {
-  // A stop or a handover also overlaps an outage if it begins up to 2 s before
-  // it, since a stop takes time, or up to 4 s after it, during the recovery.
+  // A stop or a handover also counts as overlapping an outage if it begins up
+  // to 2 s before the outage, since a stop takes time, or up to 4 s after its
+  // end, while the processes recover from it.
   for (auto& x : events)
     for (auto& y : events)
       if (hits_store(x) && !hits_store(y) && y.at > x.at - 2 * second

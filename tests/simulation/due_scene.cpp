@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A hundred nights of jobs that fail, hang and crash, with restarts around the
-// due time, edited schedules, steps of the store's clock, a broken member and
-// members that are cut off. An operator cancels runs, corrects checkpoints and
-// makes up nights, and its commands may be killed. Each job checks the state
-// that it starts with.
+// Simulates a hundred nights of scheduled jobs that fail, hang and crash.
+// Processes restart around the scheduled time (the "due time"), schedules are
+// edited, the store's clock jumps, one member fails every run, and members are
+// cut off. An operator cancels runs, corrects checkpoints and triggers runs for
+// past nights, and these commands may be killed. Each job checks the state that
+// it starts with.
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/records.hpp"
@@ -23,7 +24,8 @@ namespace {
 
 constexpr std::int64_t day_us = duration{24h}.count();
 
-/// Learns what became of each due time from the workers and from the store.
+/// Plays the scene. It watches the workers and the store's operations to learn
+/// how each scheduled run has ended.
 class due_scene : public node_program {
 public:
   explicit due_scene(const run_options& how)
@@ -91,7 +93,7 @@ private:
   static constexpr std::size_t members = 3;
   static constexpr int steps = 3;
 
-  /// A work ID, with a due time or a day.
+  /// A work ID, paired with the scheduled time of a run or the number of a day.
   using key = std::pair<std::string, std::int64_t>;
 
   struct failures {
@@ -195,9 +197,9 @@ private:
     pass(time);
     step_clock(-error);
     pass(20s);
-    // A lease that was granted under the wrong clock outlasts its holder.
-    // `check` then finds its unit late, and suggests the remedy that is applied
-    // here.
+    // A lease that was granted while the clock was ahead may expire far in the
+    // future. `leasehold check` would advise the operator to fence it, so do
+    // that to every lease that has more than its ttl left.
     auto got = outside().list_now(fleet::overview_query());
     for (auto& x : fleet::to_overview(got, fleet::to_view(got)).units)
       if (x.record
@@ -270,8 +272,8 @@ private:
   void make_up(mortal_command& command, const std::string& id) {
     auto due_us = wanted_.fleet.schedule->latest(
       outside().store_time() - luck_.between(0, 3) * day_us);
-    // Skip a night whose success the history has forgotten, since it keeps only
-    // the last few.
+    // Skip a night whose success is no longer in the unit's history, which
+    // keeps only the last few runs.
     if (done_.contains({id, due_us})
         && !fleet::success_for(record_of(id), due_us, outside().store_time()))
       return;
@@ -305,8 +307,8 @@ private:
     outside().begin(
       {by > 0s ? fault_kind::clock_forward : fault_kind::clock_back, 0,
        std::abs(by.count()) * microsecond});
-    // The failure count belongs to the latest due time, which may have changed
-    // with the clock.
+    // Failures are counted for the latest scheduled time only, and the clock
+    // step may have changed which time that is.
     failed_.clear();
   }
 
@@ -383,8 +385,10 @@ private:
                        + record_of(due.first).history.value_or(""));
   }
 
-  /// Checks that this due time may run now. A trigger resets the count of
-  /// attempts, and each run supersedes the checkpoints of other due times.
+  /// Checks that the run `due` was not cancelled, and that a trigger discards
+  /// another night's checkpoint only if it may. Also updates `failed_`: a
+  /// trigger resets the attempts, and any run replaces other nights'
+  /// checkpoints.
   void check_turn(const key& due, std::int64_t number, bool is_triggered) {
     if (is_triggered)
       cancelled_.erase(due);
@@ -418,8 +422,8 @@ private:
       complain_of("backoff", due, "began inside its backoff");
   }
 
-  /// Checks a state, which is the number of steps done followed by their due
-  /// time. Returns that number.
+  /// Checks a checkpoint, which holds the number of steps done and then the
+  /// time for which their run was scheduled. Returns that number.
   int check_state(const key& due, const std::optional<std::string>& state) {
     auto done = state ? state->front() - '0' : 0;
     if (state && state->substr(1) != rfc3339(due.second))
@@ -541,8 +545,8 @@ private:
   /// The units that were triggered tonight, and whether the trigger may discard
   /// a checkpoint.
   std::map<std::string, bool> triggered_;
-  /// The units whose last run was triggered for a given due time, and so did
-  /// not count as an attempt.
+  /// The units whose last run was triggered by the operator for a specific
+  /// scheduled time, and so did not count as an attempt.
   std::set<std::string> after_named_run_;
   /// The tokens that have cleared a state.
   std::set<std::int64_t> clearers_;
@@ -557,8 +561,9 @@ private:
   /// Whether tonight has had no fault that would allow a broken member to use
   /// up all attempts.
   bool is_quiet_ = true;
-  /// The days with a success or a last attempt, and those that a history
-  /// reports as skipped or moved.
+  /// `settled_` has each unit's days that ended in a success, a final failure
+  /// or a cancellation. `reported_` has those that its history reports as
+  /// skipped, or as affected by a change of the schedule.
   std::set<key> settled_;
   std::set<key> reported_;
   std::unique_ptr<stage> stage_;

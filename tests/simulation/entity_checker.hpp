@@ -23,7 +23,7 @@ struct entity_call {
   /// When the request must have its answer; `never` if its sender died before
   /// that.
   instant due = never;
-  /// True if no fault has happened that may fail the request.
+  /// True if the request must not fail, because no fault can affect it.
   bool must_succeed = false;
 
   int answers = 0;

@@ -112,7 +112,8 @@ private:
     auto fails = x.attempt < 3 && at_.outside.now() < play_.trouble_until
                  && at_.luck.chance(0.2);
     auto set_by = play_.story.alarm_setter(state_);
-    // The clock may have been set back since the HOST has read it.
+    // The store's clock may have been set back since the actor that fired this
+    // alarm read it. Allow for that, so that the alarm does not look early.
     auto store_us = at_.outside.store_time();
     store_us = std::clamp(x.due_us, store_us, store_us + play_.clock_back_us);
     play_.story.alarms.push_back(
@@ -276,8 +277,9 @@ void plan_trouble(plan& what, entity_play& play) {
     if (luck.chance(0.5))
       what.faults.push_back(x);
   }
-  // The recovery allows for a late acquire, the lapse of its lease, and an
-  // entity that hangs.
+  // Requests must succeed again from `healed_at` on. The time after the last
+  // fault allows for an acquire that arrives late, for the expiry of its lease,
+  // and for an entity that hangs.
   play.healed_at = play.trouble_until + 3 * ttl + 12 * second;
   for (auto& x : what.faults)
     if (x.kind == fault_kind::clock_back)
@@ -285,8 +287,8 @@ void plan_trouble(plan& what, entity_play& play) {
   play.healed_at += play.clock_back_us * microsecond;
 }
 
-/// Removes the deadline from requests whose sender was dead or paused, and so
-/// could not take the answer.
+/// Adjusts the deadlines of requests whose sender could not take the answer. A
+/// deadline is removed if the sender died, and extended if it was paused.
 void excuse_senders(entity_history& calls, const history& story) {
   for (const auto& x : story.marks) {
     if (x.kind != mark_kind::gone && x.kind != mark_kind::resumed)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Scenes in the life of a fleet, with the invariants of shares, wishes and due
-// times. Those of leases are checked as in every other run.
+// Simulates processes that share the work of a pool. Checks that they share it
+// evenly, obey an operator's pause and handover requests, and run each unit
+// when it is due. The rules of leases are checked as in every other simulation.
 #include "leasehold/fleet/control.hpp"
 
 #include "simulation/stage.hpp"
@@ -52,8 +53,9 @@ public:
 private:
   // -- scenes -----------------------------------------------------------------
 
-  /// A scene with endless work. One member begins with other units, or as an
-  /// older version.
+  /// Checks how units whose work never ends are shared. One member begins
+  /// either with different units, or with the fleet features off like an older
+  /// version.
   void shares() {
     cast(luck_.between(3, 5), luck_.between(4, 24));
     for (auto& x : plan_.nodes)
@@ -80,7 +82,8 @@ private:
     expect_covered();
   }
 
-  /// A scene with short runs, each minute or with a pause between them.
+  /// Checks when short runs start: either each minute by a cron schedule, or
+  /// `rerun` after the last success.
   void times() {
     constexpr duration minute = 1min;
     constexpr duration rerun = 4s;
@@ -209,8 +212,8 @@ private:
         = std::count_if(std::prev(book_.runs.end(), fresh), book_.runs.end(),
                         [](auto& x) { return x.second.succeeded_us != 0; });
       expect(successes <= 1, "once", "nightly", "succeeded twice in a night");
-      // A night without a success is allowed only if each machine has crashed,
-      // or its own run has failed.
+      // No cron job may still be running. If one has exited with 0 tonight, the
+      // night must have a success.
       expect(book_.busy_crons == 0
                && (successes > 0 || book_.content_crons[i] == 0),
              "due", "nightly", "a cron left the job undone");

@@ -10,7 +10,8 @@ namespace leasehold::proof {
 /// reports success, like a command that exits with 0 on a signal.
 worker_factory steady_work(site& at, ledger& book);
 
-/// Does what `run --at-most-every 20h` does, `delay` after each midnight.
+/// Spawns a simulated cron job, which acts like `leasehold run --at-most-every
+/// 20h`. It starts `delay` after each midnight.
 caf::actor spawn_cron(caf::actor_system& sys, site& at, ledger& book,
                       runner_actor runner, ticks delay);
 

@@ -36,8 +36,8 @@ struct ledger {
   /// All runs, by fencing token.
   std::map<std::int64_t, run> runs;
 
-  /// For each night, the number of cron jobs that ended with 0; and the number
-  /// of those that are still running.
+  /// `content_crons` counts, for each night, the cron jobs that exited with 0.
+  /// `busy_crons` counts the cron jobs that are still running.
   std::map<std::int64_t, int> content_crons;
   int busy_crons = 0;
 };

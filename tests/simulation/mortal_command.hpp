@@ -10,9 +10,9 @@
 
 namespace leasehold::proof {
 
-/// The store and the clock of an operator's command, which runs on a machine of
-/// its own. The command is killed after `steps` steps, so that all its further
-/// calls fail.
+/// Gives an operator's command, on a simulated machine of its own, access to
+/// the store and a way to wait. The command counts as killed after `steps`
+/// calls to the store, so all its further calls fail.
 class mortal_command : public backend::store {
 public:
   mortal_command(stage& world, std::size_t place, std::int64_t steps)

@@ -29,7 +29,7 @@ public:
     return id;
   }
 
-  /// Stands for an actor that the other end has offered.
+  /// Returns a local proxy for the actor `id` that the other end has offered.
   caf::strong_actor_ptr proxy(caf::actor_id id) {
     auto& known = proxies_[id];
     if (!known)

@@ -105,8 +105,9 @@ private:
     windows_.insert(job.window);
     self->attach_functor(
       [this, window = job.window] { windows_.erase(window); });
-    // Count only the workers whose window is open. A paused process may still
-    // have a worker, but that does nothing once its window has closed.
+    // Count only the workers whose lease is still valid by their own clock
+    // (`lease_window::held`). A paused process may still have a worker after
+    // that, but the worker does nothing more.
     auto count = std::ranges::count_if(windows_, &lease_window::held);
     if (!at.is_dead) {
       most_ = std::max(most_, count);
@@ -119,7 +120,7 @@ private:
     return {[self, job](int) { finish(self, job, succeeded()); }};
   }
 
-  /// The windows of the workers that are alive.
+  /// For each living worker, the time window in which its lease is valid.
   std::set<lease_window_ptr> windows_;
   std::ptrdiff_t most_ = 0;
   std::vector<std::size_t> served_;

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Pools as services, whose lists change. Their processes are killed just after
-// calls to the store and steps of the work. The workers write into a ledger
-// what they really did, and the store must claim no more than that.
+// Simulates pools that run as services while their list of units changes. Their
+// processes are killed just after calls to the store and steps of the work. The
+// workers write into a ledger what they really did, and the store must claim no
+// more than that.
 #include "leasehold/backend/due.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/worker/child.hpp"

@@ -40,7 +40,8 @@ struct plan {
   dice luck{0};
 };
 
-/// The world of one run.
+/// Runs one simulation: it starts and schedules the processes of a `plan`,
+/// injects its faults, and checks the result.
 class stage {
 public:
   stage(const run_options& how, plan what)
@@ -70,7 +71,8 @@ public:
 
   void run() {
     at(length_ * 4 / 5, [this] { want(); });
-    // The last minute is enough for the calls that are still in flight.
+    // Stop all processes a minute before the end, which leaves time for the
+    // calls that are still in flight.
     at(length_ - 60 * second, [this] { stop_all(); });
     run_until(length_ + 60 * second);
   }
@@ -336,8 +338,9 @@ private:
     }
     for (auto& x : plan_.nodes)
       pause = std::max({pause, x.idle, x.rerun, x.backoff});
-    // The limit allows for a lease that nobody knows of to lapse, then for a
-    // poll, and for two calls that may have been in flight.
+    // The limit allows for the expiry of a lease whose holder never learned of
+    // the grant, then for a poll, and for two calls that may have been in
+    // flight.
     auto limit = back
                  + (2 * plan_.ttl.count() + pause.count() * 2) * microsecond
                  + 15 * second;

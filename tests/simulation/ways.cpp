@@ -80,7 +80,8 @@ protected:
   std::int64_t step_;
 };
 
-/// Takes a step each second. A renewal falls between its two checkpoints.
+/// A worker that takes a step each second. It checkpoints after the first step
+/// and before the last, far enough apart for a renewal to fall between.
 class job_worker : public counting_worker {
 public:
   using counting_worker::counting_worker;
@@ -123,7 +124,8 @@ private:
 /// An entity or a singleton ends after this long without a request.
 constexpr duration server_idle = 17s;
 
-/// Takes a step for each request.
+/// A worker that counts one step for each request, and stores the count before
+/// it replies.
 class serving_worker : public counting_worker {
 public:
   using counting_worker::counting_worker;
@@ -177,8 +179,8 @@ private:
 // -- application actors, one for each way of holding a lease ------------------
 
 /// Plays the application: spawns the actor that holds leases (`holder_`), and
-/// sends it requests. To stop, it ends `holder_`, waits for the open answers,
-/// and then ends the LEASE.
+/// sends it requests. To stop, it ends `holder_` and waits for the open
+/// answers. The last such actor of a process then ends the lease actor.
 class way_user : public caf::event_based_actor {
 public:
   way_user(caf::actor_config& cfg, desk_ptr at, lease_actor lease)

@@ -20,9 +20,10 @@ struct way;
 /// simulated day.
 struct logbook {
   const way* how = nullptr;
-  /// The moment that the process on each machine is in.
+  /// The phase that each process is in, by the index of its machine.
   std::map<std::size_t, moment> moments{};
-  /// The last step that was confirmed, or handed in as a last state.
+  /// The last step that must not be repeated, because the store has confirmed
+  /// it or a worker has passed it to `finish`.
   std::int64_t safe_step = 0;
   bool is_finished = false;
   /// Requests: how many were sent, which were handled, and how many are open.
@@ -38,7 +39,8 @@ struct household {
   std::size_t place = 0;
   std::string holder_id;
   bool stops_by_exit = false;
-  /// How many of those actors have not stopped. The last one ends the LEASE.
+  /// How many of those actors have not stopped. The last one to stop ends the
+  /// process's lease actor.
   std::size_t users = 0;
 };
 
@@ -76,7 +78,8 @@ inline constexpr ticks clock_lead = 40 * second;
 /// waiter or a list of active entities.
 bool is_bookkeeping(std::string_view work_id);
 
-/// Returns the records that are held now by the way of holding a lease `how`.
+/// Returns the records of the leases that belong to `how` and are held now,
+/// except those for which `is_bookkeeping` is true.
 std::vector<backend::row> held_leases(environment& outside, const way& how);
 
 } // namespace leasehold::proof

@@ -13,8 +13,9 @@
 namespace leasehold::proof {
 
 /// A store that promises as little as the docs allow. Tokens grow only within a
-/// unit, as on PostgreSQL after a restore, so units share them. A failover
-/// loses confirmed writes, as on Redis, but never repeats a token.
+/// unit, as on PostgreSQL after a restore, so different units can have the same
+/// token. A failover loses confirmed writes, as on Redis, but never repeats a
+/// token.
 class weak_store : public backend::store {
 public:
   using records = std::map<std::string, backend::record>;

@@ -35,7 +35,8 @@ public:
 protected:
   static constexpr std::int64_t sweep_page_rows = 500;
 
-  /// An `inline_limit` with which no state is returned.
+  /// Passed as `inline_limit`, the largest size of a state to return, this asks
+  /// for no states at all.
   static constexpr std::int64_t no_states = -1;
 
   /// The time left that is reported for a lapsed lease whose row is still
@@ -84,15 +85,16 @@ protected:
   /// Updates `format_`, in case a table of an older version has been upgraded.
   virtual void detect_format() = 0;
 
-  /// The error for an acquire with a due rule on a table of format version 1.
+  /// The error for an acquire that is to be granted only if the work is due, on
+  /// a table of format version 1, which keeps no times of past runs.
   virtual failure outdated() const = 0;
 
   /// Reads the times of past runs, and calls `decide_due` for each operation,
   /// also for one whose record does not exist.
   virtual statement_fault read_past_runs(const indexes& chunk) = 0;
 
-  /// May refuse the acquires of held leases by a cheap read. Returns the
-  /// acquires that are left.
+  /// May use a cheap read to refuse the acquires of leases that are held.
+  /// Returns the acquires that are still unanswered.
   virtual indexes without_held(indexes all) {
     return all;
   }
@@ -111,12 +113,14 @@ protected:
   /// Answers renew, checkpoint, release, forget and fence.
   virtual statement_fault change(op_kind kind, const indexes& chunk) = 0;
 
-  /// Rewrites the matching records unchanged, and counts them in `found`. A
-  /// record matches if it has the token `token_of`, and is released exactly if
-  /// its operation is a release.
+  /// Rewrites the matching records unchanged, so that a repeated request also
+  /// waits for the server's replicas. Counts them in `found`. A record matches
+  /// if it has the token `token_of(i)`, and is released if and only if
+  /// operation `i` is a release.
   virtual statement_fault rewrite(const indexes& chunk, std::size_t& found) = 0;
 
-  /// Stores the notes of `operation::annotate`.
+  /// Stores the text of each `operation::annotate`, which describes a run for
+  /// the history.
   virtual statement_fault annotate(const indexes& chunk) = 0;
 
   /// Reads the records whose token equals `token_of` their operation.
@@ -155,7 +159,8 @@ protected:
 
   void fail(const indexes& chunk, const failure& why);
 
-  /// Presets the answer for operations that turn out to match no record.
+  /// Sets each result to `ec::fenced`, which remains the answer if the
+  /// operation matches no record.
   void assume_fenced(const indexes& chunk, std::int64_t now_us);
 
   /// Fails the rows that caused `fault`, if any, and runs the others again: one
@@ -163,8 +168,8 @@ protected:
   void isolate(op_kind kind, const indexes& chunk,
                const statement_fault& fault);
 
-  /// Whether all operations of the chunk have the same holder and ttl, which
-  /// the fast path for renewals requires.
+  /// Whether all operations of the chunk have the same holder and ttl. Only
+  /// then can renewals take the fast path, a simpler SQL statement.
   bool are_alike(const indexes& chunk) const;
 
   /// Sets the results after the fast path has extended all leases of the chunk
@@ -190,9 +195,9 @@ protected:
   /// acquire.
   bool is_acquired_next(const operation& op) const;
 
-  /// Applies the conditions of acquire `i`, such as its due rule. Refuses it,
-  /// or notes the version of the record that it may claim. `row` is from the
-  /// statement `past_runs`.
+  /// Checks the conditions of acquire `i`, such as that the work is due.
+  /// Refuses the acquire, or saves in `versions_` which version of the record
+  /// it may claim. `row` comes from the SQL statement `past_runs`.
   template <class Row>
   void decide_due(std::size_t i, const Row& row) {
     auto& result = results_[i];
@@ -222,8 +227,9 @@ protected:
     }
   }
 
-  /// Whether an acquire depends on what `decide_due` finds. A table of version
-  /// 1 cannot skip retired work.
+  /// Whether acquire `i` has a condition for `decide_due` to check: that the
+  /// work is due, or that it is not retired (finished for good). The latter is
+  /// not checked here on a table of format version 1.
   bool is_conditional(std::size_t i) const {
     return has_due_rule(ops_[i])
            || (ops_[i].skips_retired() && format_.has_details);

@@ -124,8 +124,9 @@ backend::row read_row(const Row& row, const list_query& query) {
   return result;
 }
 
-/// Reads the result of the statement `changes`. If nothing has changed, the
-/// result still has one row, for the checksums.
+/// Reads the recently changed records from the result of the SQL statement
+/// `changes`. If there are none, the result still has one row, which carries
+/// the checksums `sum` and `digest`.
 template <class Rows>
 void read_changes(Rows&& row, changes& out) {
   while (row.next()) {

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The columns that format versions 2 and 3 add: the details (ADR 37) and the
-// history (ADR 42).
+// The columns that later formats add to the lease table. Version 2 adds the
+// "details", such as the reason for a release (ADR 37), and version 3 adds the
+// history of runs (ADR 42).
 #pragma once
 
 #include "leasehold/backend/due.hpp"
@@ -41,7 +42,8 @@ std::string stored_reason(release_reason reason);
 
 release_reason reason_from_store(std::string_view name);
 
-/// Empties the contact of a lease that is not held.
+/// Clears the holder's contact address in `row` if the lease has been released
+/// or has expired.
 void hide_stale_contact(backend::row& row, std::int64_t now_us);
 
 /// The error for a table of version 1, with the remedy. Applying the schema
@@ -63,8 +65,9 @@ struct table_format {
   bool should_detect(bool is_needed);
   bool should_detect(std::span<const operation> ops);
 
-  /// Lowers the version after a server's error about a missing column. Returns
-  /// whether it changed.
+  /// Clears `has_history`, and `has_details` too if need be, when a server's
+  /// error `message` names one of their columns. Returns whether either
+  /// changed.
   bool note_missing(std::string_view message);
 };
 

@@ -30,7 +30,7 @@ struct table_name {
   /// The name in quotes, as in `"ops"."leases"`. MySQL needs backticks.
   std::string quoted(char mark = '"') const;
 
-  /// The quoted name of the sequence, or of the counter table.
+  /// The quoted name of the sequence or table that issues fencing tokens.
   std::string quoted_sequence(char mark = '"') const;
 
   /// The name of the sequence, or of the counter table, without its schema.
@@ -48,7 +48,7 @@ struct table_options {
   /// history=N: how many runs a record keeps; 0 if the history is off.
   std::uint32_t history_runs = backend::default_history_runs;
 
-  /// The URL for messages.
+  /// The store URL as messages show it, without secrets.
   std::string display;
 
   /// The highest token that this process knows the store to have issued. If the

@@ -54,8 +54,8 @@ public:
   }
 
   /// The result when the `additions` could not be made. `is_denied` says that
-  /// the user may not alter the table. That is only a warning: such a user
-  /// could run `schema apply` with format version 1, and must still be able to.
+  /// the database user may not alter the table. The result is then only a
+  /// warning, so that `schema apply` succeeds for such a user.
   failure not_upgraded(const failure& why, bool is_denied) const;
 
   /// Adds a problem. `heals` says that the store works anyway, and repairs the
@@ -84,8 +84,8 @@ public:
   /// One line per problem, and the advice to apply the schema if that may help.
   failure result() const;
 
-  /// As `result`, but without the advice to apply the schema, which was just
-  /// done.
+  /// As `result`, for a check just after the schema was applied. It advises
+  /// altering the table or choosing another, instead of applying the schema.
   failure result_after_apply() const;
 
 private:

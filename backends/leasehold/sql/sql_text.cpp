@@ -74,9 +74,10 @@ sql_text::sql_text(dialect kind, const table_name& table) {
   set("schema_prefix",
       table.schema.empty() ? "" : quote_char + table.schema + quote_char + '.');
   set("counter", table.quoted_sequence(quote_char));
-  // The base name of the constraints or triggers that seal a table against
-  // grants during an export or import. It includes a hash of the table's name,
-  // because on MySQL and SQLite all tables share one namespace for such names.
+  // The base name of the constraints or triggers that make a table refuse new
+  // leases ("seal" it) during an export or import. It includes a hash of the
+  // table's name, because on MySQL and SQLite all tables share one namespace
+  // for such names.
   set("seal_name",
       "leasehold_sealed_"
         + hex_digits(digest_of(kind == dialect::sqlite ? to_lower(table.base)

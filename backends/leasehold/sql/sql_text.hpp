@@ -17,7 +17,8 @@ namespace leasehold::internal {
 /// A `call` is the name of a statement, followed by flags: "acquire many".
 class sql_text {
 public:
-  /// Sets the names of the table, and the constants of all stores.
+  /// Defines the template variables for the names of `table`, and for the
+  /// constants that all stores share.
   sql_text(dialect kind, const table_name& table);
 
   /// Defines a template variable. An empty value is false for `{{if name}}`.

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// SOCI's SQLite backend, and SQLite's own functions in SOCI's namespace for
-// them.
+// Includes SOCI's SQLite backend, and declares SQLite's C functions in the
+// namespace `sqlite_api`, where SOCI expects them.
 #pragma once
 
 #include <soci/sqlite3/soci-sqlite3.h>

@@ -10,8 +10,9 @@
 
 namespace leasehold::internal {
 
-/// The time of a table: the machine's uptime, which nobody can set, plus the
-/// boot time that is stored in the file. See README.md.
+/// The clock by which the leases in a SQLite table expire. It adds the
+/// machine's uptime, which nobody can set, to the boot time that is stored in
+/// the file. See README.md in this directory.
 class sqlite_clock {
 public:
   /// `options` must outlive the clock.
@@ -27,11 +28,12 @@ public:
 
   /// Calls `rebase` in a new transaction if the stored boot time is missing or
   /// out of date, as after a reboot or a change of the wall clock. If that
-  /// fails, time simply continues as before.
+  /// fails, the stored boot time stays as it is, and a later call tries again.
   void synchronize(sqlite_connection& connection,
                    limit_clock::time_point end) noexcept;
 
-  /// Inside a write transaction: aligns the table with the wall clock again.
+  /// If the stored boot time disagrees with the wall clock, corrects it and
+  /// adjusts the times in the table. Call this inside a write transaction.
   void rebase(soci::session& session) const;
 
   /// Call this before the connection closes.

@@ -15,7 +15,8 @@
 
 namespace leasehold::internal {
 
-/// Classifies an exception. The only place that interprets result codes.
+/// Converts an exception into a `failure` with an error code and advice.
+/// `in_commit` says that a commit threw it, so the write may have succeeded.
 failure explain_fault(const std::exception& e, const sqlite_options& options,
                       bool in_commit = false);
 
@@ -23,7 +24,8 @@ failure explain_fault(const std::exception& e, const sqlite_options& options,
 /// smaller write might have succeeded.
 bool is_out_of_space(const std::exception& e);
 
-/// Notes which columns of later format versions the lease table has.
+/// Records in `to` whether the lease table has the columns of format versions 2
+/// and 3.
 void read_format(soci::session& sql, const sqlite_options& options,
                  table_format& to);
 

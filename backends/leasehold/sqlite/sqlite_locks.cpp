@@ -57,7 +57,8 @@ protected:
                   std::span<const lock_call> calls,
                   limit_clock::time_point end) override {
     lock_answer result;
-    // A refused claim only reads, so that waiters do not block the holder.
+    // A claim first only reads, and stops there if others hold all its locks.
+    // Waiters thus do not take SQLite's write lock, which the holder needs.
     if (verb == lock_verb::claim) {
       result.why = file_.run(false, end, [&](soci::session& sql) {
         take_records(sql, calls, result);

@@ -80,8 +80,9 @@ bool has_routines(soci::session& sql, const table_name& table) {
   return count == 2;
 }
 
-/// Creates the views and triggers. A failure is only a warning, because a table
-/// of the user may have one of their names.
+/// Creates the views and triggers through which users checkpoint in their own
+/// transactions. A failure is only a warning, because a table of the user may
+/// have one of their names.
 failure create_routines(soci::session& sql, const sqlite_options& options) {
   try {
     auto text = schema_sql(dialect::sqlite, options.table);

@@ -196,8 +196,9 @@ private:
     return result_of({ec::unavailable, ec::none, "SQLite: database is locked"});
   }
 
-  /// Tries to answer without taking the write lock: reads, and claims that
-  /// are refused or were granted before. Returns false if it cannot.
+  /// Tries to answer the chunk without taking the write lock. That works for
+  /// reads, and for acquires that are refused or that repeat a granted request.
+  /// Returns false if any operation needs a write.
   bool only_reads(std::span<const operation> ops,
                   std::span<const std::size_t> chunk,
                   std::vector<outcome>& results) {
@@ -273,8 +274,8 @@ private:
     return refuse_unless_due(op.due, past, now);
   }
 
-  /// The answer to an acquire that needs no write; nothing if the lease is
-  /// free and due.
+  /// Answers an acquire that needs no write, because it is refused or repeats a
+  /// granted request. Returns nothing if a new lease is to be granted.
   std::optional<outcome> refusal(const operation& op, const sqlite_row* row,
                                  std::int64_t now) {
     if (op.skips_retired() && row != nullptr && row->exit == "retired")
@@ -336,9 +337,9 @@ private:
                           + apply_command(options_.display)};
   }
 
-  /// The outcome when no token can be drawn, because an export or import has
-  /// sealed the store or the counter is at its maximum. It is not thrown, so
-  /// that the operations that need no token continue.
+  /// The outcome when no token can be issued, because an export or import has
+  /// blocked new leases ("sealed" the store) or the counter is at its maximum.
+  /// It is not thrown, so that the operations that need no token continue.
   outcome exhausted() {
     if (sql_->prepare("has_seal").run() && sql_->row.count != 0)
       return result_of({ec::store_failed, ec::none, sealed_text});

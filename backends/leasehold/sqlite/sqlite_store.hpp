@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The interface between the files of this directory. README.md has the rules.
+// Declares what the source files of the SQLite store share. README.md in this
+// directory describes the store.
 #pragma once
 
 #include "leasehold/clock.hpp"

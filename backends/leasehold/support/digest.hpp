@@ -6,8 +6,9 @@
 
 namespace leasehold::internal {
 
-/// FNV-1a with a final mix, so that digests can be summed. Stored in records,
-/// so it must never change.
+/// Hashes `text` with FNV-1a, and then mixes the bits, so that a sum of digests
+/// is a good hash too. Digests are stored in records, so this function must
+/// never change.
 constexpr std::uint64_t digest_of(std::string_view text) noexcept {
   std::uint64_t x = 0xcbf29ce484222325;
   for (auto c : text)

@@ -6,7 +6,7 @@
 namespace leasehold::internal {
 
 /// Whether an error message says that the store has no room left. Such an
-/// outage does not end by itself, so the work should hear of it at once.
+/// outage does not end by itself, so it should be reported at once.
 inline bool says_store_is_full(std::string_view detail) noexcept {
   for (auto* text : {" is full", "No space left", "OOM "})
     if (detail.find(text) != detail.npos)

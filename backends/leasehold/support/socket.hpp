@@ -60,7 +60,7 @@ struct socket_address {
 
 struct resolved_host {
   std::vector<socket_address> addresses;
-  /// For gai_strerror, if there are no addresses.
+  /// The error code of getaddrinfo, if it has failed. Pass it to gai_strerror.
   int error = 0;
 };
 
@@ -94,7 +94,8 @@ descriptor connect_to(socket_address to, socket_deadline end,
 descriptor listen_at(socket_address& where,
                      bool is_dual_stack = false) noexcept;
 
-/// False with errno set on failure. Raises no SIGPIPE.
+/// Sends all of `bytes` by the deadline `end`, or returns false with errno set.
+/// Raises no SIGPIPE.
 bool send_all(int fd, std::string_view bytes, socket_deadline end) noexcept;
 
 /// As `send_all`, and leaves in `bytes` what it has not sent.

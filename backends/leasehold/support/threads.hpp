@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Threads that never receive a signal, so that the program decides which one
-// does.
+// Starts threads that block all signals, so that the program decides which of
+// its own threads receives them.
 #pragma once
 
 #include <atomic>

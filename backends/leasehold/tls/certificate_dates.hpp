@@ -15,7 +15,8 @@ namespace leasehold::internal {
 /// The values are ordered from good to bad.
 enum class validity : std::uint8_t { valid, expiring, early, expired };
 
-/// The period of validity of the certificate that limits the use of one file.
+/// The period in which a TLS file can be used, taken from one certificate.
+/// `certificate_dates::terms` says from which.
 struct certificate_term {
   bool is_ca = false;
   std::time_t from = 0;

@@ -15,7 +15,8 @@ namespace leasehold::internal {
 /// socket must be discarded.
 class server_socket {
 public:
-  /// Connects, and completes the handshake of `tls`, unless `stop` is readable.
+  /// Connects, and completes the TLS handshake if `tls` is given. Throws if
+  /// `end` passes, or if the descriptor `stop` becomes readable.
   server_socket(const socket_address& to, std::optional<tls_session> tls,
                 socket_deadline end, int stop = -1);
 

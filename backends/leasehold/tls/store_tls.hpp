@@ -12,7 +12,7 @@ namespace leasehold::internal {
 
 class url_reader;
 
-/// The TLS settings that all sessions of a source share. Thread-safe.
+/// The TLS settings that all connections to one store share. Thread-safe.
 class store_tls {
 public:
   store_tls(tls_files files, std::string server_name);

@@ -23,7 +23,8 @@ struct certificate_error : std::runtime_error {
 };
 
 enum class tls_role : std::uint8_t {
-  /// Between our own processes: mutual TLS 1.3, with all three files.
+  /// `server` and `client` are for connections between leasehold processes:
+  /// mutual TLS 1.3, which needs a CA file, a certificate and a key.
   server,
   client,
   /// To the server of a store: TLS 1.2 or later. Without a CA file the system's

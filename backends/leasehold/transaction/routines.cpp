@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Builds the SQL routines that users call to checkpoint in their transactions.
-// The routines leave the column checkpoint_seq alone, so that the holder's next
-// ordinary checkpoint is stored, and a duplicate of its last one is not. They
-// write the time of the checkpoint into the run's note, since no other column
-// shows it: `leasehold run` compares it with the time of a --state-out file.
+// The column checkpoint_seq numbers the holder's ordinary checkpoints. The
+// routines leave it alone, so that the next of those is stored, and a duplicate
+// of the last is not. They write the time of the checkpoint into the column
+// run_note, since no other column shows it: `leasehold run` compares it with
+// the time of a --state-out file.
 #include "leasehold/transaction/routines.hpp"
 
 #include "leasehold/support/text.hpp"

@@ -33,9 +33,9 @@ table_name named_after(const table_name& table, std::string_view suffix);
 /// The statements that create and check the schema, with its routines.
 sql_text schema_sql(dialect kind, const table_name& table);
 
-/// Creates TABLE_checkpoint and TABLE_verify: functions on PostgreSQL,
-/// procedures on MySQL, views with triggers on SQLite. Only MariaDB needs to be
-/// told to `replace` them.
+/// Returns the statements that create TABLE_checkpoint and TABLE_verify:
+/// functions on PostgreSQL, procedures on MySQL, views with triggers on SQLite.
+/// Only MariaDB needs `replace` to overwrite existing ones.
 std::vector<std::string> routine_statements(const sql_text& sql,
                                             bool replace = false);
 
@@ -54,9 +54,10 @@ backend::failure routines_missing(const table_name& table,
 std::string routine_call(dialect kind, const table_name& table,
                          std::string_view routine, std::string_view arguments);
 
-/// The statements that make a user's table refuse writes with a superseded
-/// token: `create_guard`, and `check_token` with its `arguments`. The column
-/// names must have been checked.
+/// Returns the SQL templates of a guard, which makes a user's table refuse
+/// writes with a superseded token. Render `create_guard` to install it, and
+/// `check_token`, with the variable `arguments`, to check one token. The column
+/// names must have been validated.
 ///
 /// A guard has two parts. A table keeps the highest token of each work ID, and
 /// refuses a lower one. Triggers copy the token of each written row into that

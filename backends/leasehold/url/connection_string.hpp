@@ -18,7 +18,8 @@ std::optional<url> parse_connection_string(std::string_view text,
 /// URL's own login.
 std::string connection_string(url x, const backend::credentials& who);
 
-/// The URL for messages. It shows only values that are known to be no secrets.
+/// Returns the URL as messages show it. Every value that may be a secret is
+/// replaced by ***.
 std::string shown_connection_string(url x);
 
 } // namespace leasehold::internal

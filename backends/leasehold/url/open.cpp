@@ -217,7 +217,8 @@ failure store_source::prepare_schema(schema_policy policy) const {
     }
     case schema_policy::apply: {
       auto applied = apply_schema();
-      // A table that is too busy to be upgraded can still be used.
+      // If only the upgrade of an older table has failed, for example because
+      // the table is busy, it can still be used in its old format.
       if (applied.also == ec::schema_outdated)
         applied.code = ec::none;
       return applied;

@@ -47,10 +47,12 @@ public:
   bool take_switch(const std::string& key, const std::string& fallback,
                    const std::string& other);
 
-  /// Takes `layout`, and for plain locks the names of the columns.
+  /// Takes the parameter `layout`. For layout=locks, a table of locks without
+  /// fencing tokens, also takes the column names. Otherwise returns nothing.
   std::optional<lock_layout> take_lock_columns();
 
-  /// Takes `layout`, and for plain locks the prefix of the keys.
+  /// As `take_lock_columns`, but takes the prefix of the keys instead of column
+  /// names.
   std::optional<lock_layout> take_lock_prefix();
 
   /// Takes `table`, `tokens` and `history`. Call it after `take_lock_columns`

@@ -44,7 +44,7 @@ void check_schedule(const scope& options, const schedule_options& x) {
                     " has a schedule; remove it");
 }
 
-/// Returns the shortest gap among the first few due times of the schedule,
+/// Returns the shortest gap between the first few runs of the schedule,
 /// ignoring clock changes such as daylight saving time. Returns nothing without
 /// a valid schedule.
 std::optional<duration> interval_of(const schedule_options& x) {

@@ -17,7 +17,7 @@ namespace leasehold::config::internal {
 
 namespace {
 
-/// "IPv4:PORT" or "[IPv6]:PORT".
+/// Whether `text` has the form "IPv4:PORT" or "[IPv6]:PORT".
 bool is_endpoint(const std::string& text) {
   auto address = leasehold::internal::split_address(text);
   in6_addr parsed{};
@@ -27,7 +27,8 @@ bool is_endpoint(const std::string& text) {
               == 1;
 }
 
-/// "127.0.0.1:9470" for "http://localhost:9470/".
+/// Reduces a URL to address and port: "http://localhost:9470/" gives
+/// "127.0.0.1:9470".
 std::string plain_address(std::string listen) {
   constexpr std::string_view name = "localhost:";
   for (std::string_view scheme : {"http://", "leasehold://"})

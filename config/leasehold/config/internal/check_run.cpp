@@ -191,7 +191,8 @@ void check_run(const scope& options, pool& x) {
     check_command(options, "run.command", run.argv, run.directory);
   else if (options.is_missing("run.command"))
     options.error("run.command", options.title, " has no run.command");
-  // An empty list cancels the stop command under `defaults`.
+  // An empty `stop.command` is valid: a pool uses it to switch off the command
+  // that it would inherit from the `defaults` section.
   if (!x.stop.command.empty())
     check_command(options, "stop.command", x.stop.command, run.directory);
 }

@@ -11,7 +11,7 @@ namespace leasehold::config::internal {
 
 namespace {
 
-/// The declared lower bound of store.timeout.
+/// The smallest value that the option store.timeout accepts.
 constexpr duration min_store_timeout = std::chrono::milliseconds{100};
 
 /// The default for `renew`: half the ttl, or less if a renewal that runs into

@@ -10,10 +10,10 @@
 
 namespace leasehold::config::internal {
 
-/// "store.url" for "store" and "url".
+/// Joins a group and a key: "store" and "url" give "store.url".
 std::string path_of(std::string_view group, std::string_view key);
 
-/// "ttl" for "defaults.ttl".
+/// Returns the last key of a path: "defaults.ttl" gives "ttl".
 std::string_view last_key(std::string_view path);
 
 /// Normalizes a key for comparison by ignoring case and separators: "max_held",

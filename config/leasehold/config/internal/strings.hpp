@@ -35,7 +35,7 @@ inline std::size_t skip(std::string_view text, std::string_view characters,
   return std::min(text.find_first_not_of(characters, at), text.size());
 }
 
-/// "1 error", "2 errors".
+/// Returns a number with its noun, such as "1 error" or "2 errors".
 inline std::string counted(std::size_t n, std::string_view noun) {
   return concat(std::to_string(n), " ", noun, n == 1 ? "" : "s");
 }
