@@ -11,8 +11,8 @@
 
 namespace leasehold {
 
-/// Spawns a POOL, runs it until all units are retired or dead, and ends it.
-/// Errors: those of spawn_pool and run_pool.
+/// Spawns a POOL, runs it until each unit is retired (done for good) or dead
+/// (failed for good), and ends it. Errors: those of spawn_pool and run_pool.
 caf::expected<pool_result> run_to_end(caf::actor_system& sys,
                                       pool_options options);
 
@@ -23,9 +23,9 @@ caf::expected<pool_result> run_to_end(caf::actor_system& sys,
                                       pool_options options,
                                       const std::stop_token& stop);
 
-/// The rest of a `main`: run_to_end with default options, then ends the LEASE.
-/// Writes each problem to standard error, also that of a `lease` that could not
-/// be opened.
+/// Does the work of a `main` function: calls run_to_end with default options,
+/// and then ends the LEASE. It writes each problem to standard error, including
+/// the error in `lease` if that could not be opened.
 ///
 /// TERM, INT and QUIT stop the pool, unless the program handles or ignores
 /// them. A second signal, at least a second later, skips the grace period, and

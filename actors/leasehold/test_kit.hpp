@@ -45,7 +45,8 @@ struct test_run {
 
 /// An actor system `sys` and a store in memory, in which nothing happens unless
 /// the test calls `run`, `advance`, `run_until` or a member below. The store's
-/// clock, the windows and CAF's timers follow one virtual time.
+/// clock, the holders' lease deadlines and CAF's timers follow one virtual
+/// time.
 ///
 /// All actors run on the test's thread, so spawn none that needs its own:
 /// detached, blocking, or by run_function. They end with the kit, so declare
@@ -158,8 +159,8 @@ public:
 
   // -- faults -----------------------------------------------------------------
 
-  /// Fences a lease, and lets its holder hear of that before its worker handles
-  /// another message. Then the lease is free, and reads as expired.
+  /// Revokes a lease, and lets its holder hear of that before its worker
+  /// handles another message. Then the lease is free, and reads as expired.
   /// @throws std::invalid_argument if nobody holds it.
   void lose(const std::string& work_id) {
     auto row = record(work_id);

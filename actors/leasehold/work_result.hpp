@@ -30,14 +30,15 @@ struct work_result {
   /// Why the work ended early, if its SLOT did not ask it to.
   release_reason reason = release_reason::none;
 
-  /// The note about this run for the unit's history. The SLOT adds `detail` to
-  /// it, and the time at which the unit is due again.
+  /// The details of this run for the unit's history. The SLOT adds `detail` to
+  /// them, and the time at which the unit must run again.
   run_note note = {};
 
-  /// The exit to record in place of the one that follows from `code`. It states
-  /// that nothing of the work is still running, so the lease is released even
-  /// if its window has closed, though not as a success. Ignored after a fence,
-  /// with work_threw, and unless it is finished, abandoned or retired.
+  /// The exit to record in place of the one that follows from `code`. Setting
+  /// it states that nothing of the work is still running. The lease is then
+  /// released even if it was not renewed in time, though not as a success. The
+  /// field is ignored if the store has rejected the token, if `code` is
+  /// work_threw, or if it is not finished, abandoned or retired.
   exit_mode exit = exit_mode::none;
 
   /// This result with `value` as its state: `retired().with_state(at, codec)`.
@@ -57,8 +58,9 @@ struct work_result {
 
 /// What a pool tells its work about a run.
 struct run_info {
-  /// The due time of this run, in microseconds since the Unix epoch. It is 0
-  /// unless somebody has named a time, or a due time is pending or was missed.
+  /// The time for which this run is scheduled, in microseconds since the Unix
+  /// epoch. It is 0 unless somebody has named a time, or a scheduled run is
+  /// pending or was missed.
   std::int64_t due_us = 0;
   /// 1, plus the runs that have failed for this due time.
   std::uint32_t attempt = 1;
@@ -90,9 +92,9 @@ work_result failed(std::string detail,
 work_result failed_for_good(std::string detail,
                             std::optional<std::string> state = std::nullopt);
 
-/// Turns `result` into that of work which only used the lease as a lock. The
-/// record keeps the exit that was `found`, and the run never counts as a
-/// success of the unit.
+/// Changes `result` to say that the work only used the lease as a lock. The
+/// record keeps `found`, the exit of the previous run, where a release can
+/// declare that exit. The run never counts as a success of the unit.
 work_result used_as_lock(work_result result, exit_mode found);
 
 } // namespace work_results

@@ -13,15 +13,16 @@
 
 namespace leasehold::fleet {
 
-/// Records in a unit's history that it was taken off the pool's list, and takes
-/// that back for units that the pool lists again (ADR 90). It waits while
-/// another member may still list the unit. If that member then vanishes, the
-/// unit counts as lost and not as removed, unless the member had an older
-/// version of this pool's list.
+/// Records in a unit's history that the unit was removed from the pool's list
+/// of units, and revokes that if the pool lists the unit again (ADR 90). It
+/// waits while another member (a process that runs the pool) may still list the
+/// unit. If that member then vanishes, no removal is recorded, unless the
+/// member had an older version of this pool's list.
 class removals {
 public:
   struct settings {
-    /// This member's own record, which the agent keeps up to date.
+    /// The record in which this process describes itself to the other members.
+    /// The pool's agent keeps it up to date.
     const member& self;
     duration ttl;
     duration poll;
@@ -30,8 +31,8 @@ public:
 
   removals(port& io, const dispatcher& permits, planner& marks, settings how);
 
-  /// The ID of this pool's list, for `member::list`. It is 0 until the pool has
-  /// units, and does not follow later changes of them.
+  /// Returns the ID of this pool's list of units, for `member::list`. The ID is
+  /// 0 until the pool has units, and then stays the same even if they change.
   std::uint32_t list();
 
   /// The number of removals recorded, for `member::removals`.
@@ -43,8 +44,9 @@ public:
   /// recorded.
   bool is_list_in_doubt = false;
 
-  /// Has a listed unit's record read, to take back a recorded removal. Call it
-  /// when the unit is added, or when somebody may have declared it removed.
+  /// Schedules a read of a listed unit's record, so that a removal recorded
+  /// there is revoked. Call it when the unit is added, or when somebody may
+  /// have declared it removed.
   void recheck(const std::string& work_id);
 
   void on_removed(const std::string& work_id);
@@ -67,8 +69,9 @@ private:
   /// later value takes precedence over an earlier one.
   enum class claim : std::uint8_t {
     none,
-    /// They may list it: their roster is too short to name all units, and their
-    /// list is an older version of this one, or the one that had the unit.
+    /// They may list it. The work IDs that they publish are incomplete, and
+    /// their list is an older version of this one, or the one that had the
+    /// unit.
     possible,
     /// They list it in an older version of this list, so they are likely to
     /// drop it too.
@@ -80,8 +83,8 @@ private:
   struct dropped {
     moment since{0};
     moment read_at = long_ago;
-    /// The ID of the list that had the unit, if the list_audit has found the
-    /// unit; else 0.
+    /// The ID of the list that had the unit, if list_audit (the search for
+    /// units removed during a restart) has found the unit; else 0.
     std::uint32_t list = 0;
     /// Whether other members list the unit; absent until the next poll.
     std::optional<claim> claimed = {};
@@ -96,9 +99,9 @@ private:
 
   bool is_former_list(const other_list& other, const dropped& x) const;
 
-  /// Takes the units that these vanished members may still have listed out of
-  /// `dropped_`, since such units are lost and not removed. It makes an
-  /// exception for members whose list this member's list has replaced.
+  /// Takes the units that the vanished members `gone` may still have listed out
+  /// of `dropped_`, so that no removal is recorded for them. Members whose list
+  /// this member's list has replaced are ignored.
   void note_losses(const std::vector<other_list>& gone);
 
   void queue_unclaimed(bool have_lists_changed);
@@ -127,14 +130,15 @@ private:
   settings how_;
   other_lists others_;
   std::map<std::string, dropped> dropped_;
-  /// The units whose records are to be read: after the next poll, and now.
+  /// The units whose records must be read: those in `later_` after the next
+  /// poll, and those in `queue_` now.
   std::set<std::string> later_;
   std::set<std::string> queue_;
   /// The last values of this member's `member::digest`, by which older versions
   /// of its list are recognised.
   std::deque<std::uint64_t> digests_;
   std::optional<list_audit> audit_;
-  /// The lists whose members have vanished while the audit was running.
+  /// The unit lists of members that have vanished while `audit_` was running.
   std::vector<other_list> gone_;
   std::set<std::uint32_t> predecessors_;
   moment audit_at_ = not_planned;

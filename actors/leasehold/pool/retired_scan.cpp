@@ -25,7 +25,8 @@ void retired_scan::go_on() {
 
 void retired_scan::read_page() {
   io_.list(finder_->query(), [this](const backend::listing& page) {
-    // A failed list has no rows, so all remaining units count as not retired.
+    // A failed read returns no rows, so all remaining units count as not
+    // retired.
     finder_->take(page, [this](const std::string& id, const backend::row* x) {
       if (x != nullptr && x->exit == exit_mode::retired)
         retired_[id] = internal::token_access::make(id, x->holder_id, x->number,

@@ -9,9 +9,9 @@
 
 namespace leasehold::fleet {
 
-/// Reads the records of a pool's new units in pages, so that retired units cost
-/// no SLOT, no permit and no acquire. This is only an optimisation: if the scan
-/// misses a retirement, the unit's acquire finds it.
+/// Reads the records of a pool's new units in pages, so that the pool starts no
+/// SLOT and no acquire for a unit that is retired (done for good). This is only
+/// an optimisation: if the scan misses a retirement, the acquire finds it.
 class retired_scan {
 public:
   struct finding {

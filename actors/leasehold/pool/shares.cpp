@@ -10,8 +10,9 @@ namespace leasehold::fleet {
 
 namespace {
 
-// For this long after its start, a member counts as having no units, so that
-// greedy members which start together leave each other some.
+// For this long after its start, a member counts as holding no units. Members
+// in share_mode::greedy leave units to those that hold none, so members that
+// start together all get some.
 constexpr duration startup_grace = std::chrono::seconds{2};
 
 // One round of handovers moves half of the surplus or this many units,
@@ -30,8 +31,8 @@ greedy_limit(member_list members, const member& self, std::int64_t now_us) {
            || now_us - x->started_us < startup_grace.count();
   };
   // Divide only among the members that list the same units. If this member
-  // holds none, also leave out the members that do hold some: one of them may
-  // have died, and its units then go to the members that have none.
+  // holds none, also leave out the members that do hold some. One of those may
+  // have died, and then only the members without units share its units.
   std::erase_if(members, [&](const member* x) {
     return x != &self
            && (x->digest != self.digest || (self.held == 0 && !has_none(x)));
@@ -74,8 +75,8 @@ std::uint32_t surplus_of(const member& self, const member_list& members,
 } // namespace
 
 std::vector<portion> divide(std::uint32_t units, const member_list& members) {
-  // A member may hold more than its max_held, because units that have yielded
-  // (given their permit back) do not count toward that limit.
+  // A member may hold more than its max_held, because units whose work has
+  // called yield_place do not count toward that limit.
   auto cap = [&](std::size_t i) -> std::uint64_t {
     auto& x = *members[i];
     return x.max_held == 0 ? units : std::max(x.max_held, x.held);
@@ -136,8 +137,9 @@ share_plan plan_share(const view& all, const member& self, share_mode mode,
   plan.members = static_cast<std::uint32_t>(members.size());
   for (auto* x : members)
     plan.epoch = plan.epoch * 1'000'003 + static_cast<std::uint64_t>(x->number);
-  // A drain applies even if this member sees no others, whose records may
-  // merely have lapsed in an outage.
+  // A member that an operator has drained takes no units. That applies even if
+  // it sees no other members, whose records may merely have lapsed in an
+  // outage.
   if (is_drained(all, self)) {
     --plan.members;
     plan.drained = true;

@@ -11,8 +11,8 @@ namespace leasehold::fleet {
 
 namespace {
 
-// Fewer failures than these may be bad luck, and do not count against the
-// member.
+// Fewer failures than these two limits may be bad luck, so this member is not
+// blamed for them.
 constexpr std::uint32_t least_own_failures = 3;
 constexpr std::size_t least_failed_units = 5;
 constexpr duration success_memory = std::chrono::hours{1};
@@ -80,8 +80,8 @@ void track_record::review_peers(const view& all, const member& self,
     } else if (x.digest == self.digest
                || (!x.roster.empty() && !is_whole_roster(x.roster))) {
       // A record that was last written before this member started may belong to
-      // this member's previous process. So its entry is dropped at the next
-      // review.
+      // this member's previous process. Such a peer gets the full `away_for`,
+      // so that the next call removes it from `equal_peers_`.
       equal_peers_[x.holder_id]
         = {x.updated_us >= self.started_us ? duration{0} : longest_restart,
            x.is_succeeding};

@@ -35,7 +35,8 @@ public:
   void on_read(const std::string& work_id, const unit_past& past,
                const std::string& holder_id);
 
-  /// Whether the unit has failed here, and its next result is of interest.
+  /// Whether the unit has failed on this member, and no later success is known.
+  /// `on_read` learns only from such units.
   bool follows(const std::string& work_id) const {
     return streak_.tokens.contains(work_id);
   }
@@ -63,7 +64,8 @@ public:
     return streak_.failed_at;
   }
 
-  /// Whether a healthy member lists the unit too, and takes work.
+  /// Whether another member could run the unit: one that lists it, is not
+  /// drained, and does not blame itself for failures.
   bool has_other_member(const std::string& work_id) const;
 
 private:
@@ -78,7 +80,7 @@ private:
     /// How many of those failed runs were followed by a success on another
     /// member.
     std::uint32_t succeeded_elsewhere = 0;
-    /// The units that could not start.
+    /// The units whose work could not even be started on this member.
     std::set<std::string> unstarted;
     duration longest{0};
     moment failed_at = long_ago;
@@ -99,7 +101,7 @@ private:
   moment succeeded_at_ = long_ago;
   std::uint32_t own_failures_ = 0;
   /// By holder ID, the healthy members that have the same units as this one, or
-  /// more units than their roster can name.
+  /// too many units to publish all their work IDs.
   std::map<std::string, equal_peer, std::less<>> equal_peers_;
   moment reviewed_at_{0};
   /// The units of the healthy members that are not in `equal_peers_`, by

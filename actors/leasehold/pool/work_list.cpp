@@ -87,7 +87,8 @@ caf::result<replaced_work_ids> pool::replace(const replace_work_ids& request) {
 }
 
 caf::error pool::refuse(caf::error why) {
-  // CAF drops the error of a message that has no sender.
+  // Log the error if the message has no sender, because CAF then drops it. The
+  // same error is not logged twice in a row.
   if (auto text = render(why);
       !current_sender() && std::exchange(last_refusal_, text) != text)
     log_line("a pool has refused a change of its units: " + text);
@@ -196,8 +197,8 @@ void pool::on_scan(std::vector<fleet::retired_scan::finding>& found) {
   end_enlisting();
 }
 
-/// Starts the agent. That must wait until the pool knows its units, which
-/// decide which members are its peers.
+/// Starts the agent, which coordinates this pool with other processes. That
+/// must wait until the pool knows its units, which decide who its peers are.
 void pool::start_agent() {
   if (agent_ && agent_->has_finished() && running_ && !stopping_)
     agent_->start();
@@ -221,8 +222,8 @@ void pool::start_slot(std::uint32_t index) {
 void pool::on_slot_down(std::uint32_t index) {
   auto& x = slots_[index];
   x.actor = nullptr;
-  // A new SLOT for this unit must not inherit the old SLOT's pause, or its
-  // place in the queue for permits.
+  // A new SLOT for this unit must not inherit the old SLOT's pause, or its turn
+  // in the queue of units that wait to acquire their leases.
   alarms_.clear(index);
   auto& unit = permits_.units[index];
   unit.has_slot = false;

@@ -20,9 +20,9 @@ namespace leasehold::internal {
 inline constexpr duration longest_release_wait = std::chrono::minutes{1};
 
 /// Controls the retries of a call. A call that carries this object is repeated
-/// during an outage of the store, for as long as its window lasts. The caller
-/// shares the object with the LEASE, so it never leaves the process.
-/// Thread-safe.
+/// during an outage of the store, for as long as the holder can be sure of its
+/// lease. The caller shares the object with the LEASE, so it never leaves the
+/// process. Thread-safe.
 class call_repeats {
 public:
   /// If set, nothing is sent again, and the calls fail with their last error. A

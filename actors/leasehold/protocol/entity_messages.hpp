@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The messages of an ENTITY_ROUTER and a HOST.
+// The messages of an ENTITY_ROUTER, which passes requests on to entities, and
+// of a HOST, which runs the entities.
 #pragma once
 
 #include "leasehold/caf_extensions/parcel.hpp"
@@ -95,7 +96,8 @@ struct route_failed {
 /// See entities/shard_table.hpp.
 struct shard_offer;
 
-/// SLOT to HOST: serve this grant of a shard or a singleton.
+/// SLOT to HOST: the SLOT has acquired the lease of a shard or a singleton, so
+/// the HOST must now serve its requests.
 struct shard_granted {
   std::shared_ptr<shard_offer> offer;
 };
@@ -121,7 +123,8 @@ struct entity_released {
   caf::error of_state;
 };
 
-/// An entity to its HOST: its entity_link has a new alarm time.
+/// An entity to its HOST: the entity has put a new alarm time into its
+/// entity_link, and the HOST must store that time.
 struct alarm_asked {
   std::uint64_t serial = 0;
 };

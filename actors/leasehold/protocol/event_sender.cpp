@@ -129,8 +129,9 @@ void event_sender::on_event(const event_view& x) {
   if (!receiver)
     return;
   // Skip a `slot_gave_up` event that is due to a permanent failure, because the
-  // event `dead` reports that. The note identifies this case: every other cause
-  // of giving up resets the count of attempts, or quarantines the unit.
+  // event `dead` reports that. `x.note`, the run's history entry, identifies
+  // this case: every other cause of giving up resets the count of attempts, or
+  // quarantines the unit.
   if (x.note != nullptr && x.note->standing && x.note->standing->attempts != 0
       && !x.note->standing->is_quarantined)
     return;

@@ -19,8 +19,9 @@ constexpr std::chrono::minutes log_period{1};
 /// What has gone wrong; empty for other events.
 std::string problem_in(const event_view& x) {
   auto code = x.result.code;
-  // A refusal is normal, and a loss has an event of its own, so neither is
-  // logged as a failed call.
+  // A lease that is held or not yet due and a cancelled call are normal, and a
+  // lost lease has an event of its own. So none of these is logged as a failed
+  // call.
   auto call = [code](const char* text) {
     return code == ec::none || code == ec::lease_held || code == ec::not_due
                || code == ec::cancelled || code == ec::fenced

@@ -31,9 +31,10 @@ class semaphore_place;
 /// POOL to SLOT: the permit to acquire the unit's lease. A pool limits how many
 /// units it holds by the number of its permits.
 struct slot_go {
-  /// Whether the acquire waits in the LEASE, which polls the store for all of
-  /// its callers at once. False if permits are scarce, because a waiting SLOT
-  /// would keep its permit from a SLOT that could work.
+  /// Whether the acquire waits in the LEASE until the lease is free. The LEASE
+  /// then polls the store for all waiting acquires at once. False if permits
+  /// are scarce, because a waiting SLOT would keep its permit from a SLOT that
+  /// could work.
   bool wait = false;
   backend::due_rule due{};
   /// Null unless the pool has a semaphore.
@@ -52,9 +53,9 @@ struct slot_asks {
   std::int64_t number = 0;
   ec due_ignored = ec::none;
   /// A digest of the stored state, or 0 if the receiver need not read the
-  /// unit's history before the start. The history is needed only if failures
-  /// are counted, and then if the last run was no success, the state may have
-  /// to be cleared, or the RUNNER's call names a due time.
+  /// unit's history before the start. It must read the history if failures are
+  /// counted and one of these holds: the last run did not succeed, the state
+  /// may have to be cleared, or the RUNNER's call names a due time.
   std::uint32_t state = 0;
   /// The unit has never had a holder.
   bool is_new = false;
@@ -63,11 +64,13 @@ struct slot_asks {
 /// The answer to slot_asks: start the work.
 struct slot_start {
   std::int64_t number = 0;
-  /// The due time of the run, and in `standing` the unit's failure count. If
-  /// `standing` is absent, the SLOT uses the failures that it has seen itself.
+  /// The details for the run's history entry: the time for which the run is
+  /// scheduled, and in `standing` the unit's failure count. If `standing` is
+  /// absent, the SLOT uses the failures that it has seen itself.
   run_note note{};
-  /// The last run that did work, if the later entries in the history are only
-  /// leases under which no work was done. Its `state` is not set.
+  /// Replaces what the grant says about the previous run. It is set if the
+  /// latest leases in the history were not used for work, and describes the
+  /// last run before them. Its `state` is not set.
   std::optional<prior> found{};
   /// The stored state is left from a success or from another due time, so it is
   /// cleared if the option `afresh` is set.
@@ -120,21 +123,22 @@ struct slot_sleeps {
   std::uint32_t index = 0;
   duration pause{0};
 
-  /// Why the unit rests. `not_due`: the due time is done or missed.
+  /// Why the unit rests. `not_due`: its scheduled run is over or was missed.
   /// `lease_held`: another holder has the unit. `work_failed`: the work has
   /// failed here. `store_failed` or an outage: the acquire has failed.
   ec cause = ec::none;
   run_tally tally = run_tally::none;
 };
 
-/// A worker to its SLOT, see yield_place. The fencing token tells which run it
-/// is about.
+/// A worker to its SLOT: the run with the fencing token `number` keeps its
+/// lease, but stops counting toward the pool's limit. See yield_place.
 struct slot_yields {
   std::int64_t number = 0;
 };
 
-/// To a LEASE: answer when the releases that have begun are over, their windows
-/// have ended, or they have been awaited for longest_release_wait.
+/// Asks a LEASE to answer once each release that has begun is over, its lease
+/// is no longer certain to be held, or it has been awaited for
+/// longest_release_wait.
 struct await_releases {
   /// Selects the releases by work ID; null means all.
   std::function<bool(const std::string&)> covers{};

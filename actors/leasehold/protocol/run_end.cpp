@@ -30,9 +30,10 @@ exit_mode judge_work(const run_facts& x, run_verdict& out) {
   }
   if (out.reason == release_reason::none)
     out.reason = x.stop;
-  // A HOLD that ends without a loss fires the stop token of a worker function,
-  // and makes a worker actor quit normally. In both cases the work was cut
-  // short, so the run must not count as a success.
+  // If the HOLD (the actor that lives while the lease is kept) ends although
+  // the lease is not lost, a worker function is asked to stop, and a worker
+  // actor quits normally. In both cases the work was cut short, so the run must
+  // not count as a success.
   if (x.is_dropped && out.work == ec::none) {
     if (out.reason == release_reason::none)
       out.reason = release_reason::stop;

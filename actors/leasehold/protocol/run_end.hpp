@@ -31,8 +31,8 @@ struct run_facts {
   bool has_state = false;
   exit_mode declared = exit_mode::none;
   release_reason reason = release_reason::none;
-  /// The work has set `ending` in the history note of its result. The run then
-  /// does not count as a failure.
+  /// The work has itself said how it ended, in work_result::note.ending. The
+  /// run then does not count as a failure.
   bool has_ending = false;
   result_source source = result_source::work;
   /// The work has reported a success, but a child of the worker has not handled
@@ -48,7 +48,8 @@ struct run_facts {
   /// The work was asked to stop for lack of progress. The run then fails, even
   /// if the work reports a success.
   bool is_stalled = false;
-  /// The HOLD ended before the run did, without a loss.
+  /// The HOLD (the actor that lives while the lease is kept) ended before the
+  /// run did, although the lease was not lost.
   bool is_dropped = false;
   /// Why the lease was lost: `fenced`, `lease_window_exhausted`, or `cancelled`
   /// if the LEASE has ended. `none` if it was not lost.
@@ -93,8 +94,9 @@ struct run_verdict {
   run_tally tally = run_tally::none;
 };
 
-/// Decides what the end of a run means; no other code does. A fence has
-/// priority, then a lost window, then the work's own result. After a loss, no
+/// Decides what the end of a run means; no other code does. A token that the
+/// store has rejected (`fenced`) has priority, then a lease that was not
+/// renewed in time, then the work's own result. After a loss of the lease, no
 /// state is stored, and the lease is released only if the work has declared an
 /// exit: otherwise the successor must find `expired`. After a stop, a run is a
 /// success only if it retires or declares its exit. After a loss, it never is.

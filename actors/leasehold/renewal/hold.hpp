@@ -27,9 +27,9 @@ struct last_checkpoint {
   std::atomic<caf::actor_clock::time_point> at{};
 };
 
-/// Implements hold_actor. A HOLD has no timer of its own. Its LEASE or RENEWAL
-/// ends it by an exit message, and its monitors then get a down message with
-/// the reason of that exit message.
+/// Implements hold_actor. A HOLD lives while one lease is kept, and has no
+/// timer of its own. Its LEASE or RENEWAL ends it by an exit message, and its
+/// monitors then get a down message with the reason of that exit message.
 class hold : public passive_actor<get_token, token>,
              public shares<busy_flags>,
              public shares<last_checkpoint> {

@@ -40,9 +40,10 @@ void overruns::clear() {
 bool overruns::add(const keep& ended, time_point now) {
   if (!hold::is_busy(ended.hold))
     return false;
-  // The work's stop token may fire only when the window ends, and the handler
-  // then needs some time to return. So report it only after a leeway. That is
-  // at most half the margin, and so ends before the lease does.
+  // The window is the time for which the holder can be sure of its lease, and
+  // ends `margin` before the lease expires. The work's stop token may fire only
+  // then, and the handler needs some time to return. So report the handler only
+  // after a leeway of at most half the margin.
   auto leeway = std::min<duration>(ended.terms->margin / 2,
                                    std::chrono::milliseconds{100});
   auto limit

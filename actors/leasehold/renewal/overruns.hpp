@@ -9,7 +9,8 @@
 
 namespace leasehold::internal {
 
-/// The part of a RENEWAL that reports work which outlasts its window.
+/// The part of a RENEWAL that reports a worker whose handler is still running
+/// when the holder can no longer be sure of its lease.
 class overruns {
 public:
   using time_point = caf::actor_clock::time_point;

@@ -33,9 +33,9 @@ caf::error check(const runner_options& options) {
 
 namespace internal {
 
-/// Implements runner_actor and leader_actor; README.md has the stages of a
-/// call. It spawns one SLOT for each attempt. If it is killed, its SLOTs are
-/// stopped as by stop_runs.
+/// Implements runner_actor and leader_actor; the README.md beside this file has
+/// the stages of a call. The actor spawns one SLOT for each attempt. If it is
+/// killed, its SLOTs are stopped as by stop_runs.
 class runner : public runner_impl::base {
 public:
   runner(caf::actor_config& cfg, std::shared_ptr<const slot_options> options,
@@ -100,8 +100,8 @@ protected:
 private:
   using time_point = caf::actor_clock::time_point;
 
-  /// The time between reads of the wishes (pauses and handovers), and between
-  /// attempts during an outage.
+  /// The time between reads of the operators' pause and handover requests
+  /// ("wishes"), and between attempts during an outage.
   static constexpr duration poll_interval = std::chrono::seconds{1};
 
   static constexpr std::int64_t second_us = 1'000'000;
@@ -110,7 +110,8 @@ private:
   /// The time is short, since an outage of the store may be why it was lost.
   static constexpr duration loss_note_timeout = std::chrono::milliseconds{500};
 
-  /// The order matters: wishes are polled in the stages up to `admitting`.
+  /// The order matters: pause and handover requests are polled in the stages up
+  /// to `admitting`.
   enum class call_stage : std::uint8_t {
     reading,
     blocked,
@@ -128,8 +129,8 @@ private:
     call_stage stage = call_stage::resting;
     /// The call's SLOT. Set in the stages `attempting` and `admitting`.
     slot_impl actor{};
-    /// The fencing token of the SLOT's grant, once the wishes have been read
-    /// for that grant; else 0.
+    /// The fencing token of the SLOT's lease. It is 0 until the lease is
+    /// granted and the pause and handover requests have been read after that.
     std::int64_t number = 0;
     time_point deadline{};
     time_point began{};
@@ -271,8 +272,8 @@ private:
       attempt(x, timeout);
   }
 
-  /// Starts an attempt, waits or gives up, according to the last read of the
-  /// wishes.
+  /// Starts an attempt, waits or gives up, according to the pause and handover
+  /// requests that were read last.
   void decide(call& x) {
     if (x.is_stopped)
       return end_run(x, stopped_before_start());
@@ -344,7 +345,8 @@ private:
   /// Whether the call may keep waiting despite an outage. Unless the policy
   /// waits out all outages, it may for one ttl from the start of the run. That
   /// is how long the LEASE retries a waiting acquire, so the steps before that
-  /// acquire (reading the wishes, and the probe) get the same time.
+  /// acquire (checking for pauses, and a first attempt that does not wait) get
+  /// the same time.
   bool outlasts_outage(const call& x) {
     auto* facts = fleet::facts_of(options_->lease);
     return policy_.waits_out_outages
@@ -468,13 +470,13 @@ private:
     auto lapses = !run.tok.empty() && run.recorded == exit_mode::none
                   && (run.lost != ec::none || run.code == ec::lease_expired);
     // For work behind the C interface (`foreign`) that passed its time limit,
-    // the SLOT has already noted why the lease was left to lapse.
+    // the SLOT has already written to the history why the lease lapses.
     auto was_overdue = options_->foreign && run.code == ec::work_failed
                        && run.also == ec::deadline_exceeded;
     if (!policy_.explains_losses || !lapses || was_overdue)
       return explain_fence(x);
-    // Note the loss in the unit's history, and wait for the answer. The LEASE
-    // notes it too, but the process may exit before the LEASE has done so.
+    // Record the loss in the unit's history, and wait for the answer. The LEASE
+    // records it too, but the process may exit before the LEASE has done so.
     post(this, note_request(run.tok, loss_note(run.code)))
       .request(options_->lease, loss_note_timeout)
       .then([this, &x](const prior&) { explain_fence(x); },
@@ -529,7 +531,8 @@ private:
   alarms<std::uint32_t> alarms_;
   std::string holder_id_;
   std::optional<fleet::actor_port<runner_impl>> io_;
-  /// Reads the wishes. Absent if pauses and handovers do not apply.
+  /// Reads the operators' pause and handover requests. Absent if those do not
+  /// apply.
   std::optional<fleet::view_poller> poller_;
   /// The error of the poller's last read, if any.
   run_report last_read_;

@@ -16,8 +16,9 @@ using runner_impl
                 // itself.
                 caf::result<void>(slot_asks), caf::result<void>(wake)>;
 
-/// A RUNNER that has this handler is a LEADER. The handler announces the end of
-/// a term, and returns the pause before the reply.
+/// A RUNNER that has this handler is a LEADER. The handler is called when a
+/// term as leader, or an attempt to be elected, has ended. It tells the
+/// observer, and returns how long to wait before the reply to `elect`.
 using term_handler
   = std::function<duration(const run_report&, bool is_stopped)>;
 

@@ -59,15 +59,16 @@ start_plan plan_start(const run_work& call, const slot_asks& grant, bool afresh,
     start.has_spent_state = afresh && standing.tried_us != call.due_us;
     fleet::set_named_time(standing, start.note.due_us = call.due_us,
                           past.failed_us != 0);
-    // A due time that a pool has to run anyway does not count as named by the
-    // caller, so it keeps its count of attempts.
+    // `is_named` says that the caller chose this due time. It stays false if a
+    // pool has to run that time anyway (`owed_us`), so that the count of
+    // attempts for that time is kept.
     standing.is_named = call.due_us != standing.owed_us;
   } else {
     start.has_spent_state
       = afresh
         && (fleet::catch_up_due_time(past, got.now_us) || past.has_spent_state);
-    // If this run has no due time, but resumes the state of a run whose caller
-    // named one, it counts as a run for that due time.
+    // This caller has given no due time. If the run resumes the checkpoint of a
+    // run whose caller did give one, it counts as a run for that due time.
     if (afresh && standing.is_named && !start.has_spent_state)
       start.note.due_us = past.due_of_state();
   }

@@ -14,14 +14,15 @@ struct start_plan {
   slot_start start;
   /// Why the work must not start, if it must not.
   fleet::veto refusal{};
-  /// See run_policy::on_old_state; empty if there is nothing to tell.
+  /// A warning that the run discards an unfinished checkpoint or resumes an old
+  /// one, for run_policy::on_old_state; otherwise empty.
   std::string warning{};
 };
 
-/// Decides from a unit's history whether a single run starts, and with which
-/// state. The run ignores the unit's failure count and due times, but copies
-/// them into its note. `got` is the answer to `past_query`, read under the
-/// lease.
+/// Decides from a unit's history whether a RUNNER's run starts, and with which
+/// state. The unit's failure count and schedule do not hold the run back, but
+/// are copied into its history entry. `got` is the unit's record with its
+/// history, read under the lease.
 start_plan plan_start(const run_work& call, const slot_asks& grant, bool afresh,
                       const backend::listing& got);
 

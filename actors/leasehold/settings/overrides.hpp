@@ -27,7 +27,8 @@ caf::error apply_overrides(const caf::actor_system& sys,
 /// empty if there is none.
 std::string settings_problem(const caf::actor_system_config& cfg);
 
-/// Why CAF has refused `--leasehold.NAME`.
+/// Explains why CAF has refused `--leasehold.NAME`: the option is unknown, or
+/// has no value.
 std::string option_problem(const std::string& name);
 
 } // namespace leasehold::internal

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // How a SLOT counts the failures of its unit. A `unit_standing` holds the count
-// and the due times. The SLOT takes it from the history note for the start of a
-// run, and puts the updated one into the note for the run's end.
+// and the times for which runs are scheduled. The SLOT gets it at the start of
+// a run, and writes the updated one into the run's history entry (a `run_note`)
+// at the end.
 #include "leasehold/slot/slot.hpp"
 #include "leasehold/worker/entity_link.hpp"
 
@@ -43,8 +44,9 @@ void slot::begin_attempt(slot_start start) {
     start.note.discarded_us = 0;
     return note_start(std::move(start.note), is_spent);
   }
-  // Clear the old state before noting the start, because the note says that the
-  // stored state belongs to this due time.
+  // Clear the old checkpoint before the start is written to the history,
+  // because that entry says that the stored checkpoint belongs to this run's
+  // scheduled time.
   ask_before_start<confirmation>(
     checkpoint_request{x.held.tok, {}, x.control->repeats()},
     [this, note = std::move(start.note)] {
@@ -82,10 +84,11 @@ void slot::note_start(run_note start, bool follows_spent_state) {
     return on_start();
   }
   auto request = note_request(x.held.tok, note);
-  // If attempts are limited, or the state belongs to a new due time, the work
-  // starts only once the store has the note. Without the note, a crash would
-  // not count as an attempt, and the new state would seem to belong to the
-  // previous due time.
+  // The work waits until the store has this history entry in three cases:
+  // attempts are limited, a pool's run does not resume the earlier checkpoint,
+  // or an operator has named the time that the run is for. If the entry were
+  // lost, a crash would not count as an attempt, or the new checkpoint would
+  // seem to belong to an earlier scheduled run.
   if (x.policy.attempts != 0 || (follows_spent_state && !single_)
       || fleet::is_for_named_time(note))
     return ask_before_start<prior>(std::move(request), [this] { on_start(); });
@@ -104,8 +107,9 @@ void slot::end_attempt() {
     watches_.remove(this, place->held.hold.address());
     place->lapses = facts.work == ec::work_threw && !has_singleton_ended();
   }
-  // The HOLD's down message may still be on its way, so ask the window below
-  // whether the lease is lost.
+  // The down message that reports a lost lease may still be on its way, so
+  // `facts.lost` below also asks the lease's `window` object, which knows of a
+  // loss at once.
   watches_.remove(this, x.held.hold.address());
   facts.is_dropped
     = is_gone(caf::actor_cast<caf::strong_actor_ptr>(x.held.hold));
@@ -120,7 +124,8 @@ void slot::end_attempt() {
   // last messages, the run counts as stopped and not as failed.
   if (facts.is_cut_short && state_.stop == stop_mode::now)
     facts.stop = release_reason::stop;
-  // On a schedule, a permanent failure ends only this due time, not the unit.
+  // On a schedule, a permanent failure ends only the attempts for this
+  // scheduled time. The unit runs again at the next one.
   if (facts.work == ec::work_permanent && options_->pace().has_schedule)
     facts.work = ec::work_failed;
   auto verdict = verdict_on(facts);
@@ -207,8 +212,8 @@ slot::failure_count slot::count_failure(std::uint32_t state) const {
     out.gives_up = fleet::judge_failure(standing, note, policy);
   } else if (state != 0 && !fleet::includes_crashes(standing)) {
     // Decide here whether to give the unit up. If the state is unknown or the
-    // count includes crashes, the pool's planner decides instead, since it sees
-    // the state and the notes about losses.
+    // count includes crashes, the pool's planner decides instead. It reads the
+    // state, and the history, which tells lost leases from crashes.
     out.gives_up = fleet::judge_failure(standing, note, policy);
   }
   note.standing = std::move(standing);

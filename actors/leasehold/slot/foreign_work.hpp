@@ -7,9 +7,9 @@
 
 namespace leasehold::internal {
 
-/// The rules for work that a caller of the C interface does. leasehold cannot
-/// end such work, so it keeps the lease after any stop, except a stop for the
-/// time limit.
+/// The rules for work that a program does through the C interface. leasehold
+/// cannot end such work, so it keeps the lease after asking the work to stop.
+/// Only at the time limit does it give the lease up.
 struct foreign_work {
   /// How long the lease is kept after the time limit.
   duration overdue_grace{0};

@@ -45,8 +45,8 @@ void slot::conclude() {
   post(this, stop_request{x.held.tok}).send(options_->lease);
   if (verdict.release != exit_mode::none)
     return release();
-  // The lease is left to lapse although this process lives. Note the failure,
-  // so that the history does not show a crash.
+  // The lease is left to lapse although this process lives. Write the failure
+  // to the history, which would otherwise show a crash.
   if (verdict.result == ec::work_threw && (!x.detail.empty() || x.count)) {
     auto failure = note();
     failure.ending = std::max(failure.ending, run_ending::failed);

@@ -5,8 +5,9 @@
 
 namespace leasehold::internal {
 
-/// A place in the semaphore of a pool. Normally the POOL releases it. If the
-/// POOL ends first, the destructor does so when the SLOT drops the place.
+/// A place in the semaphore that limits how many runs go on at once. The place
+/// is itself a lease, which the POOL normally releases. If the POOL ends first,
+/// the destructor does so when the SLOT drops the place.
 class semaphore_place {
 public:
   semaphore_place(lease_actor lease, grant won)

@@ -20,7 +20,7 @@ using namespace std::chrono_literals;
 // Added to the grace period, so that a worker that stops on time is not killed.
 constexpr duration kill_slack = 500ms;
 
-// The pause before asking again about pauses and handovers after an outage.
+// After an outage, a SLOT waits this long to ask again if its work may start.
 constexpr duration wishes_retry = 500ms;
 
 } // namespace
@@ -253,8 +253,8 @@ void slot::on_wake() {
 }
 
 void slot::on_give_back(const slot_give_back& why) {
-  // After an outage, a RUNNER's call keeps its grant and asks again. A pool
-  // gives the grant back, since it retries by itself.
+  // If an outage has kept the work from starting, a RUNNER's SLOT keeps the
+  // lease and asks again. A pool's SLOT releases it, since the pool retries.
   auto when = clock().now() + wishes_retry;
   if (!single_ || !is_outage(why.code) || when >= run_->ask_until)
     return step(unit_events::give_back{why.code},
@@ -289,8 +289,8 @@ void slot::on_worker_down(const caf::error& reason) {
   if (!run_)
     return;
   auto& family = run_->control->family();
-  // The function that `start_work` attaches to the worker also tells the family
-  // of the worker's end, but this down message may come first.
+  // Tell `family`, which tracks the children, that the worker has ended.
+  // `start_work` arranges that too, but this down message may come first.
   if (run_->result && !did_not_fail(run_->result->code))
     family.end_children(reason);
   else
@@ -493,7 +493,7 @@ void slot::perform(unit_effect effect, const run_report& cause,
       if (!is_counted || (failed_->attempts != 0 && !failed_->is_quarantined))
         observer.on_slot_backoff(work_id_, cause.tok, cause.code, cause.detail,
                                  pause);
-      // A backoff of zero means that the pool has given up on this due time.
+      // A zero backoff means that the pool has given up this scheduled run.
       if (pause == 0s)
         return sleep(pause, ec::not_due);
       // Without a token, it was the acquire that failed, and not the work.
@@ -514,8 +514,8 @@ void slot::perform(unit_effect effect, const run_report& cause,
 }
 
 void slot::acquire() {
-  // After a fenced run, the SLOT has no place in the semaphore, and must get a
-  // new one from its POOL.
+  // A SLOT that acquires again right after a takeover has given up its place in
+  // the semaphore. The refusal sends it back to its POOL for a new one.
   if (options_->needs_place && !place_)
     return step(unit_events::refused{ec::handover});
   ticket_ = options_->random->next() | 1;
@@ -625,8 +625,8 @@ void slot::abandon_worker() {
     log_line("the work on " + printable(work_id_)
              + " has not stopped within its grace period, so its lease "
                "will lapse; make it end when it is asked to stop");
-  // If a RUNNER's work has passed a limit, note the failure, or the history
-  // would show a crash. In a pool, such a run does count as a crash.
+  // If a RUNNER's work was too slow, record a failure, or the history would
+  // show a crash. In a pool, such a run does count as a crash.
   if (single_ && run_->overdue != ec::none && run_->lost == ec::none) {
     work_result failure;
     mark_overdue(failure);
@@ -668,16 +668,16 @@ void slot::wake_at(time_point when) {
 }
 
 void slot::rest(std::optional<duration> time) {
-  // With a due time, sleep for a second at most, because the POOL computes the
-  // real pause. The POOL also handles a store whose clock has gone back.
+  // For a scheduled run, sleep for a second at most, because the POOL computes
+  // the real pause. The POOL also handles a store whose clock has gone back.
   if (due_.at_us != 0)
     return time ? sleep(std::clamp<duration>(*time, 1ms, 1s))
                 : sleep(0s, ec::not_due);
   auto pause = std::clamp<duration>(time.value_or(options_->timing.idle), 1ms,
                                     max_duration);
-  // If pauses and handovers apply, randomize only the last seconds of the
-  // sleep. All pools then wake at nearly the same time, and each can take over
-  // from the one that gets the unit.
+  // If the pool coordinates with other processes (`admission_`), randomize only
+  // the last seconds of the sleep. All of them then wake at nearly the same
+  // time, and each can take over from the one that gets the unit.
   auto base
     = admission_ ? std::min<duration>(options_->pace().rerun, 5s) : pause;
   sleep(pause - base + jittered(base, options_->random->fraction()));

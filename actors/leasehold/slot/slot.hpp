@@ -17,9 +17,10 @@
 
 namespace leasehold::internal {
 
-/// What a SLOT needs of the timetable of its pool.
+/// The settings of a pool that tell a SLOT when its unit runs again.
 struct slot_pace {
-  /// Due times or triggers decide when the unit runs, instead of `rerun`.
+  /// A schedule or an operator's trigger decides when the unit runs. Otherwise
+  /// it runs again `rerun` after a success.
   bool has_schedule = false;
   duration rerun;
   duration backoff;
@@ -271,9 +272,9 @@ private:
   /// How long a stop waits for a call that is in flight.
   duration answer_limit() const;
 
-  /// Hands the unit back to the POOL until it is due again. That is after
-  /// `time`, or after `idle` if `time` is absent. If the permit came with a due
-  /// time, the POOL decides instead.
+  /// Hands the unit back to the POOL until it must run again. That is after
+  /// `time`, or after `idle` if `time` is absent. If the run was for a
+  /// scheduled time (`due_.at_us`), the POOL decides instead.
   void rest(std::optional<duration> time);
 
   void sleep(duration pause, ec cause = ec::none);
@@ -300,9 +301,10 @@ private:
   /// calls `note_start`.
   void begin_attempt(slot_start start);
 
-  /// Writes the note about the start of a run, and starts the work. The note is
-  /// written only if a later holder needs it: to count a crash as a failure, or
-  /// to tell this run's state from that of an earlier run.
+  /// Writes the start of a run to the unit's history, and starts the work. The
+  /// entry is written only if a later holder needs it: to count a crash as a
+  /// failure, or to tell this run's state from that of an earlier run.
+  /// `follows_spent_state` says that the run does not resume the earlier state.
   void note_start(run_note start, bool follows_spent_state);
 
   /// Sends a request to the LEASE, and calls `then` after its answer. If the
@@ -367,8 +369,8 @@ private:
   /// The ticket of the acquire in flight, with which it can be cancelled.
   std::uint64_t ticket_ = 0;
   time_point cancel_at_ = time_point::max();
-  /// The unit's place in the pool's semaphore, from the permit to the end of
-  /// the work. Null without a semaphore.
+  /// The unit's place in the pool's semaphore, from slot_go to the end of the
+  /// work. Null without a semaphore.
   std::shared_ptr<semaphore_place> place_;
   /// The unit's failure count and backoff, if its last run here has failed.
   std::unique_ptr<unit_standing> failed_;

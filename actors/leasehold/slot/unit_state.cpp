@@ -46,8 +46,8 @@ struct unit_rules {
   }
 
   effect operator()(unit_events::follow what) {
-    // A SLOT can report `stopped` at any time. Any other report requires that
-    // the unit has a permit.
+    // A SLOT can report `stopped` in any phase but a final one. Any other
+    // report requires an active phase, from `acquiring` to `returning`.
     if (!x.is_active() && (what.phase != stopped || x.has_ended()))
       return effect::illegal;
     if (what.phase <= checking)
@@ -180,7 +180,9 @@ struct unit_rules {
       return leave(resting, effect::wait_until_due);
     if (step == next_step::backoff)
       return leave(resting, effect::back_off);
-    // A unit that was fenced competes again with the permit that it has.
+    // After a pause or a handover, or if the unit has given up its permit to
+    // acquire (`yielded`), it goes back to the POOL. Otherwise its lease was
+    // taken over, and it acquires again with the permit that it still has.
     return what.obeyed || x.yielded ? leave(resting, effect::retry)
                                     : leave(acquiring, effect::acquire);
   }

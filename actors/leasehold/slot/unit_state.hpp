@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The life of a unit in a pool: its states, the events that move it, and what
-// each step makes the actors do. No actors, clocks or stores; README.md has the
-// diagram.
+// each step makes the actors do. This code uses no actors, clocks or stores.
+// The README.md beside this file has the diagram.
 #pragma once
 
 #include "leasehold/protocol/private_messages.hpp"
@@ -74,7 +74,8 @@ struct unit_state {
   /// The acquire waits in the LEASE instead of failing with lease_held.
   bool waits = false;
 
-  /// The unit has returned its permit, but keeps its lease: see yield_place.
+  /// The unit keeps its lease, but no longer counts toward the pool's limit on
+  /// held units: see yield_place.
   bool yielded = false;
 
   /// The most urgent request to stop. The unit begins no further run.
@@ -191,7 +192,7 @@ struct stop {
   stop_mode how;
 };
 
-/// The HOLD has ended with an error.
+/// The lease is lost, or the LEASE actor has ended.
 struct lost {};
 
 /// The run has reached its time limit, or has made no progress.
@@ -242,7 +243,8 @@ enum class unit_effect : std::uint8_t {
   stop_worker,
   stop_worker_now,
   stop_overdue_worker,
-  /// The lease is lost, so end the grace period no later than the window.
+  /// The lease is lost, so end the grace period no later than the time until
+  /// which the holder could count on the lease.
   shorten_grace,
   ask_worker_again,
   kill_worker,

@@ -25,14 +25,15 @@ add_worker_child(const assignment& job, bool is_gated,
 /// Spawns a child of a worker, as `self->spawn<Impl, Options>(xs...)` does.
 /// `self` is the worker or one of its children.
 ///
-/// The child begins no handler after the window or the grace period has ended,
-/// and it ends with the worker. After a success, it first handles the messages
-/// that were sent to it. The release of the lease waits for the child. If you
-/// pass `job` on to the child, it may store checkpoints, spawn children and
-/// `finish` the run.
+/// The child begins no handler once the lease may be lost or the grace period
+/// has ended, and it ends with the worker. After a success, it first handles
+/// the messages that were sent to it. The release of the lease waits for the
+/// child. If you pass `job` on to the child, it may store checkpoints, spawn
+/// children and `finish` the run.
 ///
-/// A `final` class or a blocking actor only gets an exit message: see
-/// spawn_worker. The release waits for such a child too.
+/// If `Impl` is `final` or a blocking actor, leasehold cannot hold back its
+/// handlers, and only sends it an exit message: see spawn_worker. The release
+/// waits for such a child too.
 template <class Impl, caf::spawn_options Options = caf::no_spawn_options,
           class Self, class... Ts>
 caf::infer_handle_from_class_t<Impl>

@@ -53,8 +53,8 @@ void worker_family::send_markers(std::size_t round) {
       add_filter(x);
   auto all = children_;
   guard.unlock();
-  // Each marker shares this pointer. Its deleter begins the next round once
-  // every child has reached its marker.
+  // Each marker message holds a copy of this pointer. So its deleter begins the
+  // next round once every child has handled its mailbox up to that message.
   std::shared_ptr<void> this_round{nullptr,
                                    [self = shared_from_this(), round](void*) {
                                      self->send_markers(round + 1);
@@ -122,8 +122,9 @@ void worker_family::end_drain() {
   guard.unlock();
   auto has_backlog = false;
   for (auto& x : all) {
-    // A blocking actor gets no marker, but receives this kill only after the
-    // messages that are already in its mailbox.
+    // A blocking actor takes no part in the rounds of `send_markers`, but it
+    // receives this kill only after the messages that are already in its
+    // mailbox.
     auto whom = caf::actor_cast<caf::strong_actor_ptr>(x.address);
     has_backlog = has_backlog || (whom && is_blocking(whom));
     caf::anon_send_exit(x.address, caf::exit_reason::kill);

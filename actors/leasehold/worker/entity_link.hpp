@@ -13,7 +13,8 @@
 
 namespace leasehold::detail {
 
-/// What one run of an entity or a singleton shares with its HOST. Thread-safe.
+/// What one run of an entity or a singleton shares with its HOST, the actor
+/// that runs it. Thread-safe.
 ///
 /// From the moment that the worker asks for an alarm until the HOST has stored
 /// it, the worker's checkpoints wait here. So the store never has a state

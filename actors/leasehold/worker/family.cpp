@@ -125,8 +125,9 @@ void worker_family::on_child_end(const child& x) {
 
 void worker_family::remove(std::list<child>::iterator pos) {
   on_child_end(*pos);
-  // Destroy the child's entry after the mutex is unlocked. Its gate may have
-  // the last handle to the HOLD, and the end of the HOLD calls this object.
+  // Destroy the list element only after the mutex is unlocked. It may have the
+  // last handle to the lease's HOLD actor, whose end calls `end_children`,
+  // which locks the mutex.
   std::list<child> ended;
   std::unique_lock guard{mtx_};
   ended.splice(ended.end(), children_, pos);
@@ -199,7 +200,8 @@ bool worker_family::takes_result(const caf::actor_addr& caller,
     = has_children() ? gate::of(caf::actor_cast<caf::actor>(caller)) : nullptr;
   std::unique_lock guard{mtx_};
   // A child may call `finish` before `add_child` has stored its address. So it
-  // is recognized by its gate, or else by its missing address.
+  // is recognized by its gate (the object that checks its messages), or, if it
+  // has none, by its missing address.
   auto is_caller = [&](const child& x) {
     return own != nullptr ? x.own.get() == own
                           : !x.own && (!x.address || x.address == caller);
@@ -296,7 +298,8 @@ void worker_family::end_others(const caf::error& reason, const gate* spared) {
   auto ends_worker = was_draining && has_followed_child_;
   if (!reason_)
     reason_ = reason;
-  // All gates close first, so that no child reacts to the end of another.
+  // Close all gates first. That keeps the children from handling further
+  // messages, so that no child reacts to the end of another.
   for (auto& x : children_)
     if (x.own && x.own.get() != spared)
       x.own->close(reason);

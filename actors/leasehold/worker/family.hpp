@@ -45,7 +45,8 @@ public:
   void add_worker_gate(std::weak_ptr<gate> own);
 
   /// Calls `spawn`, and counts its actor as a child from before that call until
-  /// the actor has ended. `own` is the child's gate, or null if it has none.
+  /// the actor has ended. `own` is the child's gate, which can keep it from
+  /// handling messages, or null if it has none.
   caf::actor add_child(const std::shared_ptr<gate>& own,
                        const std::function<caf::actor()>& spawn);
 
@@ -91,8 +92,9 @@ private:
     std::shared_ptr<gate> own;
     /// Null while the child is being spawned.
     caf::actor_addr address;
-    /// Null before a drain. Becomes true after `self_message_rounds`; from then
-    /// on, the child's gate drops the messages that the child sends to itself.
+    /// Null before a drain. It becomes true after `self_message_rounds` rounds
+    /// of the drain; from then on, messages that the child sends to itself are
+    /// dropped.
     std::shared_ptr<std::atomic<bool>> is_past_marker = {};
     /// The failure that the child has reported during the drain.
     std::optional<std::string> failure = {};
@@ -111,12 +113,13 @@ private:
 
   void on_child_end(const child& x);
 
-  /// The worker's call of `finish`, or null unless that came before any
-  /// child's. The caller must hold the mutex.
+  /// Returns the worker's call of `finish` if that came before any child's, and
+  /// otherwise null. The caller must hold the mutex.
   const claim* workers_claim() const;
 
   /// Ends or drains the other actors after a child's result, once that is known
-  /// to be the first result. The gate `spared` stays open.
+  /// to be the first result. The child whose gate is `spared` may handle the
+  /// messages that precede its kill.
   void follow_child(std::unique_lock<std::mutex> guard, const gate* spared);
 
   void end_workers(const caf::error& reason);

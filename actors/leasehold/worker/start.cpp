@@ -39,9 +39,10 @@ caf::actor start_work(const worker_factory& make, caf::actor_system& sys,
   auto control = job.control;
   auto tok = job.tok;
   control->family().set_terms(sys, job.tok, grace);
-  // When the HOLD fails, end the children and fire the stop token right on the
-  // thread that ends the HOLD. A down message to the SLOT or HOST would not do,
-  // because a busy scheduler may run that actor much later.
+  // When the lease is lost, its HOLD actor ends with an error. End the children
+  // and fire the stop token right on the thread that ends the HOLD. A down
+  // message to the actor that started the work would not do, because a busy
+  // scheduler may run that actor much later.
   job.hold->attach_functor([control](const caf::error& why) {
     if (!why)
       return;
@@ -52,8 +53,8 @@ caf::actor start_work(const worker_factory& make, caf::actor_system& sys,
     if (auto worker = make(sys, std::move(job))) {
       if (worker.node() != sys.node())
         name_remote_worker(tok.work_id());
-      // For a singleton, this function runs twice: for its SHARD, which has no
-      // mailbox, and for the real worker.
+      // For a singleton, this function runs twice: for the SHARD, a stand-in
+      // for the worker that has no mailbox, and then for the real worker.
       if (detail::has_mailbox(worker))
         control->family().set_worker(worker);
       worker->attach_functor([control](const caf::error& why) {

@@ -85,8 +85,9 @@ bool work_control::wait_for(duration pause) {
                              }};
   std::unique_lock guard{mtx_};
   auto stopped = [this] { return stop_requested(); };
-  // Nobody signals the end of the window: it is a point in time, and it moves
-  // with each renewal.
+  // Wait no longer than `window_left()`, the time for which the lease is
+  // certain to be held. Nothing signals the end of that time, and each renewal
+  // extends it.
   while (pause > duration::zero()) {
     auto part = std::min(pause, window_left());
     if (changed.wait_for(guard, part, stopped))

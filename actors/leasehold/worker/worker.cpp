@@ -37,8 +37,9 @@ caf::actor add_worker_child(
   if (!job.control || !job.hold || !job.window)
     throw std::invalid_argument{"spawn_worker_child got an empty assignment; "
                                 "pass the worker's own, before you move it"};
-  // No `watch_hold` here: the HOLD would keep an entry for each child. The
-  // family watches the HOLD once for all of them.
+  // Unlike `gate_for`, do not call `watch_hold`: the lease's HOLD actor would
+  // keep a callback for each child. `start_work` attaches one callback that
+  // ends all of them.
   auto own = is_gated ? new_gate(job) : nullptr;
   return job.control->family().add_child(own, [&] { return spawn(own); });
 }

@@ -13,8 +13,8 @@ namespace leasehold::app {
 namespace {
 
 struct jump_options {
-  /// How far the token counter is raised. With 0, the new value is derived from
-  /// the store's clock.
+  /// How far the counter of fencing tokens is raised. With 0, the new value is
+  /// derived from the store's clock.
   std::int64_t by = 0;
 };
 

@@ -39,7 +39,7 @@ bool is_over(const backend::listing& got, std::int64_t number) {
              || got.rows.front().expires_us <= got.now_us);
 }
 
-/// Keeps a fenced lease unavailable until its work has stopped: until it
+/// Keeps a revoked lease unavailable until its work has stopped: until it
 /// expires or, without --wait, until no local process runs under it. Returns
 /// the record at that point, and sets `waited` if it had to wait.
 backend::listing await_end(found_lease& found, const globals& flags,

@@ -35,8 +35,9 @@ namespace leasehold::app {
 
 namespace {
 
-/// Returns when the unit last succeeded. A run that was started for a named due
-/// time does not count if a later due time is still missed.
+/// Returns when the unit last succeeded, or 0. A run that an operator started
+/// for a specific scheduled time does not count if a later scheduled run is
+/// still missed.
 std::int64_t timely_success_us(const fleet::unit_report& x) {
   auto result = x.success_us();
   for (auto& run : x.runs) {
@@ -146,7 +147,8 @@ public:
     require_ok(source, failure);
   }
 
-  /// Judges the entity types whose shards were among the judged units.
+  /// Checks the health of each entity type that has a shard among the units
+  /// passed to `take`.
   void take_entity_types(const backend::store_source& source,
                          backend::store& from, std::int64_t now_us) {
     auto got = read_type_health(from, types_);
@@ -390,8 +392,8 @@ void check_all(const backend::store_source& source, const std::string& prefix,
              list_pages(*session, query, take, {.fits_histories = true}));
   absent.rest(miss);
   for (auto& work_id : missing) {
-    // The listing above skips the records of entities, so the record of an
-    // entity is read separately.
+    // The listing above skips the records of entities. So if a unit that seems
+    // to have no record is an entity, read its record separately.
     auto own = fleet::is_entity_record(work_id) ? list_one(*session, work_id)
                                                 : backend::listing{};
     require_ok(source, own);

@@ -32,7 +32,9 @@ public:
     // nop
   }
 
-  /// Seals the store, and waits until nothing can change any more.
+  /// Seals the store so that it grants no more leases, unless `seal` shows that
+  /// it is sealed already. Then waits up to `patience` for the held leases to
+  /// end, and freezes the store.
   void close_store(const std::string& seal, duration patience) {
     if (seal.empty())
       from_.put_seal(std::string{internal::moved_seal});
