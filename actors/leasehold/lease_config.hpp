@@ -24,9 +24,9 @@ std::vector<std::string> parse_or_exit(caf::actor_system_config& cfg, int argc,
 
 } // namespace detail
 
-/// A configuration, for CAF_MAIN or as the base of your own, that knows our
-/// messages, those of your type ID `Blocks`, and options such as
-/// `--leasehold.ttl=5s`.
+/// A configuration for CAF_MAIN, or the base class of your own. It registers
+/// leasehold's message types, the types in your CAF type ID `Blocks`, and
+/// options such as `--leasehold.ttl=5s`.
 ///
 /// Options that are set override what the code gives to open_lease (with a
 /// URL), open_peers, spawn_pool, spawn_runner, spawn_leader, spawn_entities and

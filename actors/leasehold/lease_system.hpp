@@ -30,9 +30,9 @@ struct system_settings {
 
 } // namespace detail
 
-/// An actor system that knows our messages, and those of your own type ID
-/// `Blocks`. For options of your own, build a caf::actor_system from a
-/// lease_config.
+/// An actor system that registers leasehold's message types, and the types in
+/// your CAF type ID `Blocks`. To add options of your own, build a
+/// caf::actor_system from a lease_config instead.
 ///
 /// Its scheduler is CAF's `sharing`, unless the settings name another. The
 /// threads of `stealing` poll for work, which delays each answer of a store.

@@ -18,7 +18,7 @@ public:
     // nop
   }
 
-  /// Counts the acquisitions of this LOCK, from 1.
+  /// Which acquisition by its lock actor this view belongs to, counting from 1.
   std::uint64_t number() const noexcept {
     return number_;
   }
@@ -39,8 +39,8 @@ public:
     return given_up_.load(std::memory_order_acquire);
   }
 
-  /// Whether the window of the lock's lease has closed. That also happens some
-  /// time after a release.
+  /// Whether the lock's lease is lost or has run out. That also becomes true
+  /// some time after a release.
   bool lost() const noexcept {
     return !window_->held();
   }

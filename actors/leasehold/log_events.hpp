@@ -23,8 +23,9 @@ struct event_log_options {
   const window_clock* clock = &system_window_clock();
 };
 
-/// An observer of every kind that writes a line for each problem: a call that
-/// the store failed, a lost lease, a run or an entity that failed.
+/// Returns an observer that fits every `observer` option. It writes a line for
+/// each problem: a store call that failed, a lost lease, or a run or an entity
+/// that failed.
 ///
 ///     auto log = log_events(); // for each `observer`, also `fleet.observer`
 ///

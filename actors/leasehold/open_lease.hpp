@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// From a URL to a LEASE in one call. These calls block while they ask the
-// store, so do not make them in an event-based actor.
+// Functions that open a store and spawn a LEASE on it in one call. They block
+// while they ask the store, so do not call them in an event-based actor.
 //
-// Inline, so that only programs that use them link a store: leasehold::sql, or
-// a single one such as leasehold::sqlite.
+// They are inline, so that only programs that use them have to link a store:
+// leasehold::sql, or a single one such as leasehold::sqlite.
 #pragma once
 
 #include "leasehold/backend/open.hpp"
@@ -36,7 +36,8 @@ struct lease_plan {
 /// Applies the options of a lease_config, and checks the result.
 caf::error configure(const caf::actor_system& sys, lease_plan& plan);
 
-/// The plan of a program that names neither store nor holder itself.
+/// The arguments for a program that passes no URL. The store, and a missing
+/// holder ID, come from the configuration or from defaults.
 caf::expected<lease_plan> default_plan(const caf::actor_system& sys,
                                        lease_options options);
 
@@ -60,8 +61,9 @@ open_backend(caf::actor_system& sys, const backend::store_source& source,
   return internal::spawn_prepared(sys, prepare_store(source, schema));
 }
 
-/// open_backend and spawn_lease, with the errors of both. The store's actors
-/// end with the LEASE, which ends by itself once nothing refers to it.
+/// Calls open_backend and then spawn_lease, and returns the error of either.
+/// The store's actors end with the LEASE, which ends by itself once nothing
+/// refers to it.
 inline spawned<lease_actor>
 open_lease(caf::actor_system& sys, const backend::store_source& source,
            const lease_options& options,

@@ -18,8 +18,9 @@ public:
 
   virtual ~peers() = default;
 
-  /// Returns the contact that a LEASE publishes. `wanted` is the contact in the
-  /// LEASE's options. The result is empty if this process only sends.
+  /// Returns the contact that a LEASE publishes: the address at which other
+  /// processes reach this one. `wanted` is the contact in the LEASE's options.
+  /// The result is empty if this process only sends.
   virtual caf::expected<std::string>
   contact(const std::string& wanted) const = 0;
 

@@ -16,9 +16,10 @@ using namespace std::chrono_literals;
 // notifications. Waiters further back poll less often.
 constexpr duration next_waiter_poll = 100ms;
 
-/// Implements contender_actor, with one store request in flight at a time. The
-/// waiters for a semaphore queue up in the store, but only to make their order
-/// fair. The number of holders is limited by the leases of the places alone.
+/// Implements contender_actor, with one store request in flight at a time. A
+/// semaphore has a fixed number of places, and each place is a lease. Only
+/// those leases limit the number of holders. The waiters also queue up in the
+/// store, but only to make their order fair.
 class contender : public contender_actor::base {
 public:
   contender(caf::actor_config& cfg, const lease_actor& lease,

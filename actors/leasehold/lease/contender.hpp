@@ -6,8 +6,9 @@
 
 namespace leasehold::internal {
 
-/// A contender acquires one place of a semaphore for a LEASE, and then ends. It
-/// serves a single acquire_request with `places`.
+/// A contender acquires one place of a semaphore (one of the leases that it
+/// consists of) for a LEASE, and then ends. It serves a single acquire_request
+/// whose `places` is not 0.
 using contender_actor
   = typed_actor<caf::result<grant>(acquire_request),
                 caf::result<void>(cancel_acquire),

@@ -18,9 +18,10 @@ public:
   struct lease {
     token tok;
     duration ttl;
-    /// If this is not null, the renewals end when the window closes.
+    /// The time for which the lease is known to be held. If this is not null,
+    /// the renewals end when that time is over.
     lease_window_ptr window;
-    /// Hears of each renewal that succeeded.
+    /// Called after each renewal that has succeeded.
     outbox::on_outcome on_renewed;
   };
 

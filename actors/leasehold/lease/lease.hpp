@@ -53,8 +53,8 @@ protected:
 private:
   using attempt = repeater::attempt;
 
-  /// The store's callback and the handling of a loss share a promise. Whichever
-  /// comes first answers it.
+  /// The promise for a call's reply is shared, because both the store's answer
+  /// and a loss of the lease can fulfill it. The first of them does.
   using promise_ptr
     = std::shared_ptr<caf::typed_response_promise<confirmation>>;
 
@@ -65,22 +65,24 @@ private:
     token tok;
     lease_window_ptr window;
     lease_terms_ptr terms;
-    /// Null once the HOLD has ended.
+    /// The HOLD: the actor that workers monitor, and whose end tells them that
+    /// the lease is over. Null once it has ended.
     hold_actor hold;
     /// The actor ID of the HOLD, by which RENEWAL identifies this lease.
     caf::actor_id hold_id = 0;
     /// The sequence number of the last checkpoint.
     std::int64_t sequence = 0;
     bool managed = true;
-    /// Managed renewal was ended on purpose. From then on, a closed window does
-    /// not make the LEASE refuse calls.
+    /// The holder has ended the automatic renewals on purpose. From then on,
+    /// the LEASE passes calls to the store even if `window` has run out.
     bool stopped = false;
-    /// A release with this mode got no answer.
+    /// The exit mode of a release that the store has not answered; else `none`.
     exit_mode unanswered_release = exit_mode::none;
     /// A retry of the unanswered release has succeeded after its caller was
     /// told of the outage.
     bool is_released_late = false;
-    /// The last note that the holder has stored; usually null.
+    /// The details that the holder has last stored for this run's history
+    /// entry; usually null.
     std::unique_ptr<const run_note> note;
     /// Replies deferred until the HOLD is down, so that a worker gets its down
     /// message first.
@@ -94,7 +96,9 @@ private:
 
   // -- held leases: lease_actor.cpp -------------------------------------------
 
-  /// See acquirer::installer.
+  /// Turns the outcome of a successful acquire into a held lease. Returns
+  /// nothing if the answer came so late that the lease is no longer safe to
+  /// use.
   std::optional<grant> install(const token& tok, const lease_terms_ptr& terms,
                                bool managed, backend::outcome& got,
                                const send_time& sent);
@@ -115,7 +119,8 @@ private:
 
   void give_up(const pending_releases::selection& these);
 
-  /// Drops stale entries, which pile up if work IDs are used only once.
+  /// Drops what is known about leases that ended long ago, which piles up if
+  /// work IDs are used only once.
   void prune();
 
   // -- RENEWAL ----------------------------------------------------------------
@@ -140,7 +145,7 @@ private:
 
   held* find(const token& tok);
 
-  /// Removes an entry and sends its deferred replies.
+  /// Removes a lease from `held_`, and sends its deferred replies.
   void erase(const std::string& work_id);
 
   /// Why a call with `tok` must not reach the store; no error if it may.
@@ -149,8 +154,9 @@ private:
   /// Answers with `why`, after the HOLD is down.
   caf::result<confirmation> refuse(const token& tok, caf::error why);
 
-  /// Sends an operation. Releases, and calls that have `repeats`, go through
-  /// the repeater. `then` takes an outcome and a repeater::attempt.
+  /// Sends an operation. If `entry` is not null, a release or a call with
+  /// `repeats` goes through the repeater, which retries it during an outage.
+  /// `then` takes an outcome and a repeater::attempt.
   template <class F>
   void submit(const held* entry, backend::operation op, repeats_ptr repeats,
               F then);
@@ -167,8 +173,9 @@ private:
 
   caf::result<confirmation> release(release_request& request);
 
-  /// Notes a failed release in the history, because the lease will lapse and
-  /// that must not look like a crash. `sent` is the note that the release had.
+  /// Records a failed release in the history, because the lease will lapse and
+  /// that must not look like a crash. `sent` is the encoded run_note that the
+  /// release carried.
   void note_release(const token& tok, ec code, const std::string& sent);
 
   caf::result<confirmation> forget(forget_request& request);
@@ -181,8 +188,8 @@ private:
   /// fails the promise without waiting for the store.
   promise_ptr make_promise(held* x);
 
-  /// Ends managed renewal, and ends the HOLD normally. If the lease is lost
-  /// already, it stays lost.
+  /// Ends the automatic renewals, and ends the HOLD normally. If the lease is
+  /// lost already, it stays lost.
   void stop(held& x);
 
   /// Handles a loss: marks the window as lost, and has RENEWAL end the HOLD.

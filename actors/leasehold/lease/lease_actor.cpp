@@ -87,8 +87,8 @@ lease::behavior_type lease::make_behavior() {
 }
 
 void lease::on_exit() {
-  // HOLDs are left at this point only if the LEASE has failed, was killed, or
-  // has lost its last handle.
+  // HOLD actors still run at this point only if the LEASE has failed, was
+  // killed, or is no longer referred to by anything.
   for (auto& [work_id, entry] : held_) {
     if (entry.hold)
       caf::anon_send_exit(entry.hold, caf::exit_reason::user_shutdown);

@@ -33,7 +33,7 @@ std::vector<T> take_at(std::vector<T>& all,
 
 /// If `positions` has both releases and acquires, moves the acquires to its end
 /// and returns their number. The acquires then go in a request of their own,
-/// which a session can keep for its next batch.
+/// which the store session can put off until its next batch.
 std::size_t move_acquires_to_end(const std::vector<backend::operation>& ops,
                                  std::vector<std::size_t>& positions) {
   auto is = [&ops](backend::op_kind kind) {
@@ -136,9 +136,9 @@ void outbox::keep_note(backend::operation op) {
   std::pair key{op.number, op.work_id};
   if (unsent_notes_.size() < most)
     unsent_notes_.insert_or_assign(std::move(key), std::move(op));
-  // Retry the note on a timer, because this holder may have nothing else to
-  // send. Without the note in the history, a lost lease counts as a crash, and
-  // pools may give the unit up.
+  // Retry the write to the history on a timer, because this holder may have
+  // nothing else to send. Without that write, a lost lease counts as a crash,
+  // and pools may give the unit up.
   if (note_retry_.size() == 0 && !is_closed_) {
     note_retry_.set(0, self_->clock().now() + std::chrono::seconds{2});
     note_retry_.arm(self_, lease_impl{self_});
@@ -229,8 +229,9 @@ void outbox::send(std::vector<backend::operation> ops,
     tickets.at(id) = lanes_.at(id).flow.begin(all.at(id));
   send_time sent;
   sent.actor = self_->clock().now();
-  // Read the window's clock just before sending. A window must count from a
-  // time before its request has left, and should be as long as possible.
+  // Read the lease's clock just before sending. The time for which a lease
+  // counts as held (its window) must start before the request leaves, and
+  // should end as late as possible.
   sent.window = clock_->now();
   requests_.send(
     self_, lease_impl{self_}, std::move(ops),
@@ -285,7 +286,8 @@ void outbox::fail_waiting(ec code, const std::string& detail) {
 
 void outbox::on_wake() {
   requests_.look(self_, lease_impl{self_});
-  // Retry one note only. The other notes follow once the store answers.
+  // Retry only one of the failed writes to the history. The others follow once
+  // the store answers.
   if (note_retry_.pop_due(self_->clock().now()) && !unsent_notes_.empty())
     send_note(std::move(unsent_notes_.extract(unsent_notes_.begin()).mapped()),
               {});
@@ -295,7 +297,8 @@ void outbox::on_wake() {
 void outbox::close() {
   constexpr const char* why = "the lease actor ended";
   is_closed_ = true;
-  // The LEASE may be ending because an observer threw, and it may throw again.
+  // The callbacks call the user's observer, which may throw. An earlier
+  // exception from it may even be the reason why the LEASE ends.
   try {
     requests_.fail_all(ec::unknown_outcome, why);
     fail_waiting(ec::cancelled, why);

@@ -26,7 +26,8 @@ using lease_impl = lease_actor::extend_with<typed_actor<
   // From an actor or a client that ends, and waits for its releases.
   caf::result<confirmation>(await_releases)>>;
 
-/// When an operation was sent, on both clocks.
+/// When an operation was sent, on the clock that times leases (`window`) and on
+/// CAF's clock (`actor`).
 struct send_time {
   window_time window;
   caf::actor_clock::time_point actor;
@@ -56,16 +57,16 @@ public:
   /// `close`.
   void submit(backend::operation op, on_outcome then);
 
-  /// Stores a note for the history. After an outage, the note is sent again
-  /// once the store has answered another call. `then` gets the outcome of the
-  /// first attempt.
+  /// Writes `note` into the history entry of the run that has `tok`. After an
+  /// outage, the note is sent again once the store has answered another call.
+  /// `then` gets the outcome of the first attempt.
   void annotate(const token& tok, const run_note& note, on_outcome then = {});
 
   /// Queues a note without a first attempt, for use while the store is known to
   /// be down.
   void annotate_later(const token& tok, const run_note& note);
 
-  /// Drops a note that has not been sent.
+  /// Drops the note for `tok` that waits for a retry, if there is one.
   void forget_note(const token& tok);
 
   void on_flush();
@@ -115,8 +116,8 @@ private:
   void enqueue_operation(backend::operation op, on_outcome then);
 
   /// The lane whose first operation may join the request that is being built,
-  /// or `lane_count` if there is none. The request has the load `taken` so far,
-  /// with `token_calls` for its calls with a token.
+  /// or `lane_count` if there is none. `taken` is the request's load so far,
+  /// and `token_calls` is the part of it that is not from acquires.
   lane_id next_lane(const loads& taken, std::size_t token_calls) const;
 
   /// Sends the next batch of queued operations. Returns false if none may be

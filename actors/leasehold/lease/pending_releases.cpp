@@ -12,7 +12,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A wait for a release is announced only once it has lasted this long.
+// The user is told of a wait for a release only once it has lasted this long.
 constexpr duration silent_wait = 1s;
 
 } // namespace

@@ -49,12 +49,15 @@ public:
     return all_.contains(window);
   }
 
-  /// A call of this lease has failed, and will be repeated.
+  /// Call it when the final checkpoint or the release of this lease has failed
+  /// and will be repeated. It calls the gauge's `on_delay`, and logs a long
+  /// delay.
   void note_delay(const lease_window_ptr& window);
 
   selection select(const await_releases& which) const;
 
-  /// Calls `then` once, perhaps at once; see await_releases.
+  /// Calls `then` once, when each of `these` releases is over or is no longer
+  /// worth waiting for. That may be at once.
   void await(selection these, std::function<void()> then);
 
   void on_wake();
@@ -67,7 +70,8 @@ private:
 
   struct entry {
     std::string work_id;
-    /// Null if the release came without `repeats`, as one outside a run does.
+    /// Controls the retries of the release. Null if the request had none, as
+    /// with a release that is not part of a run.
     repeats_ptr repeats;
     time_point began;
     /// When the first wait for this release began. All waits count from then,

@@ -66,9 +66,9 @@ bool repeater::may_repeat(const call& x) const {
   if (outbox_.is_closed() || self_->clock().now() >= x.until
       || (x.repeats && x.repeats->is_given_up))
     return false;
-  // A release or a forget may be retried until the window's end time, even if
-  // the holder has marked the lease as lost before then. Other calls need a
-  // lease that is still held.
+  // A release or a forget (a deletion of the record) may be retried until the
+  // lease's time is up, even if the holder has marked the lease as lost before
+  // then. Other calls need a lease that is still held.
   return ends_lease(x.op) ? x.window->until_end() > 0s : x.window->held();
 }
 

@@ -11,7 +11,7 @@ namespace leasehold::internal {
 
 /// The part of a LEASE that retries calls during an outage, so that work
 /// survives any outage that its lease survives. It sends a call again,
-/// unchanged, for as long as the window lasts.
+/// unchanged, for as long as the lease is known to be held (its window).
 ///
 /// All calls share one timer. Each time that it fires (a "round"), only a few
 /// calls are retried, and the first answer from the store triggers the rest. A
@@ -33,9 +33,10 @@ public:
   repeater(lease_impl::base* self, outbox& out, pending_releases& releases,
            const lease_options& options);
 
-  /// Sends `op`, and calls `then` after each attempt. A release or a forget
-  /// replaces an earlier one of the same lease. If it has `repeats`, it also
-  /// waits for the checkpoints of that lease.
+  /// Sends `op`, and calls `then` after each attempt. A release or a forget (a
+  /// deletion of the record) ends the retries of an earlier one for the same
+  /// lease. If it has `repeats`, it is sent only after that lease's
+  /// checkpoints.
   void submit(backend::operation op, lease_window_ptr window,
               const lease_terms_ptr& terms, repeats_ptr repeats,
               on_attempt then);

@@ -10,8 +10,9 @@
 namespace leasehold::internal {
 
 /// The part of a LEASE that reads the large states which the store has left out
-/// of its answers. Their sizes are known by then, so they can take turns within
-/// a flow_limit. A grant is renewed while its state waits.
+/// of its answers. Those answers give the sizes, so a flow_limit can bound the
+/// bytes that are read at a time. A granted lease is renewed until its state
+/// has been read.
 class state_fetcher {
 public:
   using serial = std::uint64_t;
@@ -39,7 +40,7 @@ private:
   struct entry {
     token tok;
     duration ttl;
-    /// Each interim renewal updates `sent` and the times in `got`.
+    /// Each renewal during the wait updates `sent` and the times in `got`.
     backend::outcome got;
     send_time sent;
     outbox::on_outcome then;

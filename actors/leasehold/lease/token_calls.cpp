@@ -101,9 +101,10 @@ caf::result<confirmation> lease::checkpoint(checkpoint_request& request) {
                   : 0;
   auto op = backend::operation::checkpoint(request.tok, ttl,
                                            std::move(request.state), sequence);
-  // The IDs in a known token were checked when it was acquired. The LEASE must
-  // enforce the size limit itself, since a user's own store may have another
-  // limit, or none.
+  // Check the operation only if its token is unknown or its state is too large.
+  // The IDs of a known token were checked by its acquire. The size cannot be
+  // left to the store, since a user's own store may have another limit, or
+  // none.
   if (entry == nullptr || size > options_.max_state_bytes)
     if (auto bad = check(op, options_.max_state_bytes); !bad.ok())
       return to_error(bad);
@@ -247,8 +248,9 @@ caf::result<prior> lease::annotate(const token& tok, run_note note) {
   }
   outbox_.annotate(tok, note,
                    [promise](backend::outcome& got, const send_time&) mutable {
-                     // A store that does not know notes treats the operation as
-                     // a read, which counts as a success here.
+                     // A store that does not support `annotate` treats it as a
+                     // read. That may be fenced, so `fenced` counts as a
+                     // success here too.
                      if (got.ok() || got.code == ec::fenced)
                        promise.deliver(prior{});
                      else
@@ -325,8 +327,8 @@ void lease::settle(const token& tok, std::string_view operation,
   if (got.code == ec::fenced)
     options_.observer->on_fenced(tok, operation);
   auto* entry = find(tok);
-  // If a loss has ended the retries of this call, leave the promise pending:
-  // report_loss gives the better answer.
+  // If a loss has ended the retries of this call, keep the promise in
+  // `pending`. report_loss then fails it with the loss instead of the outage.
   if (entry != nullptr && (how.was_sent || got.ok() || !loss_error(tok)))
     std::erase(entry->pending, promise);
   if (entry == nullptr || entry->stopped) {
@@ -340,8 +342,8 @@ void lease::settle(const token& tok, std::string_view operation,
   } else if (got.code == ec::lease_expired) {
     lose(*entry, ec::lease_window_exhausted, ec::lease_expired, got.detail);
   } else if (auto why = entry->window->why_lost(); why != ec::none) {
-    // The timer that watches the window may fire late, for example after the
-    // machine was suspended.
+    // The lease has run out, but the timer that detects this may fire late, for
+    // example after the machine was suspended.
     lose(*entry, why, ec::none, got.detail);
   }
   if (!got.ok() && entry->window->why_lost() != ec::none && entry->hold)

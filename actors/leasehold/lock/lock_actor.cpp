@@ -18,9 +18,9 @@ namespace {
 using std::chrono::duration_cast;
 using namespace std::chrono_literals;
 
-// After a lock has been held for this long, it writes a note that marks its
-// record as a lock's, so that the record raises no warning after a crash. Locks
-// that are held for a shorter time save that write.
+// After a lock has been held for this long, it writes a note into the history
+// that identifies its record as a lock's. After a crash, operators then get no
+// warning about failed work. Shorter holds save that write.
 constexpr duration note_delay = 250ms;
 
 /// The key in `deadlines_` for writing that note. Releases have keys from 1 on.
@@ -59,7 +59,7 @@ caf::error check(std::string_view name, const lock_settings& settings) {
 namespace internal {
 
 using lock_impl = lock_actor::extend_with<typed_actor<
-  // From the LOCK itself: a release has timed out, or the note is due.
+  // From the LOCK itself: a release has timed out, or `note_delay` has passed.
   caf::result<void>(wake)>>;
 
 /// See lock_actor. Each acquisition is a separate lease with its own owner, so
@@ -113,7 +113,7 @@ protected:
       locking_.deliver(ended);
     for (auto& promise : std::exchange(releasing_, {}))
       promise.deliver(ended);
-    // The promise holds a reference to this actor.
+    // Drop `locking_` too, because it holds a reference to this actor.
     locking_ = {};
   }
 

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How a client asks a node which of the fleet's records have changed. The
-// question is encoded in the work ID of a list request. No record has that ID,
-// so an older node answers with an empty list. A newer node returns the changed
-// rows, and its two checksums in the `detail` of the listing.
+// How a client asks a node which of the fleet's records (pool members and
+// operators' requests) have changed. The question is encoded in the work ID of
+// a list request. No record has that ID, so an older node answers with an empty
+// list. A newer node returns the changed rows, and its two checksums in the
+// `detail` of the listing.
 #pragma once
 
 #include "leasehold/backend/fleet_mirror.hpp"

@@ -61,8 +61,8 @@ public:
     return addresses_;
   }
 
-  /// Returns the index of the endpoint to try first. Disconnects if another
-  /// session has had to change to another node.
+  /// Returns the index of the endpoint to try first. Unless `spread` is set, it
+  /// disconnects if another session has had to change to another node.
   std::size_t choose();
 
   /// Notes that the connected node and its database work, so that all sessions

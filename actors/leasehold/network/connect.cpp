@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The two ways to a node: `connect`, and `leasehold://` URLs.
+// The two ways to connect to a node: `connect`, and `leasehold://` URLs.
 #include "leasehold/network/connect.hpp"
 
 #include "leasehold/backend_actor.hpp"

@@ -19,8 +19,9 @@ struct connection_closed : std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-/// A socket, TLS if there is any, and BASP. Never blocks. Errors are
-/// std::runtime_error, after which it must be destroyed. Not thread-safe.
+/// A connection that speaks BASP, CAF's network protocol, over a socket with or
+/// without TLS. It never blocks. Errors are std::runtime_error, after which it
+/// must be destroyed. Not thread-safe.
 class connection {
 public:
   connection(descriptor fd, std::optional<tls_session> tls, side ours,

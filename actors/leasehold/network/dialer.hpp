@@ -10,8 +10,8 @@
 namespace leasehold::network {
 
 /// Connects to the addresses of one host name in turn; each may be another
-/// machine. All dialers of a process start with an address that has worked, and
-/// end with the one that failed last. Errors are std::runtime_error.
+/// machine. Addresses that have worked in this process are tried first, and the
+/// one that failed most recently is tried last. Errors are std::runtime_error.
 class dialer {
 public:
   /// With `is_random`, the dialer starts at a random address, and ignores which

@@ -14,9 +14,10 @@
 
 namespace leasehold::network {
 
-/// Keeps the fleet's records (members and wishes) of a node's group apart from
-/// those of other groups, in reads and in writes (ADR 53). A group is the set
-/// of clients whose nodes have the same work prefixes.
+/// Keeps the fleet's records of a node's group apart from those of other
+/// groups, in reads and in writes (ADR 53). These records describe pool members
+/// and wishes (operators' requests, such as a pause or a trigger). A group is
+/// the set of clients whose nodes have the same work prefixes.
 class fleet_screen {
 public:
   explicit fleet_screen(const access_rules& rules);
@@ -61,9 +62,9 @@ private:
   /// stays with its state cleared, so that a client can reuse or delete it.
   void screen_members(backend::listing& source);
 
-  /// Returns whether the wish in `record` concerns the work or the holders of
-  /// this node's clients. Removes the units that they may not see from the
-  /// wish.
+  /// Returns whether the operator's request in `record` concerns the work or
+  /// the holders of this node's clients. Removes the units that they may not
+  /// see from that request.
   bool screen_wish(backend::row& record) const;
 
   const access_rules& rules_;

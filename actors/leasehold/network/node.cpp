@@ -366,7 +366,8 @@ private:
           is_over_limit = x.outstanding > 0
                           && x.states.count(states.back()) > max_state_copies;
         }
-    // The last quarter of the budget is reserved for calls with a token.
+    // The last quarter of the budget is reserved for calls with a token, so
+    // that holders can keep their leases under overload.
     auto budget = is_holder ? memory_budget : memory_budget / 4 * 3;
     auto refusal = is_stopping_ ? "the node is shutting down"
                    : !has_room  ? connection_limit_text()

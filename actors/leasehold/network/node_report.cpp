@@ -80,8 +80,8 @@ void node_report::note_fence(const std::string& peer,
                              const backend::operation& op) {
   constexpr std::size_t most = 1024;
   // `leasehold break` revokes a lease with a fence, and may send a second fence
-  // without a note to shorten its wait. Do not report the same revocation
-  // twice.
+  // without a `note` (the user and the reason) to shorten its wait. Do not
+  // report the same revocation twice.
   if (broken_.erase(op.work_id) > 0 && op.note.empty())
     return;
   if (broken_.size() == most)

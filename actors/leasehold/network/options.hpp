@@ -28,10 +28,10 @@ class store_source;
 namespace leasehold {
 
 /// What the clients of a node may do. If both fields are empty, they may do
-/// everything. Otherwise they cannot sweep, pause work or hand it over, and of
-/// the fleet's records they write only their own memberships. With work
-/// prefixes, they may also trigger or cancel their work, and they see only the
-/// members and wishes that concern their work or holders.
+/// everything. Otherwise they cannot sweep (delete old records), pause work or
+/// hand it over, but their pools can still register as members. With work
+/// prefixes, they may also trigger or cancel their work. They then see only the
+/// members and operators' requests that concern their work or holders.
 struct node_rights {
   /// Clients act only as holders whose ID starts with this.
   std::string holder_prefix = {};
@@ -52,9 +52,9 @@ enum class node_refusal : std::uint8_t {
   connection,
 };
 
-/// Hears of the work of a node. It is called on the node's thread, and must not
-/// block or throw. An `operation` is "acquire", "read", "checkpoint", "renew",
-/// "release", "forget", "fence", "list" or "sweep".
+/// Observes a node's connections and requests. It is called on the node's
+/// thread, and must not block or throw. An `operation` is "acquire", "read",
+/// "checkpoint", "renew", "release", "forget", "fence", "list" or "sweep".
 class node_observer {
 public:
   virtual ~node_observer() = default;
@@ -108,9 +108,9 @@ struct node_options {
   std::function<void(const std::string& peer, const std::string& why)>
     on_refused = {};
 
-  /// Told after each answer of the store, except to a sweep, whether the store
-  /// failed; the code is `none` if not. Called on the node's thread; must not
-  /// block or throw.
+  /// Called after each answer of the store, except to a sweep. `code` is the
+  /// store's error, or `none` if the store works. It runs on the node's thread,
+  /// and must not block or throw.
   std::function<void(ec code, const std::string& detail)> on_store = {};
 
   /// Told that the client at `peer` has ended a lease by a fence. `note` has
@@ -160,7 +160,8 @@ struct peer_options {
   tls_files tls = {};
 
   /// The name that the certificates of other processes must have. If it is
-  /// empty, the host name in their contact is used.
+  /// empty, the host name in the address that they publish (their contact) is
+  /// used.
   std::string server_name = {};
 
   /// Allows `listen` without TLS. Anyone who can reach that address then

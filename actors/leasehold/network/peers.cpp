@@ -115,8 +115,8 @@ private:
     caf::actor directory;
     std::vector<peers::on_connect> callers;
     event_loop::timer limit;
-    /// A duplicate of the socket that the middleman owns. Shutting it down ends
-    /// the attempt.
+    /// A duplicate of the socket that CAF's middleman owns. Shutting it down
+    /// ends the attempt.
     descriptor socket;
   };
 

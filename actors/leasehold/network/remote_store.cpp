@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The store contract on top of requests to a node.
+// Implements backend::store by sending requests to a node.
 #include "leasehold/network/remote_store.hpp"
 
 #include "leasehold/caf_extensions/inbox.hpp"
@@ -249,8 +249,8 @@ private:
     return has_reply ? failure{} : result;
   }
 
-  /// Notes from its answers whether a node works. Returns false if the next
-  /// node should be asked.
+  /// Judges from a node's answers whether it works, and makes the client prefer
+  /// or leave it. Returns false if the next node should be asked.
   template <class Answer>
   bool is_final(std::span<Answer> answers, bool is_last) {
     auto works = false;
@@ -295,7 +295,8 @@ private:
           page != nullptr && page->code == ec::none)
         return client_.close_previous_link();
     } catch (const std::exception&) {
-      // The call goes on with the connection that it had.
+      // The random node has failed. The code below returns to the old
+      // connection.
     }
     if (!client_.restore_previous_link())
       client_.move_on();

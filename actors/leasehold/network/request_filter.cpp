@@ -218,9 +218,10 @@ void request_filter::execute(store_request request, const on_reply& reply) {
     if (verdict.ok() && !why.empty())
       verdict = result_of({ec::store_failed, not_allowed, std::move(why)});
     if (verdict.ok()) {
-      // Drop the request's deadline, because a BACKEND releases a lease that is
-      // granted after the deadline. By then the client may have repeated the
-      // acquire through another node, and be working under that same grant.
+      // For an acquire that has a request ID, drop the deadline, because a
+      // BACKEND releases a lease that is granted after it. By then the client
+      // may have repeated the acquire through another node, and be working
+      // under that same grant.
       if (op.kind == op_kind::acquire && op.request != 0)
         allowed.not_after = 0;
       auto frees = op.kind == op_kind::release || op.kind == op_kind::forget

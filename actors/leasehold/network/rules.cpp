@@ -85,8 +85,9 @@ bool access_rules::owns_holder(std::string_view holder_id) const {
 std::string access_rules::refusal_of(const backend::operation& op) const {
   if (is_restricted() && fleet::is_fleet_record(op.work_id)
       && !fleet::is_member_record(op.work_id)) {
-    // A trigger or a handover is written with its subject as the holder ID: see
-    // fleet::writer_of. The fleet_screen checks the content of the wish.
+    // Allow an operator's trigger or handover for work that the client may see.
+    // Its holder ID names that work: see fleet::writer_of. The fleet_screen
+    // checks the content of the record.
     if (hides_work() && may_see(op.holder_id)
         && fleet::is_wish_about(op.work_id, op.holder_id))
       return {};
@@ -111,8 +112,8 @@ std::string access_rules::refusal_of(const backend::operation& op) const {
 }
 
 bool access_rules::may_see(std::string_view work_id) const {
-  // Entities have their own list, because a work prefix such as "l" would match
-  // the records of all entities, which start with "leasehold.".
+  // Entities have their own list of prefixes, because a work prefix such as "l"
+  // would match the records of all entities, which start with "leasehold.".
   return is_under(fleet::is_entity_record(work_id) ? entities_ : work_,
                   work_id);
 }

@@ -75,15 +75,17 @@ public:
   /// Whether the rights have a holder prefix, and `holder_id` starts with it.
   bool owns_holder(std::string_view holder_id) const;
 
-  /// Whether clients may see the record of a unit or an entity. An entity
-  /// counts as "TYPE:ID". `fleet_screen` decides about the fleet's records.
+  /// Whether clients may see the record of a unit or an entity. For an entity,
+  /// the work prefixes are matched against "TYPE:ID". `fleet_screen` decides
+  /// about the records of pool members and of operators' requests.
   bool may_see(std::string_view work_id) const;
 
   /// Returns disjoint prefixes, in byte order, that cover the work IDs under
   /// `prefix` which clients may see.
   std::vector<std::string> visible_parts(const std::string& prefix) const;
 
-  /// Where a list goes on after `work_id`, passing over hidden entities.
+  /// The cursor for the next page of a listing whose last row was `work_id`. It
+  /// skips the entities that clients may not see.
   std::string cursor_after(const std::string& work_id) const;
 
   /// The work prefixes, sorted and disjoint.

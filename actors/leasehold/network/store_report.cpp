@@ -17,8 +17,9 @@ constexpr std::string_view settings_question = "leasehold:store settings";
 constexpr std::string_view seal_question = "leasehold:store seal";
 constexpr std::string_view space_question = "leasehold:store space";
 
-/// The answer to any of the four questions above: schema, settings, seal and
-/// space. Each answer uses only some of the fields.
+/// The answer to any of the four questions above. Each answer uses only some of
+/// the fields. `seal` is about whether the store is sealed, which means that it
+/// grants no leases.
 struct store_answer {
   backend::failure found;
   std::string seal;

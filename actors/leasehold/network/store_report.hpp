@@ -19,8 +19,9 @@
 namespace leasehold::network {
 
 /// Sets the functions with which the `store_source` of a `leasehold://` URL
-/// asks its node about the store's schema, settings, seal and used space.
-/// `parts.open` and `parts.check_briefly` must be set.
+/// asks its node about the store's schema, settings and used space, and whether
+/// it is sealed (grants no leases). `parts.open` and `parts.check_briefly` must
+/// be set.
 void ask_node_about_store(internal::source_parts& parts);
 
 /// Answers the questions of `ask_node_about_store` at the node, one at a time

@@ -9,8 +9,9 @@
 
 namespace leasehold::network {
 
-/// Passes bytes between a TLS connection and a local socket, for a middleman
-/// that knows no TLS. Belongs to the thread of its loop.
+/// Passes bytes between a TLS connection and a local socket, so that CAF's
+/// middleman (its network layer) needs no TLS of its own. Only the thread of
+/// its event loop may use a tunnel.
 class tunnel {
 public:
   struct events {

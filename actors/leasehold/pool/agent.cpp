@@ -19,8 +19,9 @@ namespace {
 
 // These times are counted in polls of the fleet. `gather`: how long the first
 // member waits for others. `settle`: how long the members must stay the same
-// before work moves. `takeover`: how long a free unit is left to others.
-// `record`: the bounds of the ttl of a member's record.
+// before work moves. `takeover`: how long a member leaves a free unit to others
+// before it exceeds its share. `record`: the bounds of the ttl of a member's
+// record.
 constexpr int gather_polls = 3;
 constexpr int settle_polls = 5;
 constexpr int takeover_polls = 10;
@@ -28,7 +29,8 @@ constexpr int greedy_takeover_polls = 2;
 constexpr int least_record_polls = 3;
 constexpr int most_record_polls = 10;
 
-// A greedy pool waits only briefly for others, and starts some units meanwhile.
+// A greedy pool (one that takes all the units it can get) waits only briefly
+// for other members, and starts some units meanwhile.
 constexpr duration greedy_gather = 250ms;
 constexpr std::uint32_t greedy_first_units = 8;
 
@@ -117,8 +119,9 @@ void agent::count_remaining() {
   self_.held = static_cast<std::uint32_t>(std::ranges::count_if(
     permits_.units, [](auto& x) { return x.state.has_grant(); }));
   self_.room = 0;
-  // Members of earlier versions ignore this member's `stopping` flag. So also
-  // publish a low `max_held`, which makes them take over its share.
+  // Members that run an earlier version of leasehold ignore this member's
+  // `stopping` flag. So also publish a low `max_held`, which makes them take
+  // over its share.
   self_.max_held = std::max(self_.held, 1u);
 }
 
@@ -269,8 +272,9 @@ void agent::on_grant(const internal::slot_asks& what) {
   if (ignores_rerun_)
     warn("rerun applies to each process, not to each unit", what.due_ignored,
          std::string{explain(what.due_ignored)});
-  // Check for a handover to this member now: its caller withdraws the wish as
-  // soon as it sees the grant.
+  // If an operator has handed the unit to this member, keep it here when shares
+  // are evened out. Check that now, because the operator's command withdraws
+  // the handover request as soon as it sees the grant.
   granted.pinned = is_named_successor(granted);
   planner_.check(granted, what);
 }
@@ -487,8 +491,9 @@ void agent::replan() {
   self_.own_failures = track_.own_failures();
   self_.is_succeeding = track_.is_succeeding();
   scan_.comes_last = track_.takes_work_last();
-  // A member that takes work last publishes a low `max_held`. That enlarges the
-  // shares of the others, even if they run an earlier version.
+  // A member that keeps failing takes work last, and publishes a low
+  // `max_held`. That enlarges the shares of the others, even if they run an
+  // earlier version.
   self_.max_held = scan_.comes_last ? std::max(self_.held, 1u) : how_.max_held;
   auto before = std::exchange(
     plan_, plan_share(view_poller_.seen(), self_, how_.wanted.share, gave_us_));
@@ -669,8 +674,8 @@ void agent::follow_trigger(const std::string& work_id) {
   if (kind_of(work_id) == record_kind::marker)
     return;
   // If this member's roster (its published list of work IDs) is incomplete, an
-  // operator may have declared the unit removed by mistake. Such a declaration
-  // must be taken back.
+  // operator may have recorded the unit as removed although this member has it.
+  // So check the unit's history, and undo such a removal.
   if (!is_whole_roster(self_.roster))
     removals_.recheck(work_id);
   if (auto* x = permits_.find(work_id))

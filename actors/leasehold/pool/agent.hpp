@@ -14,10 +14,11 @@
 
 namespace leasehold::fleet {
 
-/// The part of a POOL that makes it a member of the fleet. It applies the
-/// pool's share, operators' wishes and the schedule to the units. It only
-/// decides when a slot tries its lease and when it stops, so no mistake here
-/// can give a unit two holders.
+/// The part of a POOL that makes it a member of the fleet (all pools that use
+/// the store). It applies the pool's share, the schedule, and operators'
+/// requests such as pauses ("wishes") to the units. It only decides when a slot
+/// tries its lease and when it stops, so no mistake here can give a unit two
+/// holders.
 class agent {
 public:
   struct settings {
@@ -43,7 +44,7 @@ public:
   void start();
 
   /// Tells the other members that this one takes no new units. Running work
-  /// still obeys wishes.
+  /// still obeys operators' requests, such as a pause.
   void stop();
 
   /// Leaves the fleet. Returns true once that is done, or is not worth a
@@ -82,12 +83,13 @@ public:
 
   // -- calls about the pool's slots -------------------------------------------
 
-  /// Queues a unit for a permit to try its lease, unless a wish or the planner
-  /// holds it back. A unit is not queued either if it has the same work ID as
-  /// place 1 of the pool's semaphore: see is_own_first_place.
+  /// Queues a unit for a permit to try its lease, unless an operator's request
+  /// or the planner holds it back. Nor is a unit queued if its work ID is that
+  /// of the first lease of the pool's semaphore: see is_own_first_place.
   void admit(unit& x);
 
-  /// The due rule to send with an acquire of this unit that begins now.
+  /// The condition to send with an acquire of this unit that begins now. The
+  /// store refuses the acquire if, by that condition, the unit is not due.
   backend::due_rule rule_for(const unit& x) const {
     return planner_.rule_for(x);
   }
@@ -102,8 +104,8 @@ public:
 
   void follow_trigger(const std::string& work_id);
 
-  /// Applies the wishes and the limit of the pool's share to a unit in any
-  /// phase.
+  /// Applies operators' requests, such as pauses and handovers, and the limit
+  /// of the pool's share to a unit in any phase.
   void review(unit& x);
 
   void on_grant(const internal::slot_asks& what);
@@ -114,7 +116,8 @@ public:
 private:
   bool is_named_successor(const unit& x) const;
 
-  /// Lets the work start, unless the planner or a wish forbids it.
+  /// Lets the work start, unless the planner or an operator's request forbids
+  /// it.
   void answer_grant(orders::answer what);
 
   void on_read(const view_poller::news& what);
@@ -134,8 +137,8 @@ private:
   /// Counts the runs that a stopping pool still has.
   void count_remaining();
 
-  /// Adds the due times and the roster (the encoded list of work IDs) to the
-  /// member record, for the commands that show the fleet.
+  /// Adds the schedule, the problems and the roster (the encoded list of work
+  /// IDs) to the member record, for the commands that show the fleet.
   void describe_work();
 
   /// Adds the problems that keep this member from its work to the member
@@ -150,7 +153,8 @@ private:
 
   void follow_handovers();
 
-  /// Applies options::current_timetable.
+  /// Fetches the current schedule and timing from options::current_timetable,
+  /// and plans all units anew if they have changed.
   void follow_timetable();
 
   /// Has the record of a unit read again before its next attempt.

@@ -17,8 +17,8 @@ namespace leasehold::fleet {
 namespace unit_events = internal::unit_events;
 using internal::unit_phase;
 
-/// What the pool has last learned about a unit's lease since the unit's last
-/// permit.
+/// What the pool has learned about a unit's lease since the unit was last
+/// permitted to try it.
 enum class availability : std::uint8_t {
   none,
   /// The lease was released while this pool was trying to acquire it.
@@ -27,8 +27,8 @@ enum class availability : std::uint8_t {
   elsewhere,
 };
 
-/// A unit as its POOL knows it: its state, and the history that decides when it
-/// gets a permit and whether it is handed over.
+/// A unit as its POOL knows it: its state, and the past events that decide when
+/// it may try its lease and whether it is handed over.
 struct unit {
   /// The work ID, which points to a key of dispatcher::index_of. Null if this
   /// index is vacant.

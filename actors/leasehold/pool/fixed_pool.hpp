@@ -9,8 +9,8 @@ namespace leasehold::internal {
 /// `sys`, if it has one.
 caf::error prepare_pool(const caf::actor_system& sys, pool_options& options);
 
-/// Spawns a POOL whose timing no lease_config overrides. Without
-/// `current_failures` it counts no failures.
+/// Spawns a POOL with exactly these options: a lease_config does not override
+/// them. Without `options.current_failures`, the pool counts no failures.
 /// @pre `check(options)` finds nothing.
 pool_actor spawn_fixed_pool(caf::actor_system& sys, pool_options options);
 

@@ -43,8 +43,8 @@ public:
 
   void tick();
 
-  /// This member takes work last: it leaves a free unit to the others for twice
-  /// the takeover delay.
+  /// Set while this member keeps failing. It then leaves a free unit to the
+  /// others for twice the takeover delay.
   bool comes_last = false;
 
 private:
@@ -58,7 +58,8 @@ private:
   dispatcher& permits_;
   settings how_;
   std::optional<row_finder> finder_;
-  /// Indexes of parked units that were found free.
+  /// The indexes of the units that were parked (left to wait for a scan), and
+  /// that this scan has found free.
   std::vector<std::uint32_t> found_;
   duration pause_;
   /// The shortest time between scans, which grows with the number of rows.

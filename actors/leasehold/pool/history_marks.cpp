@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // How the planner writes history marks. A mark is an entry in a unit's history
-// for which no work has run, such as a skipped due time.
+// for which no work has run, such as the record that a scheduled run was
+// skipped.
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/pool/planner.hpp"
 #include "leasehold/protocol/call_repeats.hpp"
@@ -39,8 +40,8 @@ void planner::probe_history() {
           = code == ec::lease_held || (code == ec::none && !has_past);
         has_probed_ = !is_outage(code) && !is_outage(got.code)
                       && (!is_spoiled || ++spoiled_probes_ == most_probes);
-        // A node hides the history of a member record and returns "", which
-        // proves nothing.
+        // The scratch record has a member's work ID. A node hides the history
+        // of such a record and returns "", which proves nothing.
         for (auto& x : got.rows)
           if (has_past && x.history != "")
             drops_history_ = past_of(x, got.now_us).lines == 0;
@@ -85,10 +86,10 @@ void planner::execute_with_retries(std::vector<backend::operation> ops,
 void planner::acquire_for_history_marks() {
   if (is_stopping)
     awaiting_history_mark_.clear();
-  // With `missed: skip` and max_held, write no marks until the pending reads
-  // are done. They may show that other units began in time for this due time. A
-  // late unit has then only been waiting for a permit, and must not be recorded
-  // as skipped.
+  // With `missed: skip` and max_held, record no run as skipped until the
+  // pending reads are done. They may show that other units began their
+  // scheduled runs in time. A late unit has then only been waiting for a
+  // permit, and must still run.
   auto awaits_reads = how_.has_queue && how_.pool.missed == missed_mode::skip
                       && !reads_.empty();
   if (awaiting_history_mark_.empty() || writing_ > 0 || awaits_reads)
@@ -101,7 +102,8 @@ void planner::acquire_for_history_marks() {
     auto& op = ops.emplace_back(backend::operation::acquire(
       awaiting_history_mark_.back(), how_.holder_id, how_.ttl));
     op.request = internal::new_request_id(*how_.random);
-    // This makes the acquire fail for a retired unit, which must get no marks.
+    // This makes the acquire fail for a retired unit, whose history must stay
+    // as it is.
     op.exit = exit_mode::retired;
     if (auto pos = entries_.find(op.work_id);
         pos != entries_.end() && pos->second.asked_us != 0)

@@ -70,8 +70,9 @@ void list_audit::take_own(const backend::row& record, std::int64_t now_us) {
   }
 }
 
-/// Whether this member's list has replaced the list that had the unit. If not,
-/// the unit belongs to members with a different list, which may be gone.
+/// Whether this member's list of units is the successor of the list that had
+/// `x`, so that `x` was removed on purpose. If not, `x` belongs to members with
+/// a different list, even if they no longer run.
 bool list_audit::is_replaced(const dropped_unit& x) const {
   if (x.holder_id == self_.holder_id || x.list == self_.list)
     return true;

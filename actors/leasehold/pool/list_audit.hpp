@@ -10,9 +10,9 @@
 
 namespace leasehold::fleet {
 
-/// Finds the units that were taken off a pool's list while the pool was
-/// restarted. No running member has seen such a removal, so a new member looks
-/// for it in the histories of all units.
+/// Finds the units that were taken off a pool's list of units while the pool
+/// was restarted. No running member has seen such a removal, so a new member
+/// looks for it in the histories of all units.
 class list_audit {
 public:
   struct dropped_unit {

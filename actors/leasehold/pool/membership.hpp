@@ -19,8 +19,8 @@ inline bool is_refusal(ec code) noexcept {
 }
 
 /// Keeps the record of one member in the store. That record guards no work, so
-/// it needs no window. It does not go through the LEASE, so that observers see
-/// only the leases of their units.
+/// no timer watches for its expiry. It does not go through the LEASE, so that
+/// observers see only the leases of their units.
 class membership {
 public:
   /// `tell` gets the outcome of each attempt to join, of each update that the
@@ -76,9 +76,10 @@ private:
 
   void tidy(const snapshot& got);
 
-  /// Releases the record of a wish whose writer was cut off before the release.
-  /// The sweeps of older versions and of users' own stores would otherwise take
-  /// it for a lapsed lease.
+  /// Finds the records of operators' requests, such as pauses, whose writer was
+  /// cut off before it released them, and releases them. The cleanup in older
+  /// versions and in users' own stores would otherwise delete them as lapsed
+  /// leases.
   void preserve(const backend::listing& records);
 
   port& io_;

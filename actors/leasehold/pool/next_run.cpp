@@ -12,8 +12,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// With `missed: skip`, a run may begin this long after its due time, but at
-// most half an interval after it.
+// With `missed: skip`, a run may begin this long after its due time (its
+// scheduled start), but at most half an interval after it.
 constexpr duration start_tolerance = 1min;
 // When the store's clock goes back, the due times that it had passed over
 // become due again, but only if the first of them is at most this far after the
@@ -63,7 +63,8 @@ private:
   bool wait(std::int64_t until_us, bool is_watched) {
     out_.until_us = until_us;
     // Keep polling after a crash: its holder may yet report that it only lost
-    // its lease, and a due time that was given up is then open again.
+    // its lease, and a scheduled run that was given up must then be tried
+    // again.
     out_.is_watched = is_watched || !x_.crashed_attempts.empty();
     return true;
   }
@@ -91,10 +92,10 @@ private:
       return false;
     if (auto& last = facts_.past.last; last && facts_.past.failed_us != 0) {
       auto failure = last_note();
-      // Once the next due time has come, give the unit up if it has as many
+      // Once the next scheduled run is due, give the unit up if it has as many
       // failures in a row as the policy allows attempts. Attempts are counted
-      // anew for each due time, so a unit whose backoff outlasts its interval
-      // would otherwise never be given up.
+      // anew for each scheduled run, so a unit whose backoff outlasts its
+      // interval would otherwise never be given up.
       auto policy = rules_.policy;
       if (failure.next_us != 0 && x_.failures >= policy.attempts
           && facts_.now_us - x_.offset.count() >= failure.next_us)
@@ -207,9 +208,10 @@ private:
 
   // -- a time that an operator has named --------------------------------------
 
-  /// The time, named by an operator, that the next run is for; 0 if there is
-  /// none. A trigger without a time repeats a named time that was given up,
-  /// unless the unit `is_due` anyway.
+  /// An operator's trigger may name the scheduled time that a run is for.
+  /// Returns that time for the next run; 0 if there is none. A trigger without
+  /// a time repeats a named time that was given up, unless the unit `is_due`
+  /// anyway.
   std::int64_t named_time(bool is_due) const {
     if (facts_.named_us != 0)
       return facts_.named_us;
@@ -285,8 +287,8 @@ private:
     if (auto at_us = std::exchange(x_.covered_us, 0); at_us >= x_.owed_us)
       settle(x_, std::max(x_.owed_us, times.latest(at_us)), times.next(at_us));
     note_missed_time();
-    // A named time gets a run of its own, unless it is the time that is due
-    // anyway, which gets an ordinary run.
+    // A time that an operator's trigger names gets a run of its own, unless it
+    // is the time that is due anyway, which gets an ordinary run.
     if (auto time_us = named_time(x_.owed_us <= now_us_);
         time_us != 0 && (time_us != due_us_ || x_.owed_us > due_us_)) {
       x_.schedule = former;
@@ -316,8 +318,8 @@ private:
     return false;
   }
 
-  /// Fills in `missed_us` for a record of an earlier version, which does not
-  /// note the due time that it has given up.
+  /// Fills in `missed_us`, the scheduled time whose run was given up, for a
+  /// record from an earlier version of leasehold, which does not store it.
   void note_missed_time() {
     if (x_.missed_us == 0 && x_.has_given_up && !x_.is_named
         && x_.tried_us < x_.owed_us
@@ -442,8 +444,9 @@ private:
     }
   }
 
-  /// The first due time from `time_us` on that is neither done nor given up.
-  /// Due times before the first range in `settled` need no run.
+  /// The first scheduled time from `time_us` on that still needs a run. The
+  /// ranges in `settled` hold the times that are done or given up, and times
+  /// before the first range need no run either.
   std::int64_t first_open(const schedule& times, std::int64_t time_us) const {
     if (!x_.settled.empty())
       time_us = std::max(time_us, x_.settled.front().first);

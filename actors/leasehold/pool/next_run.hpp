@@ -24,7 +24,8 @@ struct run_rules {
   duration rerun;
   duration backoff;
   failure_policy policy;
-  /// How much longer than the others a member waits after its own failure.
+  /// How much longer than the other members this one waits to retry a unit that
+  /// has failed here, so that another member tries first.
   duration head_start;
   /// How long a holder that seems to have crashed gets to report that it has
   /// only lost its lease, before its unit is given up.
@@ -43,18 +44,20 @@ struct unit_facts {
   std::uint32_t state = 0;
   /// Since when the pool has had the unit.
   std::int64_t known_us = 0;
-  /// The last due time for which the store has refused an acquire, because that
-  /// time was already done or missed.
+  /// The last scheduled time for which the store has refused an acquire,
+  /// because its run was already done or missed.
   std::int64_t refused_us = 0;
   /// The unit was found due in time, and has only waited for a permit since.
   bool is_queued = false;
   /// An operator's trigger names the unit, and no run has answered it yet.
   bool has_trigger = false;
-  /// The options of that trigger: see transfer::discards and transfer::due_us.
+  /// Whether that trigger discards the checkpoint, and the scheduled time for
+  /// which it asks to run the unit (0 if it names none).
   bool discards = false;
   std::int64_t named_us = 0;
-  /// The latest due time for which some unit of the pool has begun to run. It
-  /// is 0 unless the pool has max_held, so that units queue for permits.
+  /// The latest scheduled time for which some unit of the pool has begun to
+  /// run. It is 0 unless the pool has max_held, which makes units queue for
+  /// permits.
   std::int64_t batch_us = 0;
   /// Since when this member has reached the store without an outage.
   std::int64_t reachable_since_us = 0;
@@ -79,8 +82,8 @@ struct next_run {
   bool is_watched = false;
   /// For `run`: the unit may run even beyond the pool's share.
   bool is_urgent = false;
-  /// The unit's history names no due time, so the store decides by `rule`
-  /// whether the unit is due.
+  /// The unit's history names no scheduled time for its next run, so the store
+  /// decides by `rule` whether the unit is due.
   bool asks_store = false;
   bool is_quarantined = false;
   /// For `run`: sent with the acquire, so that the store refuses members that
@@ -89,7 +92,9 @@ struct next_run {
   /// What to write into the history: with the start of the run, or as a mark
   /// (an entry without a run).
   run_note note = {};
-  /// For `run`: see the fields of the same names in slot_start.
+  /// For `run`: the checkpoint is left from a success or from another scheduled
+  /// time, so the option `afresh` clears it. With `discards_state`, it is
+  /// cleared even without that option.
   bool has_spent_state = false;
   bool discards_state = false;
 };

@@ -15,7 +15,8 @@ struct recall {
   std::uint32_t index = 0;
 };
 
-/// Answers slot_asks. The work starts, unless `why` has an error code.
+/// Answers a SLOT that has got its lease and asks whether to start the work.
+/// The work starts, unless `why` has an error code.
 struct answer {
   std::uint32_t index = 0;
   veto why;

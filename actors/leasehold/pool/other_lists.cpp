@@ -38,7 +38,8 @@ other_lists::news other_lists::update(const snapshot& got, const member& self) {
   for (const auto& x : members) {
     if (x.removals != 0)
       removals_[x.number] = x.removals;
-    // Skip this member's own record too, which may still show its former list.
+    // Skip the members with the same units as this one. Also skip this member's
+    // own record, which may still show its former units.
     if (x.id == self.id || (x.pool == self.pool && x.digest == self.digest))
       continue;
     result.has_removals |= x.removals != 0 && x.removals != counts[x.number];
@@ -46,8 +47,9 @@ other_lists::news other_lists::update(const snapshot& got, const member& self) {
   }
   for (auto& [name, x] : lists_) {
     auto former = before.extract(name);
-    // Only one member of a list publishes its roster. Keep the former roster
-    // while that job passes to another member.
+    // Of the members with the same units, only one publishes the roster (their
+    // work IDs). Keep the former roster while that job passes to another
+    // member.
     if (former && x.roster.empty())
       x.roster = former.mapped().roster;
     if (!x.roster.empty())

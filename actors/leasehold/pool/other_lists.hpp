@@ -18,8 +18,8 @@ struct other_list {
   /// Whether `roster` names all units of the list.
   bool is_whole = false;
   std::string roster = {};
-  /// The `member::list` of each of these members, and the work IDs of their
-  /// member records.
+  /// The IDs that these members give their list of units (`member::list`), and
+  /// the work IDs of their member records.
   std::set<std::uint32_t> lists = {};
   std::set<std::string> records = {};
   /// The latest start, the latest update and the latest expiry among the
@@ -27,8 +27,8 @@ struct other_list {
   std::int64_t started_us = 0;
   std::int64_t updated_us = 0;
   std::int64_t expires_us = 0;
-  /// Set once the members are gone: the last of them has left before its record
-  /// lapsed.
+  /// Whether the last of these members left before its record lapsed, as after
+  /// an orderly stop. It is computed only for the lists in `news::gone`.
   bool has_left_in_order = false;
 };
 
@@ -57,7 +57,8 @@ public:
 
 private:
   std::map<key, other_list> lists_;
-  /// Each member's count `member::removals`, by the token of its record.
+  /// How many removals of units each member has recorded, by the fencing token
+  /// of its member record.
   std::map<std::int64_t, std::uint32_t> removals_;
 };
 

@@ -56,7 +56,8 @@ bool is_own_first_place(const member& self, std::string_view work_id) {
 
 void add_unit_problems(std::vector<member_problem>& to, const view& all,
                        const member& self, const dispatcher& permits) {
-  // Earlier versions do not say how many places they use.
+  // A member that runs an earlier version does not publish the size of its
+  // semaphore, so assume one place.
   auto semaphores = semaphores_of(all, 1);
   if (self.places != 0)
     semaphores[self.semaphore]

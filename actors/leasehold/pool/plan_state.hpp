@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// How far the planner has come with a unit. README.md draws the steps.
+// The stages through which the planner takes a unit before it may try its
+// lease. The README.md of this directory has a diagram.
 #pragma once
 
 #include <cstdint>
@@ -30,9 +31,10 @@ enum class plan_event : std::uint8_t {
   /// The unit may try its lease even beyond the pool's share.
   urge,
   // From the agent. These are legal in every stage.
-  /// A trigger names the unit, or the timetable has changed.
+  /// An operator has triggered the unit, or the pool's schedule or timing has
+  /// changed.
   call,
-  /// A wish, such as a pause, holds the unit back.
+  /// An operator's request, such as a pause, holds the unit back.
   block,
   /// The unit's attempt has found that another holder has the lease.
   refuse,

@@ -22,14 +22,16 @@ constexpr duration longest_watch_pause = 30s;
 // The planner assumes that the store's clock has gone back only if it seems to
 // go back by more than this. A smaller step may just be a slow answer.
 constexpr duration least_clock_step = 10s;
-// The limits for run_rules::report_time, which is otherwise equal to the ttl.
+// A holder that seems to have crashed gets one ttl, within these limits, to
+// report that it has only lost its lease (run_rules::report_time).
 constexpr duration least_report_time = 5s;
 constexpr duration most_report_time = 30s;
 
-/// Whether the quarantine is noted only with the record's latest grant, and not
-/// yet in its stored history. A grant to a process that keeps no history would
-/// then erase it. So this process acquires the lease once without a run, which
-/// moves the note into the history.
+/// Whether the unit's quarantine (its suspension after repeated failures) is
+/// stored only with the record's latest grant, and not yet in its history. A
+/// grant to a process that keeps no history would then erase it. So this
+/// process acquires the lease once without a run, which moves it into the
+/// history.
 bool has_unsaved_quarantine(const backend::row& record, std::int64_t now_us) {
   auto lines = lines_of(record, now_us);
   return !lines.empty() && lines[0].number == record.number
@@ -47,8 +49,9 @@ void add_triggers(const view& all, std::int64_t last, unit_facts& facts) {
     if (pos == each.units.end() || last > pos->second.number)
       continue;
     auto& call = pos->second;
-    // Ignore a trigger for a named time if there is no history. Only the
-    // history could tell a successor which time the checkpoint is for.
+    // Ignore a trigger that asks for the run of a particular scheduled time if
+    // there is no history. Only the history could tell a successor which time
+    // the checkpoint is for.
     if (call.due_us != 0 && !facts.has_history)
       continue;
     facts.has_trigger = true;
@@ -239,9 +242,10 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
     if (facts.past.last && is_success(facts.past.last->ending))
       known.rests_until = long_ago;
   }
-  // A retired unit is treated as having no history, so that the planner writes
-  // no entries (marks) for it. The unit's worker learns of the retirement
-  // instead.
+  // Treat a retired unit (one whose work is declared finished for good) as
+  // having no history. The planner then adds nothing to that history, such as a
+  // skipped run, and leaves it to the unit's next attempt to find the
+  // retirement.
   facts.has_history = !lacks_history_ && !drops_history_ && !is_retired;
   if (!facts.has_history)
     facts.past = {};
@@ -319,8 +323,8 @@ void planner::queue_read(const std::string& id) {
     auto* x = permits_.find(id);
     if (x == nullptr || !is_at(id, plan_stage::reading))
       return;
-    // If the store refuses lists, a pool without a schedule goes on as if the
-    // unit had no record.
+    // If the store refuses list requests, a pool without a schedule goes on as
+    // if the unit had no record.
     if (got.code != ec::none && (how_.pool.schedule || is_outage(got.code)))
       wait(id, never_us, true);
     else
@@ -335,8 +339,8 @@ void planner::take(unit& x, const backend::row* record) {
   auto facts = facts_of(x, record, nullptr);
   auto plan = plan_run(rules(), facts);
   auto& known = entries_[id];
-  // An attempt on a retired unit only ends its slot, so it need not wait for a
-  // due time or a trigger.
+  // An attempt on a retired unit only ends its slot, so it need not wait for
+  // its scheduled time or a trigger.
   if (how_.skips_retired && record != nullptr
       && record->exit == exit_mode::retired)
     plan = {.act = action::run, .is_urgent = true};

@@ -40,7 +40,7 @@ public:
     bool has_queue;
     track_record& track;
     bool skips_retired = false;
-    /// See member::list.
+    /// Returns the ID of the pool's list of units: see member::list.
     std::function<std::uint32_t()> list;
   };
 
@@ -61,7 +61,8 @@ public:
 
   bool is_urgent(const unit& x) const;
 
-  /// The due rule to send with an acquire of this unit that begins now.
+  /// The condition to send with an acquire of this unit that begins now. The
+  /// store refuses the acquire if, by that condition, the unit is not due.
   backend::due_rule rule_for(const unit& x) const;
 
   /// Decides again whether the unit may run, now that its lease is granted. The
@@ -79,7 +80,8 @@ public:
   /// slot's pause, decides when it is tried again.
   bool on_sleep(const unit& x, const internal::slot_sleeps& what);
 
-  /// A wish holds the unit back. A new unit is still put on its schedule.
+  /// Call it when an operator's request, such as a pause, holds the unit back.
+  /// A unit that the planner does not know yet is still put on its schedule.
   void on_blocked(const unit& x);
 
   /// Has the unit's record read again, because a trigger names the unit or the
@@ -97,14 +99,15 @@ public:
 
   void tick();
 
-  /// See run_rules::head_start.
+  /// How much longer than the other members this one waits to retry a unit that
+  /// has failed here.
   duration head_start{0};
 
-  /// Executes `ops`, and repeats them during an outage up to the time `until`.
-  /// History marks need this, because the planner holds their leases without
-  /// the LEASE actor and its retries. If `until` is `not_planned`, the
-  /// operations are repeated only after an unknown outcome, and for a limited
-  /// time.
+  /// Executes `ops`, repeats them during an outage up to the time `until`, and
+  /// passes the last outcomes to `then`. It serves the leases that the pool
+  /// takes only to write a history entry, which bypass the LEASE actor and its
+  /// retries. If `until` is `not_planned`, the repeats begin only after an
+  /// unknown outcome, and last at most one ttl.
   void execute_with_retries(std::vector<backend::operation> ops, moment until,
                             const port::on_outcomes& then);
 
@@ -117,7 +120,8 @@ public:
   /// tick, also after the pool has stopped.
   void repeat_calls();
 
-  /// Set when the pool stops. The planner then begins no more history marks.
+  /// Set when the pool stops. The planner then begins no more history marks
+  /// (history entries without a run, such as for a skipped run).
   bool is_stopping = false;
 
   /// Whether the planner holds or is acquiring leases, to write history marks.
@@ -129,7 +133,8 @@ private:
   struct entry {
     plan_state state;
     backend::due_rule rule = {};
-    /// The due time that `rule` leaves to the store's decision, if any.
+    /// The scheduled time for which `rule` asks the store whether the unit
+    /// still has to run; 0 if there is none.
     std::int64_t asked_us = 0;
     /// When an operator's pause last held the unit back.
     std::int64_t paused_us = 0;
@@ -185,10 +190,10 @@ private:
 
   // -- history_marks.cpp ------------------------------------------------------
 
-  /// Finds out with a scratch record whether the store keeps history marks. A
-  /// store that drops a mark sees only the grant under which it was written,
-  /// and would count that as an attempt when it decides whether the unit is
-  /// due.
+  /// Finds out with a scratch record whether the store keeps history marks
+  /// (history entries without a run). Writing a mark takes a lease. A store
+  /// that drops the mark would count that lease as an attempt to run, when it
+  /// decides whether the unit is due.
   void probe_history();
   void end_probe();
   void acquire_for_history_marks();
@@ -203,7 +208,8 @@ private:
   settings how_;
   findings found_;
   moment outage_at_ = long_ago;
-  /// The latest due time for which a unit is known to have begun.
+  /// The latest scheduled time for which some unit is known to have begun a
+  /// run.
   std::int64_t batch_us_ = 0;
   std::vector<std::function<void()>> repeats_;
   moment repeat_at_ = not_planned;
@@ -218,7 +224,7 @@ private:
   read_queue checks_;
   read_queue reads_;
   bool is_reading_ = false;
-  /// The units for which a history mark is to be written.
+  /// The units that are to get a history entry without a run (a mark).
   std::vector<std::string> awaiting_history_mark_;
   std::size_t writing_ = 0;
   /// The store's clock minus ours; absent before the store's first answer.

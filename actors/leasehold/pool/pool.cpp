@@ -153,7 +153,7 @@ void pool::on_exit() {
   alarms_.clear();
   if (running_ && !is_resumed_)
     promise_.deliver(fail(ec::cancelled, "the pool actor ended"));
-  // The promise holds a reference to this actor.
+  // Drop the promise, because it holds a reference to this actor.
   promise_ = {};
   shared_.reset();
 }
@@ -280,8 +280,9 @@ void pool::request_permit(fleet::unit& x) {
 
 void pool::hand_out_permits(std::shared_ptr<semaphore_place> place) {
   obey_agent();
-  // Release the semaphore's place after a run, so that other waiters get their
-  // turn. Only an unused place is passed to the next unit.
+  // Release the place (the lease in the pool's semaphore) after a run, so that
+  // other waiters get their turn. A place is passed to the next unit only if it
+  // is unused and still held, and the pool is not stopping.
   if (place
       && (place->is_used || !place->held.window->held() || stopping_
           || !permits_.has_next()))
@@ -364,8 +365,9 @@ void pool::obey(const fleet::orders::revive& order) {
   agent_->follow_trigger(work_id);
 }
 
-// The recall is sent anonymously. If it had a sender and an observer threw in
-// the SLOT, CAF 1.1 would end that sender, the POOL, too.
+// `slot_recall`, which cancels the SLOT's acquire, is sent anonymously. If it
+// had a sender and an observer threw in the SLOT, CAF 1.1 would end that
+// sender, the POOL, too.
 void pool::obey(const fleet::orders::recall& x) {
   post_anon(slots_[x.index].actor, slot_recall{ec::lease_held});
 }
@@ -410,8 +412,9 @@ void pool::finish_if_all_ended() {
     result.retired += x.state.phase == unit_phase::retired ? 1 : 0;
     result.dead += x.state.phase == unit_phase::dead ? 1 : 0;
   }
-  // Move the promise out. A promise without a caller would keep this actor
-  // alive even after its delivery.
+  // Move the promise out of `promise_`. If run_pool had no sender, the promise
+  // keeps its reference to this actor even after `deliver`, so the actor would
+  // never be freed.
   auto promise = std::exchange(promise_, {});
   if (lease_is_gone_)
     promise.deliver(gone_error());

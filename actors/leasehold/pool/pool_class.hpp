@@ -155,8 +155,8 @@ private:
   /// Absent unless the pool skips retired units and is a member of a fleet.
   std::optional<fleet::retired_scan> scan_;
   bool subscribed_ = false;
-  /// The request for a place of the semaphore. Its ticket is not 0 from the
-  /// time it is sent until another request may be made.
+  /// The request for a place of the semaphore. Its ticket is 0 unless the
+  /// request is in flight, or has failed and waits for its retry.
   acquire_request place_request_;
   bool is_place_delayed_ = false;
   std::size_t vacating_ = 0;

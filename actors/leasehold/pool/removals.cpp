@@ -17,13 +17,14 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// How long this member waits for the others to drop a unit too: after a reload
-// of its list, and after a restart with a changed list.
+// How long this member waits for the other members to drop a unit too, before
+// it records the removal or gives that up: after a reload of its list of units,
+// and after a restart with a changed list.
 constexpr duration longest_reload = 1min;
 constexpr duration longest_deploy = 1h;
 
-// After this many polls, the rosters show whether another member has gained a
-// unit at the moment when this one dropped it.
+// After this many polls, the members' rosters (their published work IDs) show
+// whether another member has gained a unit just when this one dropped it.
 constexpr int roster_polls = 2;
 
 constexpr duration audit_page_pause = 20ms;
@@ -149,11 +150,12 @@ void removals::note_losses(const std::vector<other_list>& gone) {
   for (const auto& other : gone)
     std::erase_if(dropped_, [&](auto& entry) {
       auto& x = entry.second;
-      // If the vanished members may have listed the unit, it counts as lost,
-      // and no removal is recorded. The exception is that this member's list
-      // has replaced theirs. If the list_audit has found the unit, that also
-      // requires that they left before their records lapsed. Members that last
-      // wrote their records before this one started always count as replaced.
+      // If the members that are gone may have had the unit, record no removal:
+      // the unit has only lost its members. It is still recorded if this
+      // member's list of units has replaced theirs. That is so in two cases.
+      // Either they had a former version of this list and, for a unit that the
+      // list_audit has found, left before their records lapsed. Or they last
+      // wrote their records before this member started.
       auto is_replaced
         = (is_former_list(other, x) && (x.list == 0 || other.has_left_in_order))
           || other.updated_us < how_.self.started_us;
