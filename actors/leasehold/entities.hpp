@@ -45,8 +45,8 @@ struct entity_options {
   /// in a process that only sends.
   worker_factory make{};
 
-  /// The number of shards, up to max_shards. It must be the same in all
-  /// processes.
+  /// The number of shards, up to max_shards. A shard is a group of entities
+  /// that one process holds. The number must be the same in all processes.
   std::uint32_t shards = 64;
 
   /// Each request is answered within this time. An entity that takes this long
@@ -56,8 +56,9 @@ struct entity_options {
   /// An entity ends after this time without a request.
   duration idle = std::chrono::minutes{2};
 
-  /// The most unanswered requests for one shard. The limit applies at the
-  /// sender and again at the holder. One entity may have half of them.
+  /// The maximum number of unanswered requests for one shard. The limit applies
+  /// in the sending process, and again in the one that holds the shard. One
+  /// entity may have half of them.
   std::uint32_t max_pending = 20'000;
 
   /// The most active entities in this process. At the limit, the one that has
@@ -67,15 +68,16 @@ struct entity_options {
   /// The relative size of this process's share of the shards, up to 1000.
   std::uint32_t weight = 1;
 
-  /// Gets the events of shards, which are reported like the units of a pool,
+  /// Gets the events of shards, each of which is reported like a job of a pool,
   /// and the events of entities that fail. Null means log_events().
   pool_observer_ptr observer{};
 
   /// Null means the system's random source.
   random_source_ptr random{};
 
-  /// The most alarms that this process handles at once. Zero means 1,024, not
-  /// counting those whose handlers wait for an answer.
+  /// The maximum number of entity alarms (see `set_entity_alarm`) that this
+  /// process handles at once. Zero means up to 1,024, not counting alarms whose
+  /// handlers wait for an answer.
   std::uint32_t max_alarms = 0;
 
   /// If true, each start of an entity first reads its alarm, which
@@ -150,9 +152,9 @@ concept response_promise = requires(T x) {
 /// is cheap to make, and keeps the REGION alive. Send other processes the ID,
 /// not the handle.
 ///
-/// Requests to the handle are answered within `timeout`; zero means the timeout
-/// of the REGION. If an entity sends one, it is answered before that entity's
-/// own caller stops waiting.
+/// Requests to the handle are answered within `timeout`; zero means
+/// entity_options::timeout. If an entity sends the request while it handles
+/// another, the timeout is shortened so that it can still answer in time.
 /// @throws std::invalid_argument if `region` is null.
 template <class Handle = caf::actor>
 Handle entity(const region_actor& region, std::string id, duration timeout) {
@@ -160,7 +162,7 @@ Handle entity(const region_actor& region, std::string id, duration timeout) {
     detail::entity_handle(region, std::move(id), timeout));
 }
 
-/// A handle to the entity `id`, with the timeout of the REGION.
+/// A handle to the entity `id`, whose requests use entity_options::timeout.
 template <class Handle = caf::actor>
 Handle entity(const region_actor& region, std::string id) {
   return entity<Handle>(region, std::move(id), duration{0});
@@ -174,8 +176,8 @@ Handle entity(const assignment& job, std::string id, duration timeout) {
     detail::entity_handle(job, std::move(id), timeout));
 }
 
-/// In an entity: a handle to another one of its type, with the timeout of the
-/// REGION.
+/// In an entity: a handle to another one of its type, whose requests use
+/// entity_options::timeout.
 template <class Handle = caf::actor>
 Handle entity(const assignment& job, std::string id) {
   return entity<Handle>(job, std::move(id), duration{0});
@@ -237,9 +239,10 @@ std::optional<entity_time> next_entity_alarm(const assignment& job);
 /// @throws std::invalid_argument if `job` is not that of an entity.
 void cancel_entity_alarm(const assignment& job);
 
-/// Wraps the factory of a pool, a runner or a leader, so that its workers are
-/// singletons which `reach` can send to. A stop waits, within the grace period,
-/// for the request that a worker is handling.
+/// Wraps the worker factory of a pool, a runner or a leader, so that any
+/// process can send to its workers through `reach`. Such workers are called
+/// singletons. A stop waits, within the grace period, for the request that a
+/// worker is handling.
 worker_factory reachable(worker_factory work);
 
 /// A handle to the worker of `work_id`, whichever process runs it. Requests
@@ -287,8 +290,9 @@ template <class Self, class T, codec_for<T> Codec, class... Reply>
   return why;
 }
 
-/// In a continuation: stores `state`, and only then delivers `reply` to the
-/// `promise` that the handler has returned. It fails as the forms above do.
+/// This overload is for a callback that runs after the handler has returned
+/// `promise`. It stores `state`, and only then delivers `reply` to `promise`.
+/// It fails as the overloads above do.
 template <class Self, detail::response_promise Promise, class... Reply,
           class = std::enable_if_t<detail::is_one_or_none<Reply...>>>
 void store_then(Self* self, const assignment& job, Promise promise,
@@ -307,7 +311,7 @@ void store_then(Self* self, const assignment& job, Promise promise,
     post_anon(receiver, true);
 }
 
-/// In a continuation: stores a value that `codec` encodes, and then replies.
+/// Like the overload above, but stores a value that `codec` encodes.
 template <class Self, detail::response_promise Promise, class T,
           codec_for<T> Codec, class... Reply>
 void store_then(Self* self, const assignment& job, Promise promise,
@@ -334,7 +338,8 @@ template <class Self, class... Reply>
   return result;
 }
 
-/// In a continuation: deletes the entity, and then replies.
+/// This overload is for a callback that runs after the handler has returned
+/// `promise`. It deletes the entity, and then delivers `reply` to `promise`.
 template <class Self, detail::response_promise Promise, class... Reply>
 void delete_entity(Self* self, const assignment& job, Promise promise,
                    Reply... reply) {

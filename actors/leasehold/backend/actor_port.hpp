@@ -12,8 +12,8 @@
 
 namespace leasehold::fleet {
 
-/// The settings of a LEASE that its pools and runners need. They never change,
-/// so any thread may read them.
+/// The settings of a LEASE actor that its users, such as pools, need. They
+/// never change, so any thread may read them.
 struct lease_facts {
   /// A weak reference, because the LEASE drops its store when it ends.
   caf::actor_addr store_address;
@@ -24,11 +24,12 @@ struct lease_facts {
   peers_ptr peers;
 };
 
-/// The settings of `lease`; null if a user has implemented that interface.
+/// The settings of `lease`. Null unless it is the library's own LEASE actor and
+/// runs in this process.
 const lease_facts* facts_of(const lease_actor& lease);
 
-/// Implements `port` (the store and the clock) for an actor whose interface
-/// `Handle` accepts `wake`.
+/// Implements `port`, the interface to the store and the clock, for the actor
+/// `self`. That actor must accept `wake` messages, and call `on_wake` for each.
 template <class Handle>
 class actor_port final : public port {
 public:

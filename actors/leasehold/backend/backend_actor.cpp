@@ -68,7 +68,8 @@ constexpr const char* late_text
 
 } // namespace
 
-/// Forwards release notifications from a listener's thread to actors.
+/// Tells subscribed actors which leases have been released. The store reports
+/// those releases on the thread of its listener.
 class freed_hub {
 public:
   void add(const freed_sink& whom) {
@@ -116,8 +117,8 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
       auto is_urgent = !current_sender()
                        || count_of(request.ops, backend::op_kind::renew) > 0;
       auto remote_sender = is_remote(this, current_sender());
-      // The promise is made last, because it takes the sender out of the
-      // current message.
+      // Make the response promise only after the reads of `current_sender`
+      // above, because that takes the sender out of the current message.
       auto promise = make_response_promise<store_reply>();
       queue_.push_back({std::move(request), promise, remote_sender, is_urgent});
       return promise;
@@ -268,8 +269,9 @@ void backend_serializer::run_batch(std::size_t spared) {
   auto began = clock().now();
   auto outcomes = execute(ops);
   auto now = clock().now();
-  // The flush is planned before the replies go out, so that it is in the
-  // mailbox ahead of the callers' next requests.
+  // If a wait for the next batch to fill begins, send `flush` to this actor
+  // before the replies go out. It then arrives ahead of the callers' next
+  // requests, so `on_flush` counts only those that were already waiting.
   if (store_->may_wait()
       && wait_.begin(ops.size() - count_of(ops, backend::op_kind::renew),
                      now - began, now.time_since_epoch()))

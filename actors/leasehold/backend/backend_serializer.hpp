@@ -20,18 +20,20 @@ using backend_impl = backend_actor::extend_with<typed_actor<
 
 class freed_hub;
 
-/// Serializes one store session. While the store works on one batch, requests
-/// queue up in the mailbox; all of them make the next batch. So a lone request
-/// waits for nothing, and a thousand share a statement. A request that fills a
-/// statement starts a new batch, so those before it are answered sooner. After
-/// a batch of several calls, batch_wait may put the flush off.
+/// The BACKEND actor, which makes the calls of one store session one at a time.
+/// While the store works on one batch, requests queue up in the mailbox, and
+/// together they make the next batch. So a lone request waits for nothing, and
+/// many share an SQL statement. A request large enough to fill a statement
+/// starts a new batch, so those before it are answered sooner. After a batch of
+/// several calls, batch_wait may delay the next batch to let it fill.
 ///
 ///     request --> queue_ --(first one: flush to self)--> mailbox
 ///     request --> queue_                                    |
 ///     flush   <---------------------------------------------'
 ///        '--> store.execute(all of queue_) --> answers
 ///
-/// Blocks while the store works: spawn it detached, except in tests.
+/// This actor blocks while the store works, so spawn it detached unless the
+/// store never waits.
 class backend_serializer : public backend_impl::base {
 public:
   backend_serializer(caf::actor_config& cfg, backend::store_ptr store);
@@ -55,9 +57,10 @@ private:
 
   bool is_late(actor_time not_after);
 
-  /// Moves queued acquires behind queued releases, each at most once, and
-  /// returns the number of requests moved. The callers that release will
-  /// acquire next, and can then share a batch with the moved acquires.
+  /// Moves the requests that only acquire to the end of the queue, if a release
+  /// is queued too, and returns how many it moved. No request is moved twice.
+  /// The callers that release will acquire next, and can then share a batch
+  /// with the moved requests.
   std::size_t put_acquires_last();
 
   /// Takes the next batch from the queue, and fails the requests whose deadline

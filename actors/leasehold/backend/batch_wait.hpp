@@ -25,9 +25,9 @@ public:
 
   enum class verdict : std::uint8_t { go, wait, filled };
 
-  /// Call it after a batch. `calls` is the size of that batch, and `took` is
-  /// its duration. Returns whether a wait begins. The next `judge` must then
-  /// count only the operations that had arrived before this batch was answered.
+  /// Call it after a batch of `calls` operations that lasted for `took`.
+  /// Returns whether a wait begins. If so, call `judge` next, with the number
+  /// of operations that were already queued when this batch was answered.
   bool begin(std::size_t calls, time took, time now) {
     answered_ = wanted_ = 0;
     if (calls < least_calls || calls >= statement_rows || took <= time::zero())

@@ -13,11 +13,12 @@ namespace leasehold::internal {
 /// How many operations the stores put into one statement.
 inline constexpr std::size_t statement_rows = 256;
 
-/// Limits the load that an actor has in flight to what the store has recently
-/// answered within an eighth of its timeout, or within 1 s if that is shorter.
-/// The rest of a burst queues in the actor, where no timeout runs. After a
-/// failure, the limit drops to a quarter of the load that was in flight, but
-/// not below a floor. One operation always passes, whatever its size.
+/// Limits the load (see `load_of`) that an actor has in flight to the store.
+/// The limit is the load that the store, at its recent speed, answers in an
+/// eighth of its timeout or in 1 s, whichever is shorter. The rest of a burst
+/// queues in the actor, where no timeout runs. After a failure, the limit drops
+/// to a quarter of the load that was in flight, but not below a floor. With
+/// nothing in flight, one operation of any size passes.
 class flow_limit {
 public:
   /// The lower and upper bound of the limit. Only failures take the limit below
@@ -25,7 +26,8 @@ public:
   static constexpr std::size_t least = 1024;
   static constexpr std::size_t most = 16 * least;
 
-  /// The load of an operation that carries or returns so many bytes of state.
+  /// The load of an operation: 1, plus 1 for each KiB of checkpoint state that
+  /// it carries or returns.
   static constexpr std::size_t load_of(std::size_t state_bytes) noexcept {
     return 1 + state_bytes / 1024;
   }
@@ -46,8 +48,8 @@ public:
     // nop
   }
 
-  /// A limit for operations that carry states. It starts lower, since even a
-  /// few large states may saturate a slow network link.
+  /// A limit for operations that carry checkpoint states. It starts lower,
+  /// since even a few large states may saturate a slow network link.
   static flow_limit for_states(duration store_timeout) {
     flow_limit result{store_timeout};
     result.limit_ = result.least_ = least / 8;

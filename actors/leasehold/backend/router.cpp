@@ -47,8 +47,9 @@ router::behavior_type router::make_behavior() {
       return post(this, std::move(request)).delegate(to);
     },
     [this](list_request& request) -> caf::result<backend::listing> {
-      // Work cannot start until the wishes (operators' requests) have been
-      // listed, so that list must not queue behind a sweep in `bulk_`.
+      // A listing of the library's own records includes operators' requests,
+      // such as pauses, and no work starts until those are read. So it must not
+      // queue behind a slow cleanup of old records in `bulk_`.
       auto& to = request.query.prefix.starts_with(reserved_prefix)
                    ? workers_.front()
                    : bulk_;
@@ -123,8 +124,8 @@ caf::result<store_reply> router::split(store_request& request,
           drop_reasons(whole->reply);
         whole->promise.deliver(std::move(whole->reply));
       };
-  // The promise is made only now, because it takes the sender out of the
-  // current message.
+  // Make the response promise only after the reads of `current_sender` above,
+  // because that takes the sender out of the current message.
   whole->promise = make_response_promise<store_reply>();
   for (auto& [index, indexes] : parts) {
     store_request part;

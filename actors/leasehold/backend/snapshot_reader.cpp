@@ -102,8 +102,9 @@ private:
     // A fallback: the store normally reports its own timeout first.
     alarm_.set(0, clock().now() + limit_ + std::chrono::seconds{1});
     alarm_.arm(this, snapshot_reader_impl{this});
-    // Pollers estimate the store's clock from the time of the answer. So a
-    // callback takes that time at once, without waiting for the scheduler.
+    // The users of a snapshot estimate the store's clock from the time at which
+    // the answer arrived. So a callback records that time at once, without
+    // waiting until this actor is scheduled.
     internal::ask_then<backend::listing>(
       store_,
       list_request{std::move(query), internal::limit_for(this, store_, limit_)},
@@ -132,8 +133,9 @@ private:
     alarm_.clear();
     if (x->has_members)
       last_whole_ = x;
-    // A store that refuses to list the members may still list the wishes. So
-    // such a refusal goes only to the callers that need the members.
+    // A store may refuse to list the member processes, and still list the
+    // operators' requests. So after such a refusal, the callers that do not
+    // need the members wait for another read, which leaves the members out.
     auto code = x->records.code;
     auto suits_all = !x->has_members || code == ec::none || is_outage(code);
     if (suits_all)

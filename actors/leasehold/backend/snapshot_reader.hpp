@@ -6,16 +6,17 @@
 
 namespace leasehold::fleet {
 
-/// Reads the fleet's records with at most one list in flight, and hands the
-/// same immutable snapshot to all who ask. If the store fails, the snapshot
+/// An actor that reads the fleet's records: the operators' requests and, if
+/// asked, the member processes. It has at most one read in flight, and hands
+/// the same immutable snapshot to all who ask. If the store fails, the snapshot
 /// holds the error.
 using snapshot_reader_actor
   = typed_actor<caf::result<internal::look_reply>(internal::look_request)>;
 
 struct snapshot_reader {
   snapshot_reader_actor actor;
-  /// All pollers count their intervals from this moment. So they ask at the
-  /// same times, and share one snapshot.
+  /// All actors that poll this reader count their intervals from this time. So
+  /// they ask at the same times, and share one snapshot.
   moment first_poll;
 };
 

@@ -39,7 +39,8 @@ client& client::operator=(client&& other) noexcept {
 }
 
 client::~client() {
-  // End the host explicitly, because calls on other threads may still share it.
+  // Shut the client's actors down explicitly, because calls on other threads
+  // may still keep `impl_` alive.
   if (impl_)
     impl_->end();
 }
@@ -62,7 +63,8 @@ result<std::uint64_t> client::sweep(duration retention, bool include_expired) {
     return to_failure(vacuum.error());
   caf::scoped_actor self{owner->system()};
   result<std::uint64_t> got{failure{}};
-  // No timeout here, because the VACUUM has one of its own.
+  // The request needs no timeout, because the `vacuum` actor has one of its
+  // own.
   post(self, sweep_now{})
     .request(*vacuum, caf::infinite)
     .receive([&](const swept& x) { got = x.deleted; },

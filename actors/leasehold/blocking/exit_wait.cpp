@@ -30,8 +30,9 @@ struct host_list {
   std::vector<std::weak_ptr<host>> all;
 };
 
-/// The hosts of this process. The list is never destroyed. A forked child lacks
-/// the threads of its parent's hosts, so it begins a list of its own.
+/// The hosts (the actor systems behind blocking clients) of this process. The
+/// list is never destroyed. A forked child lacks the threads of its parent's
+/// hosts, so it begins a list of its own.
 host_list& own_hosts() {
   static std::atomic<host_list*> current{nullptr};
   auto* known = current.load();
@@ -69,9 +70,10 @@ void await_all() {
   open_call::wait_for_all(calls);
 }
 
-/// Registers the exit handler a second time. Exit handlers run in reverse
-/// order, so the wait then comes before the destruction of all static objects
-/// that a store or an observer has created by now.
+/// Registers `await_all`, which waits for pending lease releases, as an exit
+/// handler a second time. Exit handlers run in reverse order, so the wait then
+/// comes before the destruction of all static objects that a store or an
+/// observer has created by now.
 void move_handler_ahead() {
   static std::atomic<bool> is_moved{false};
   if (!is_moved.exchange(true))

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Lets `exit` wait for the releases of hosts that were never destroyed.
+// Lets `exit` wait for the pending lease releases of each `host` (the actor
+// system behind a blocking client) that was never destroyed.
 #pragma once
 
 #include <memory>
@@ -18,7 +19,8 @@ void await_at_exit(const std::shared_ptr<host>& whom);
 /// waited.
 void await_if_exiting();
 
-/// Whether `whom` has releases that this thread should and can wait for.
+/// Whether `whom` may have pending releases, and its LEASE still answers.
+/// Always false inside a `prompt_exit`, and on the scheduler thread of a host.
 bool is_worth_awaiting(host& whom);
 
 /// While this object exists, an `exit` on its thread does not wait for

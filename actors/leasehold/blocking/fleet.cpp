@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The calls of a client that read and direct the fleet.
+// The calls of a client that inspect and control the work of all processes that
+// share its store.
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/blocking.hpp"
 #include "leasehold/blocking/host.hpp"

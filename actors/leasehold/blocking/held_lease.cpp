@@ -21,8 +21,9 @@ failure no_lease() {
 
 } // namespace
 
-/// Whether and why a HOLD has ended, for threads that wait for it. The HOLD
-/// shares ownership, so it may outlive the held_lease.
+/// Tells waiting threads whether and why a lease's HOLD has ended. The HOLD is
+/// an actor that lives as long as the lease is held. It shares ownership of
+/// this object, which may therefore outlive the held_lease.
 class hold_state {
 public:
   explicit hold_state(std::function<void(const failure&)> on_lost)
@@ -30,7 +31,8 @@ public:
     // nop
   }
 
-  /// Called when the HOLD has ended.
+  /// Called when the HOLD has ended. If the lease was lost or has expired, this
+  /// records why and calls `on_lost_`.
   void end(const caf::error& reason) {
     std::function<void(const failure&)> notify;
     {
@@ -83,7 +85,7 @@ public:
     changed_.wait_for(lock, stop, limit, done);
   }
 
-  /// Waits until the HOLD has ended or `done` is true, for `limit` at most.
+  /// Like `wait`, but also returns once `end` has been called.
   template <class Predicate>
   void wait_end(const std::stop_token& stop, duration limit, Predicate done) {
     wait(stop, limit, [&] { return ended_ || done(); });
@@ -114,7 +116,8 @@ public:
       window(std::move(won.window)), stop(std::move(options.stop)),
       hold(std::make_shared<hold_state>(std::move(options.on_lost))),
       owner_(owner), on_stop_(stop, [this] { hold->over.request_stop(); }) {
-    // Runs at once if the HOLD has ended already.
+    // `won.hold` is an actor that ends with the lease. If it has ended already,
+    // the functor runs at once.
     won.hold->attach_functor(
       [out = hold](const caf::error& reason) { out->end(reason); });
   }
@@ -156,7 +159,7 @@ public:
   const std::stop_token stop;
   const std::shared_ptr<hold_state> hold;
 
-  /// A release or a forget has been tried, whether or not it succeeded.
+  /// Whether `release` or `forget` has been tried, successfully or not.
   std::atomic<bool> given_up{false};
 
 private:
@@ -216,8 +219,8 @@ failure held_lease::why_lost() const {
     return {};
   if (auto why = impl_->hold->why(); why.code != ec::none)
     return why;
-  // The lease was ended on purpose, so a window that has closed since then is
-  // not a loss.
+  // The lease was ended on purpose, so it does not count as lost even if its
+  // time has run out since.
   if (impl_->given_up || impl_->hold->ended())
     return {};
   auto code = impl_->window->why_lost();
@@ -230,8 +233,9 @@ bool held_lease::wait_for(duration pause) const {
   if (!impl_)
     return false;
   auto over = [this] { return stop_requested(); };
-  // No notification comes when the lease's window closes, and each renewal
-  // moves that time. So wait at most until the window's end, and check again.
+  // No notification comes when the lease's time runs out, and each renewal
+  // moves that time. So wait at most for the time that is left, and check
+  // again.
   while (pause > duration::zero() && !over()) {
     auto part = std::min(pause, window_left());
     impl_->hold->wait(impl_->stop, part, over);

@@ -62,7 +62,8 @@ public:
 /// An actor system with a LEASE and its store. Its last owner destroys it.
 class host {
 public:
-  /// `sessions` has either one session, or as many as spawn_backends needs.
+  /// `sessions` has either one store session, or the several that
+  /// `open_sessions` returns.
   host(lease_options options, std::vector<backend::store_ptr> sessions);
 
   virtual ~host();
@@ -84,8 +85,8 @@ public:
   /// begun before.
   void end();
 
-  /// Waits until the releases that run in the background have reached the
-  /// LEASE. Returns whether there may be any.
+  /// Waits until the releases that a subclass runs in the background have
+  /// reached the LEASE. Returns false if there certainly were none.
   virtual bool flush_releases(duration /*limit*/) {
     return false;
   }
@@ -222,7 +223,8 @@ std::shared_ptr<Host> make_host(Ts... xs) {
 /// Converts the options of a client for its LEASE, moving from `x`.
 lease_options to_lease_options(client_options& x);
 
-/// Opens `wanted` sessions, plus those for renewals and sweeps. Throws `error`.
+/// Opens one store session, or if `wanted` is above 1, that many plus the extra
+/// ones for renewals and for deleting old records. Throws `error`.
 std::vector<backend::store_ptr> open_sessions(const store_factory& open,
                                               std::size_t wanted);
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Calls that may wait out an outage. Not installed; includes no CAF.
+// Calls that may keep waiting through an outage of the store. This header is
+// not installed, and includes no CAF.
 #pragma once
 
 #include "leasehold/blocking.hpp"
@@ -19,17 +20,19 @@ using open_call_ptr = std::shared_ptr<open_call>;
 /// A call that the LEASE is working on. The caller waits in short steps, and
 /// can handle its signals in between. Thread-safe.
 ///
-/// Destroying the object gives up a checkpoint, a read or a renewal. Releases
-/// go on.
+/// Destroying the object stops the retries of a checkpoint, a read or a
+/// renewal. A release continues without the object.
 class open_call {
 public:
-  /// The `prior` is empty unless the call is a read.
+  /// For a read, the `prior` holds what the store has for the lease. For other
+  /// calls it is empty.
   using answer = result<prior>;
 
   static constexpr duration step = std::chrono::milliseconds{20};
 
-  /// Signals are ignored for this long at the start of a wait, because one may
-  /// be a duplicate of the signal that has caused the wait.
+  /// A wait for releases ignores SIGINT and SIGTERM for this long at its start.
+  /// The signal that began the shutdown may arrive twice, and its duplicate
+  /// must not end the wait.
   static constexpr duration signal_echo = std::chrono::milliseconds{500};
 
   /// Returns a call that waits for the releases that have begun. If the waiting

@@ -12,8 +12,8 @@ namespace leasehold::blocking {
 
 namespace {
 
-/// The stop tokens through which the actors report on a run. The actors share
-/// this object, so it must not own any of them.
+/// The stop sources through which the actors report on a run. The actors share
+/// this object, so it must not hold a handle to any actor.
 struct run_signals : std::enable_shared_from_this<run_signals> {
   void follow(const assignment& job) {
     window = job.window;
@@ -53,7 +53,8 @@ struct open_run::impl {
   duration time_limit{0};
   std::stop_source finishing;
   std::once_flag beginning;
-  /// Keeps the release from overtaking a call that has passed `check`.
+  /// Held while a read, renewal or checkpoint passes `check` and is sent, so
+  /// that the release in `finish` cannot overtake it.
   std::mutex order;
   /// Once this is true, other threads may read `tok`, `found` and the pointers
   /// in `signals`.
@@ -85,8 +86,9 @@ open_run::open_run(client& leases, std::string_view work_id,
   if (options.stop.stop_requested())
     x.finishing.request_stop();
   x.on_stop.emplace(options.stop, [&x] {
-    // Ask the work to stop directly, and not only through the RUNNER, so that
-    // the work sees the stop by the time the caller's `request_stop` returns.
+    // Ask the work to stop directly, and not only by a message to `x.runner`,
+    // so that the work sees the stop by the time the caller's `request_stop`
+    // returns.
     if (x.has_begun)
       x.signals->control->request_stop(release_reason::stop);
     run_stopper{x.runner}();
@@ -239,16 +241,17 @@ public:
 
   std::optional<answer> wait_for(duration limit) override {
     auto got = x_.handoff->wait_for_answer(limit);
-    // Wait until the HOLD has ended, even beyond `limit`. Until then the LEASE
-    // may not know of the release, so closing the client could overtake the
-    // release. This wait does not depend on the store.
+    // Wait until `ended` reports the end of the lease, even beyond `limit`.
+    // Until then the LEASE may not know of the release, so closing the client
+    // could overtake the release. This wait does not depend on the store.
     while (!got && !run_.ended().stop_requested())
       got = x_.handoff->wait_for_answer(std::chrono::milliseconds{1});
     if (got) {
       x_.signals->end();
       return judge(*got);
     }
-    // Tell the LEASE that the caller waits, so that it announces a long wait.
+    // Tell the LEASE that somebody waits for this release, so that the LEASE
+    // reports it if the wait gets long.
     if (!is_awaited_.exchange(true))
       tell_lease(false);
     return std::nullopt;
@@ -298,7 +301,7 @@ open_call_ptr open_run::finish(work_result outcome) {
     // Work that has stopped by its own choice has not failed.
     if (outcome.code == ec::cancelled)
       x.signals->control->request_stop(release_reason::stop);
-    // Drop the exit mode that the work declares after its time limit, or the
+    // After the time limit, ignore how the work says that it has ended, or the
     // SLOT would accept the run as a success.
     if (is_overdue())
       outcome.exit = exit_mode::none;

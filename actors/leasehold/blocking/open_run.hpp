@@ -16,12 +16,14 @@ namespace leasehold::blocking {
 /// Thread-safe.
 class open_run {
 public:
-  /// Is told of each pause and outage through which the run keeps waiting.
+  /// A callback that is told when the wait for the lease goes on because the
+  /// work is paused or the store is unavailable.
   using wait_observer = std::function<void(const std::string& work_id, ec cause,
                                            const std::string& detail)>;
 
-  /// Asks for the lease, and returns at once. Ignores `options.cleanup`, and
-  /// applies `options.grace` only after the time limit.
+  /// Asks for the lease, and returns at once. `options.cleanup` is ignored.
+  /// `options.grace`, the time that the work gets to stop, applies only once
+  /// the run has exceeded `options.time_limit`.
   open_run(client& leases, std::string_view work_id, const run_options& options,
            wait_observer on_wait = {});
 
@@ -30,7 +32,8 @@ public:
   ~open_run();
 
   /// Triggered once `begin` would not block. Callbacks on this token and the
-  /// next three must follow the rules of acquire_options::on_lost.
+  /// next three may run on a thread of the client. So they must return quickly,
+  /// not throw, and not call the client or this run.
   std::stop_token decided() const noexcept;
 
   /// Triggered when the work is asked to stop, or when `ended` is triggered.

@@ -14,12 +14,14 @@
 
 namespace leasehold::blocking {
 
-/// Hands a job from its worker to the calling thread, and the result back.
-/// Shared with actors that may outlive the call.
+/// Hands a job from its worker actor to the user's thread that does the work,
+/// and hands the result back. Actors share this object, and may outlive the
+/// user's call.
 class rendezvous : public std::enable_shared_from_this<rendezvous> {
 public:
-  /// Spawns the RUNNER, which the caller must end. `on_start` runs in the SLOT,
-  /// before the job is offered. The caller must act on `options.stop` itself.
+  /// Spawns the RUNNER, the actor that performs the run; the caller must end
+  /// it. `on_start` runs in the SLOT, before `wait_for_job` gets the job. The
+  /// caller must act on `options.stop` itself.
   runner_actor start(host& owner, std::string_view work_id,
                      const run_options& options, run_policy policy = {},
                      std::function<void(const assignment&)> on_start = {},
@@ -79,8 +81,8 @@ struct run_stopper {
 /// exit mode `finished` or `retired` if the previous run has left one.
 work_result unused_result(const prior& found);
 
-/// The loss of the lease in `got` as a failure. The work may have reported
-/// another error, which is ignored here.
+/// Converts the loss of the lease that `got` reports to a failure. If the work
+/// has reported another error, its code is ignored.
 failure loss_of(const run_report& got);
 
 result<run_outcome> to_result(run_report got);

@@ -25,7 +25,8 @@ struct failure {
   /// Human-readable; contains no state and no secrets.
   std::string detail;
 
-  /// Whether one of the codes is `wanted`, or of the family that it names.
+  /// Whether `code` or `also` is `wanted`, or is a special case of a general
+  /// code `wanted`, such as config_invalid.
   bool matches(ec wanted) const noexcept {
     return leasehold::matches(code, wanted) || leasehold::matches(also, wanted);
   }
@@ -51,9 +52,9 @@ private:
   std::shared_ptr<const failure> why_;
 };
 
-/// The result of a call: a value, or a failure. Not convertible to bool: the
-/// errors of the actor interface are true when something is wrong, and code
-/// that moves between the two must not change its meaning.
+/// The result of a call: a value, or a failure. It deliberately does not
+/// convert to bool. A caf::error is true on failure, so `if (x)` would reverse
+/// its meaning in code that is ported from the actor interface.
 template <class T>
 class [[nodiscard]] result {
 public:

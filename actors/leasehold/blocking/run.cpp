@@ -20,9 +20,9 @@ namespace {
 
 namespace actors = leasehold::internal;
 
-/// Holds the work function of a pool. The actors briefly outlive run_pool. They
-/// must neither call the function then nor destroy it, since it may own the
-/// client.
+/// Holds the work function of a pool. The pool's actors briefly outlive
+/// run_pool. After run_pool has returned, they must neither call the function
+/// nor destroy it, since it may own the client.
 struct pool_function {
   work_result call(leasehold::work_context& job) {
     std::shared_lock guard{calls};
@@ -56,9 +56,9 @@ run_report run_here(host& owner, std::string_view work_id,
     return handoff->refusal();
   caf_scope scope;
   auto runner = handoff->start(owner, work_id, options);
-  // Kill the RUNNER on return, which also ends a run that is still going on.
-  // After a normal exit message the RUNNER would wait for its releases, but
-  // waiting for those is the client's job.
+  // Kill the `runner` actor on return, which also ends a run that is still
+  // going on. After a normal exit message it would wait for its lease releases,
+  // but waiting for those is the client's job.
   scope_exit end_runner{
     [runner] { caf::anon_send_exit(runner, caf::exit_reason::kill); }};
   auto* job = handoff->wait_for_job(stop);

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Typed messages for code that is no actor, or must not wait for the scheduler.
-// A callback runs on the thread that sends the message, so it must not block.
+// Receives typed messages in callbacks, for code that is not an actor or must
+// not wait for the scheduler. A callback runs on the thread that sends the
+// message, so it must not block.
 #pragma once
 
 #include "leasehold/caf_extensions/inbox.hpp"
@@ -78,7 +79,8 @@ Handle make_refuser(caf::actor_system& sys, caf::error why) {
 }
 
 /// Makes an actor that forwards messages of any type and keeps their sender.
-/// For each message, `route` gets a function, which it calls with the receiver.
+/// For each message it calls `route(send)`, and `route` calls `send(receiver)`
+/// to choose where the message goes.
 template <class F>
 caf::strong_actor_ptr make_forwarder(caf::actor_system& sys, F route) {
   return inbox::make(

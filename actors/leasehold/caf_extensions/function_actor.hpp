@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The actor that CAF would spawn for a function, as a class from which `gated`
-// (see gate.hpp) can derive.
+// Actor classes that behave like CAF's function-based actors. They exist
+// because `gated` (see gate.hpp), which checks the lease before each message,
+// needs a class to derive from.
 #pragma once
 
 #include "leasehold/compat/messaging.hpp"
@@ -26,7 +27,7 @@ struct self_for<F, std::void_t<decltype(std::function{std::declval<F>()})>> {
 };
 
 /// An actor of the class `Self` whose behavior comes from a function. It ends
-/// when `job.hold` does.
+/// with `job.hold`, the actor that lives as long as the lease is held.
 template <class Self, class Job>
 class function_actor : public Self {
 public:
@@ -43,8 +44,8 @@ public:
   }
 };
 
-/// The actor that `spawn` makes of a function, with CAF's own rules for the
-/// arguments.
+/// An actor whose behavior comes from a function and its arguments, under the
+/// same rules as in CAF's `spawn`. Unlike function_actor, it takes no job.
 template <class Self>
 class plain_function_actor : public Self {
 public:

@@ -66,8 +66,9 @@ std::shared_ptr<gate> gate::make(caf::strong_actor_ptr hold,
 }
 
 void gate::watch_hold(const std::shared_ptr<gate>& own) {
-  // CAF notifies monitors in reverse order, so this function runs after all
-  // monitors that the worker adds later.
+  // CAF notifies an actor's monitors in the reverse order of their
+  // registration. So this functor runs after any monitor that the worker later
+  // adds to `hold_`.
   own->hold_->get()->attach_functor(
     [weak = std::weak_ptr{own}](const caf::error& reason) {
       if (auto alive = weak.lock())

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Actors that look at a lease window before each of their handlers.
+// Actors that check before each handler that their lease is still held.
 #pragma once
 
 #include "leasehold/compat/version.hpp"
@@ -17,9 +17,10 @@
 namespace leasehold::detail {
 
 /// Checks each message before a worker handles it. The gate closes for good
-/// when the window is lost, the HOLD fails or the grace period ends. From then
-/// on only the HOLD's own down message passes (see `judge`), and the worker
-/// ends right after that message (see `on_hold_down`).
+/// when the lease's window (the time for which it is surely held) ends, when
+/// the lease's HOLD actor fails, or when the worker's time to stop is up. The
+/// HOLD lives as long as the lease is held. A closed gate lets only the HOLD's
+/// down message pass, and the worker ends right after that message.
 class gate {
 public:
   enum class verdict : std::uint8_t {
@@ -34,8 +35,9 @@ public:
     end,
   };
 
-  /// `busy` is true while the constructor or a handler runs. `to_error` makes
-  /// the error of a lost window.
+  /// Makes a gate. It keeps `*busy` true while the worker's constructor or one
+  /// of its handlers runs. `to_error` turns the code of a lost lease into the
+  /// worker's exit reason.
   static std::shared_ptr<gate> make(caf::strong_actor_ptr hold,
                                     lease_window_ptr window,
                                     std::shared_ptr<std::atomic<bool>> busy,
@@ -61,8 +63,8 @@ public:
   /// this function once at most.
   void set_filter(std::function<bool(const caf::mailbox_element&)> admits);
 
-  /// Records that the worker ends with `x` still in its mailbox; see
-  /// `has_dropped_mail`.
+  /// Call it for each message `x` that is still in the mailbox when the worker
+  /// ends. It updates `has_dropped_mail`.
   void note_dropped(const caf::mailbox_element& x);
 
 #if LEASEHOLD_CAF_017
@@ -70,8 +72,9 @@ public:
   void note_dropped(caf::scheduled_actor* worker);
 #endif
 
-  /// Whether the worker has ended with a message from another actor unhandled,
-  /// while the gate had a filter and was open. Responses do not count.
+  /// Whether the worker has ended and left a message from another actor
+  /// unhandled, after `set_filter` and before the gate was closed. Responses
+  /// and CAF's system messages do not count.
   bool has_dropped_mail() const noexcept {
     return has_dropped_mail_.load();
   }
@@ -107,8 +110,8 @@ public:
     return verdict::handle;
   }
 
-  /// A bit in a request ID that asks the gate to track this request. CAF's own
-  /// request IDs never get this high.
+  /// A sender sets this bit in a request ID to have the gate record that
+  /// request in `last_tracked`. CAF's own request IDs never get this high.
   static constexpr std::uint64_t tracked = std::uint64_t{1} << 59;
 
   /// The ID of the last tracked request that the gate has let pass. It tells
@@ -130,8 +133,8 @@ public:
     return last_promised_.load(std::memory_order_acquire);
   }
 
-  /// When the caller of the current request stops waiting for its answer. This
-  /// time is in the past while the worker handles no request.
+  /// The time at which the sender of the worker's current request stops waiting
+  /// for the answer. It is in the past while the worker handles no request.
   std::atomic<caf::actor_clock::time_point> caller_deadline{};
 
   /// Whether the last message that passed was neither a request nor a response.
@@ -179,7 +182,8 @@ private:
   /// the worker replaces that handler.
   std::weak_ptr<bool> has_thrown_;
   caf::error reason_;
-  /// The exit message queued after the down message. Never dereferenced.
+  /// The exit message that `on_hold_down` queues behind the down message.
+  /// `judge` only compares this address, to end the worker at that message.
   const caf::mailbox_element* last_message_ = nullptr;
 };
 
@@ -255,8 +259,8 @@ public:
       return base::cleanup(std::move(reason), host); // NOLINT(*-virtual-call)
   }
 #else
-  // On CAF 1.x the gate sits in the mailbox. Delayed actions bypass the
-  // mailbox, so they are checked here.
+  // On CAF 1.x the worker's mailbox asks the gate about each message. Delayed
+  // actions bypass the mailbox, so they are checked here.
   void delay(caf::action what) override {
     base::delay(caf::make_action([this, what]() mutable {
       if (gate_->enter())

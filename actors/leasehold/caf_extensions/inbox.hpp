@@ -45,7 +45,7 @@ inline void deliver(const caf::strong_actor_ptr& to, envelope what,
   to->enqueue(std::move(item), from);
 }
 
-/// Delivers a message that is no request.
+/// Delivers `what` as a plain message, which expects no response.
 template <class T>
 void deliver(const caf::strong_actor_ptr& to, caf::strong_actor_ptr sender,
              T what, executor* from = nullptr) {
@@ -107,9 +107,9 @@ public:
     return make_passive<inbox, caf::strong_actor_ptr>(sys, std::move(fn));
   }
 
-  /// Tells the monitors of an inbox that it has ended. That includes the
-  /// middleman, which keeps each sender alive until then. Later messages still
-  /// reach the inbox's function.
+  /// Tells the monitors of an inbox that it has ended. CAF's network layer is
+  /// one of them, and keeps each sender of a remote message alive until then.
+  /// Later messages still reach the inbox's function.
   static void close(const caf::strong_actor_ptr& whom, caf::error reason = {}) {
     if (whom)
       static_cast<inbox*>(whom->get())->cleanup(std::move(reason), nullptr);

@@ -23,9 +23,10 @@ void discard_job(caf::resumable* job) {
 #endif
 }
 
-/// Several threads may resume a group at once. Each takes the next job that
-/// has not started. The group counts its references itself, because the thread
-/// sanitizer sees no synchronization inside CAF's library.
+/// A scheduler job that runs several other jobs. Several threads may resume it
+/// at once, and each takes the next job that has not started. The group counts
+/// its references itself, because the thread sanitizer sees no synchronization
+/// inside CAF's library.
 class job_group final : public caf::resumable {
 public:
   job_group(caf::actor_system& sys, std::vector<caf::resumable*> jobs)
@@ -54,7 +55,8 @@ public:
 
   resume_result resume(detail::executor* context,
                        std::size_t max_messages) override {
-    // This read shows the sanitizer that the constructor has finished.
+    // The atomic read pairs with the write in `offer`. It shows the thread
+    // sanitizer that the constructor has finished before this call.
     if (is_queued_)
       is_queued_ = false;
     for (auto i = next_++; i < jobs_.size(); i = next_++) {

@@ -33,9 +33,9 @@ void send_marker(const caf::strong_actor_ptr& whom,
   constexpr auto no_request = gate::tracked - 1;
   std::shared_ptr<void> on_drop{nullptr,
                                 [fn = std::move(then)](void*) { fn(); }};
-  // The marker is a dummy response whose sender is a new inbox. Nothing else
-  // refers to that inbox. So when `whom` drops the marker, the inbox is
-  // destroyed, and with it `on_drop`, which calls `then`.
+  // Send a dummy response whose sender is a new inbox, to which nothing else
+  // refers. When `whom` drops the response, that inbox is destroyed, and with
+  // it `on_drop`, which calls `then`.
   internal::deliver(
     whom,
     {internal::inbox::make(*whom->home_system,
@@ -85,8 +85,9 @@ public:
   }
 
   caf::intrusive::inbox_result push_back(caf::mailbox_element_ptr x) override {
-    // On CAF 1.x, a monitor's callback arrives without a sender. Set the HOLD
-    // as its sender, so that the gate recognizes it as the down message.
+    // On CAF 1.x, a monitor's callback arrives without a sender. If it reports
+    // the end of the lease's HOLD actor, set that actor as its sender, so that
+    // the gate recognizes it as the down message and lets it pass.
     auto* own = gate_.load(std::memory_order_acquire);
     if (own != nullptr && ending_actor == own->hold()->get() && !x->sender
         && x->mid.is_async())
@@ -101,7 +102,7 @@ public:
   caf::mailbox_element_ptr pop_front() override {
     if (has_urgent_.load(std::memory_order_relaxed)
         && has_urgent_.exchange(false))
-      inner_->size(); // Fetches what has arrived.
+      inner_->size(); // As a side effect, this fetches the new messages.
     auto* own = gate_.load(std::memory_order_relaxed);
     if (own == nullptr)
       return inner_->pop_front();
@@ -223,8 +224,9 @@ void quit_with(caf::scheduled_actor* self, caf::abstract_actor* whom) {
     auto alive = caf::actor_cast<caf::strong_actor_ptr>(addr);
     if (!alive)
       return;
-    // If the actor has a gate, the action must not overtake the callbacks of
-    // the actor's other monitors.
+    // `quit` normally overtakes the waiting messages. But an actor with a gate
+    // must first get the callbacks of its other monitors, and its gate already
+    // drops other messages once the lease is lost.
     auto priority = mailbox->has_gate() ? caf::message_priority::normal
                                         : caf::message_priority::high;
     auto quit = caf::make_action([self, reason] { self->quit(reason); });

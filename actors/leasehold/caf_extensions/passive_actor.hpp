@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Actors without a mailbox, and weak timers, which CAF 0.17 builds from them.
+// Actors without a mailbox, and timers that do not keep their receiver alive.
+// On CAF 0.17, such a timer is built from such an actor.
 #pragma once
 
 #include "leasehold/compat/version.hpp"
@@ -201,7 +202,8 @@ public:
   }
 
 private:
-  // Only used on CAF 0.17.
+  // Makes an actor that forwards messages to `to` without keeping it alive.
+  // Only CAF 0.17 needs it.
   static caf::actor make_relay(caf::actor_system& sys, caf::actor_addr to);
 
   caf::actor relay_;

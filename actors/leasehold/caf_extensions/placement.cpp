@@ -97,8 +97,8 @@ public:
       caller_runs::add(job, this);
       return;
     }
-    // Copy the pointer: the actor may end, and destroy this object, before this
-    // call returns.
+    // Copy `slot_`, because the actor may end, and destroy this object, before
+    // this call returns.
     auto slot = slot_;
     if (std::exchange(is_thread_lent, false)
         && job->resume(scheduler_of(sys_), 1) != caf::resumable::resume_later)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Actors that CAF's scheduler does not run, so that they go on while its
-// threads are busy. In virtual time they are scheduled like all others.
+// Runs actors outside CAF's scheduler, so that they go on while its threads are
+// busy. In tests with a virtual clock, they are scheduled like all others.
 #pragma once
 
 #include "leasehold/caf_extensions/threads.hpp"
@@ -105,7 +105,8 @@ public:
   caf::resumable* job = nullptr;
 };
 
-/// Tells a simulated scheduler whether it may delay this actor.
+/// Tells a test's simulated scheduler whether this actor would run on CAF's
+/// scheduler in production. Only then may the test delay it.
 struct placement_tag {
   bool needs_scheduler = true;
 };

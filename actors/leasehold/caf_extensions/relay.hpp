@@ -11,7 +11,7 @@
 
 namespace leasehold::internal {
 
-/// A value in the form in which users' messages are passed on.
+/// Wraps `x` in a caf::message, which can hold values of any type.
 template <class T>
 caf::message any_message(T x) {
   return caf::make_message(std::move(x));
@@ -117,7 +117,8 @@ public:
     return gate.last_tracked() == number_of(key);
   }
 
-  /// Whether the worker has left the answer to this request to `store_then`.
+  /// Whether the worker has called `store_then` for this request, which will
+  /// answer it once the worker's state is stored.
   static bool is_promised(const detail::gate& gate, relay_key key) {
     return gate.last_promised() == number_of(key);
   }
@@ -132,7 +133,8 @@ public:
   }
 
 private:
-  /// The sender and the number of the last answer from this thread.
+  /// The sender's actor ID and the request ID of the last answer that the
+  /// current thread has sent to any relay. `is_answering` reads it.
   static inline thread_local std::pair<caf::actor_id, std::uint64_t>
     last_answer_;
 
@@ -145,8 +147,9 @@ private:
   caf::strong_actor_ptr port_;
 };
 
-/// Makes an actor that holds messages back. For each message, `keep` gets a
-/// function that forwards the message, with its sender, whenever it is called.
+/// Makes an actor that holds messages back. For each message it calls
+/// `keep(send)`. A later call of `send(receiver)` forwards the message with its
+/// original sender.
 template <class Handle, class F>
 Handle make_deferrer(caf::actor_system& sys, F keep) {
   return caf::actor_cast<Handle>(

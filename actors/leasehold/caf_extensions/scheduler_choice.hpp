@@ -5,7 +5,8 @@
 
 namespace leasehold::detail {
 
-/// Picks work sharing, unless `cfg` names a scheduler or tunes work stealing.
+/// Selects CAF's work-sharing scheduler in `cfg`, unless `cfg` already names a
+/// scheduler or has settings for the work-stealing one.
 void pick_scheduler(caf::actor_system_config& cfg);
 
 } // namespace leasehold::detail

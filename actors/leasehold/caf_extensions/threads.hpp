@@ -36,8 +36,9 @@ public:
     return turn_ != nullptr && turn_->unit_ == unit;
   }
 
-  /// Adds a job to this thread's current `turn`. If the turn ends before the
-  /// job is done, the job goes to `home`, or to the scheduler if that is null.
+  /// Adds a job to those that this thread's current `turn` (see below) will
+  /// run. If the turn ends before the job is done, `home` runs the rest, or
+  /// CAF's scheduler if `home` is null.
   static void add(caf::resumable* job, internal::placement* home = nullptr);
 
   /// A scope that collects the actors which `self` wakes, so that `run` can
@@ -46,7 +47,7 @@ public:
   public:
     turn(caller_runs& unit, caf::scoped_actor& self);
 
-    /// For a detached actor, which waits for no reply.
+    /// Begins a turn for a detached actor `self`, which waits for no reply.
     turn(caller_runs& unit, caf::local_actor* self);
 
     turn(const turn&) = delete;

@@ -109,7 +109,8 @@ private:
 
 #else
 
-// CAF's fixture talks to CAF's own test runner, or else needs a reporter.
+// CAF's test fixture needs a reporter, which CAF's own test runner normally
+// installs. This class installs one if there is none.
 struct reporter_setup {
   reporter_setup() {
     static auto ptr = [] {
@@ -214,14 +215,16 @@ public:
   }
 
 protected:
-  /// Called when actors seem never to let time pass. May be null.
+  /// Called when the actors seem to be in an endless loop of messages, so that
+  /// virtual time cannot advance. May be null.
   void (*on_standstill_)() = nullptr;
 
   /// `on_standstill_` is called after this many messages at one virtual time.
   std::uint64_t most_steps_ = 5'000'000;
 
 private:
-  /// With a negative limit, no timer fires, not even one that is due.
+  /// Handles messages and fires timers until `is_done`, or until `limit` has
+  /// passed. With a negative limit, no timer fires, not even one that is due.
   template <class Predicate>
   bool run_for(Predicate is_done, span limit) {
     auto end = this->now() + limit;

@@ -41,9 +41,10 @@ public:
   }
 
   void receive(caf::resumable* what) override {
-    // Schedule `what` at once in two cases. The call may come from another
-    // thread, which uses this context to deliver one of the actor's promises.
-    // Or it is the first wake of this run, which is not worth starting a timer.
+    // Schedule `what` at once in two cases. One is a call from another thread,
+    // which uses this context to deliver a response for the actor. The other is
+    // the first actor woken during `run` while no timer is set, since one actor
+    // is not worth a timer.
     if (running != this
         || (std::exchange(is_first_wake_, false) && !has_timer_))
       return schedule_job(sys_, what);

@@ -12,9 +12,9 @@ namespace leasehold::internal {
 
 #if LEASEHOLD_CAF_017
 
-/// The context of an error on CAF 0.17, whose `to_string` prints a code as a
-/// number and has no hook. This class prints the code's name before the text,
-/// but has the same types and bytes as a plain context.
+/// The payload of a caf::error on CAF 0.17, whose `to_string` prints an error
+/// code as a number and cannot be customized. This payload prints the code's
+/// name before the text, but is serialized like a plain payload.
 template <class Code, class... Ts>
 class named_context : public caf::detail::tuple_vals<std::string, Ts...> {
 public:

@@ -31,8 +31,8 @@ field_t<T> field(std::string_view name, T& value) {
 
 namespace detail {
 
-// An enum member that only loads values that from_integer accepts; CAF 0.17
-// itself casts any integer to the enum.
+// Wraps an enum field, so that deserialization fails on a value that
+// from_integer rejects. CAF 0.17 itself casts any integer to the enum.
 template <class E>
 struct checked_enum {
   E& value;
@@ -177,8 +177,8 @@ bool fields(Inspector& f, T& x, field_t<Ts>... xs) {
   return f.object(x).fields(f.field(xs.name, xs.value)...);
 }
 
-/// Covers every enum of our namespaces that has to_string, from_string and
-/// from_integer.
+/// Inspects any enum in leasehold's namespaces that has to_string, from_string
+/// and from_integer.
 template <class Inspector, class E>
 auto inspect(Inspector& f, E& x)
   -> std::enable_if_t<std::is_enum_v<E>,
@@ -215,7 +215,7 @@ bool load_tag(std::uint8_t raw, Tag& tag) {
   if constexpr (std::is_enum_v<Tag>) {
     return from_integer(raw, tag);
   } else if constexpr (std::is_same_v<Tag, std::uint8_t>) {
-    tag = raw; // for the caller, which has a flag of its own in it
+    tag = raw; // An outer extended_fields decodes this byte further.
     return true;
   } else {
     tag = raw != 0;
@@ -254,11 +254,11 @@ inspect_result<Inspector> flagged_fields(Inspector& f, T& x, Tag& tag,
 
 } // namespace detail
 
-/// Inspects a type that has gained the fields `added` since its release. While
-/// they have their default values, the binary form stays as released. Otherwise
-/// they follow the released fields, and the bit `flag` is set in `tag`, which
-/// is a released enum or bool field. `released(tag, more...)` must inspect the
-/// released fields, and then `more`.
+/// Inspects a type that has gained the fields `added` since it was first
+/// published. While they have their default values, the binary form stays the
+/// original one. Otherwise they follow the original fields, and the bit `flag`
+/// is set in `tag`, one of the original enum or bool fields. The callback
+/// `released(tag, more...)` must inspect the original fields, and then `more`.
 template <int flag = 0x80, class Inspector, class T, class Tag, class Released,
           class... Ts>
 inspect_result<Inspector> extended_fields(Inspector& f, T& x, Tag& tag,

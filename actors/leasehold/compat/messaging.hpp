@@ -76,7 +76,8 @@ std::optional<E> error_as(const caf::error& x) {
   return std::nullopt;
 }
 
-/// An exit reason that equals user_shutdown and has a context.
+/// An exit reason that compares equal to user_shutdown, and carries `context`
+/// as extra data.
 caf::error shutdown_with(caf::message context);
 
 template <class T, class U>

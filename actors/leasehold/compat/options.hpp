@@ -12,8 +12,9 @@
 
 namespace leasehold::internal {
 
-/// An option that takes any value. CAF's own types would refuse `2m`, and
-/// differ between its versions.
+/// Makes an option that accepts any value, which leasehold then parses itself.
+/// CAF's own option types would refuse a duration such as `2m`, and differ
+/// between CAF's versions.
 caf::config_option text_option(const std::string& group,
                                const std::string& name,
                                const std::string& about);
@@ -23,7 +24,8 @@ caf::config_option text_option(const std::string& group,
 std::map<std::string, std::optional<std::string>>
 texts_in(const caf::actor_system_config& cfg, const std::string& group);
 
-/// Whether `parse` has printed the help or the configuration.
+/// Whether `cfg.parse` has printed the help or the configuration, as the
+/// command line has asked.
 bool has_printed_help(const caf::actor_system_config& cfg);
 
 /// The help for `options` if `--help` was given, since CAF 0.17 leaves them

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The steps of an entity, and the start of its runs.
+// How an entity moves between its phases, acquires its lease and starts its
+// worker.
 #include "leasehold/entities/activation.hpp"
 
 #include "leasehold/entities/delivery.hpp"
@@ -122,8 +123,8 @@ entity_effect activation::advance(host_time now) {
 
 host_time activation::next_advance(host_time now) const {
   auto result = queue_.first_deadline();
-  // `due_` and `quiet_at_` need no timer once they have passed. If the entity
-  // has not advanced in spite of that, it is waiting for a message.
+  // `due_` and `quiet_at_` need no timer once they have passed: `advance` has
+  // then done all it can, and the entity waits for a message.
   for (auto when : {due_, quiet_at_})
     if (when > now)
       result = std::min(result, when);
@@ -245,8 +246,9 @@ void activation::acquire() {
   what.ticket = shared_.first_ticket + serial;
   what.repeats = acquire_repeats::in_doubt;
   due_ = host_time::max();
-  // ENTITY_ROUTERs of earlier versions do not validate IDs. An invalid ID must
-  // stay out of the roster, the stored list of the HOST's active entities.
+  // A sender that runs an older version may not have validated the ID. An
+  // invalid ID must stay out of the roster, the stored list of the entities
+  // that are active here.
   if (identifier_problem(what.work_id).empty())
     rostered_ = shared_.roster.add(id);
   shared_.requests.ask<grant>(host.options.lease, next_key(), std::move(what),
@@ -265,8 +267,8 @@ void activation::on_acquired(caf::message& got, host_time now) {
   if (code == ec::unknown_outcome || is_loss(code))
     leave_to_lapse();
   shared_.roster.remove(std::exchange(rostered_, {}));
-  // `cancelled` is no problem to report: the HOST has cancelled the acquire
-  // itself, or the LEASE has ended.
+  // Do not report `cancelled` as a problem. It means that this actor has
+  // cancelled the acquire itself, or that the LEASE has ended.
   if (code != ec::cancelled)
     problem_ = std::make_unique<std::string>(render(why));
   if (!is_outage(code) && !is_loss(code) && code != ec::cancelled)

@@ -15,7 +15,8 @@
 
 namespace leasehold::internal {
 
-/// What the activations of one HOST share.
+/// What the activations (the live entities) of one HOST share. A HOST is the
+/// actor that runs the entities of one type in this process.
 struct activation_context {
   host_context& host;
   host_clients& clients;
@@ -26,15 +27,15 @@ struct activation_context {
   lapsed_scan& lapsed;
   std::span<marker_scan> scans;
 
-  /// The ticket of an entity's acquire is this number plus the entity's serial
-  /// number.
+  /// An entity's acquire has a ticket, the ID by which it can be cancelled.
+  /// That ticket is this number plus the entity's serial number.
   std::uint64_t first_ticket = 0;
   /// Controls the retries of the releases of all entities.
   repeats_ptr repeats = make_repeats();
   /// Maps the actor ID of each worker to the serial number of its entity.
   std::unordered_map<caf::actor_id, std::uint64_t> workers{};
-  /// The serial numbers of the entities that must be advanced before the HOST's
-  /// turn ends.
+  /// The serial numbers of the entities whose `advance` must be called before
+  /// the HOST's current handler returns.
   std::vector<std::uint64_t> touched{};
   std::array<std::size_t, entity_phase_count> in_phase{};
 
@@ -73,8 +74,8 @@ public:
     return queue_.size();
   }
 
-  /// Whether the entity's handler began a request by `when`, and has neither
-  /// answered it nor passed it on to `store_then`.
+  /// Whether the worker has had its current request since `when` or earlier,
+  /// and has neither answered it nor left the answer to `store_then`.
   bool waits_since(host_time when) const;
 
   /// Takes all steps that are possible now, and returns the last effect.
@@ -85,7 +86,8 @@ public:
 
   void enqueue(queued_request x, host_time now);
 
-  /// Fails the requests that wait, and that expire by `until`.
+  /// Fails the queued requests whose deadline is `until` or earlier, except the
+  /// one that the worker is handling.
   void refuse_waiting(const std::string& why, ec also,
                       host_time until = host_time::max());
 
@@ -118,8 +120,8 @@ private:
     caf::error failure;
   };
 
-  /// What is known about the end of a run, from its first sign until the
-  /// release is over.
+  /// What is known about how a run ends. It is collected from when the worker
+  /// begins to end until the lease has been released.
   struct ending {
     std::optional<work_result> reported;
     caf::error exit_reason;
@@ -153,8 +155,9 @@ private:
 
   void on_acquired(caf::message& got, host_time now);
 
-  /// A digest for comparing states; 0 if there is no state. Only the state of a
-  /// retired entity is ever compared, so all other states have the digest 1.
+  /// A digest for comparing states; 0 if there is no state. States are compared
+  /// only if the entity's last run ended as `retired`. Otherwise every state
+  /// gets the digest 1, which saves hashing it.
   std::uint64_t digest_of_state(const std::optional<std::string>& state) const;
 
   void start_worker(host_time now);
@@ -221,8 +224,8 @@ private:
 
   void return_grant();
 
-  /// Reads the entity's state and alarm from the store, if the release depends
-  /// on them.
+  /// Reads the entity's state and alarm from the store, if they decide how its
+  /// record is released or whether it is deleted.
   void inspect();
 
   /// Whether the entity's type and ID are short enough for the work IDs of an
@@ -243,8 +246,9 @@ private:
 
   void rest();
 
-  /// Sends the answer that has waited for the release. The worker's last change
-  /// of its alarm is confirmed only if the run has ended well.
+  /// Sends the worker's last answer, which was held back until the lease was
+  /// released. The worker's last change of its alarm is confirmed only if the
+  /// run has ended well.
   void finish_last_call();
 
   /// Hands a lease that may still be held to the lapsed_scan, which releases it
@@ -261,8 +265,8 @@ private:
   /// When the time limit or the pause of the current phase is over.
   host_time due_;
   host_time dispatched_at_;
-  /// When the alarm will have been left alone for long enough that the
-  /// alarm_keeper may release the alarm's record.
+  /// The time at which the lease on the alarm's record is released, if the
+  /// entity is idle and has not used its alarm again by then.
   host_time quiet_at_ = host_time::max();
   entity_roster::entry rostered_;
   /// Set from the grant until the worker starts and takes the assignment.

@@ -108,16 +108,16 @@ void activation::on_reply(caf::message content, host_time now) {
   auto& link = *control_->link;
   if (auto why = error_in(call.content)) {
     auto closed = is_promised() ? gate_->why_closed() : caf::error{};
-    // If store_then has failed, it has closed the worker's gate, so that no
-    // further handler begins. The run then ends with that error, whatever
-    // result the worker has reported.
+    // If store_then has failed to store the state, it has closed the worker's
+    // gate, which blocks all further handlers. The run then ends with that
+    // error, whatever result the worker has reported.
     if (closed) {
       end().reported = result_of_exit(closed, true);
       step(entity_events::leaving{});
     }
-    // If the entity answers with not_delivered, that error comes from a request
-    // of its own. The caller's request was delivered, so the caller must get
-    // another error.
+    // If the entity answers with not_delivered, that error is about a request
+    // that the entity has sent itself. The request to the entity was delivered,
+    // so its sender must get another error.
     if (matches(why, ec::not_delivered))
       why = perhaps_handled(name(), "it failed because " + detail_of(why));
     else if (why == caf::sec::runtime_error)

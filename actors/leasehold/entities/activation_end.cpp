@@ -66,8 +66,8 @@ void activation::conclude(const entity_state& before) {
   auto& x = end();
   auto& link = *control_->link;
   auto lost = window_->why_lost();
-  // An entity has no work to complete, so an exit on request counts as a
-  // success.
+  // An entity has no work to complete, so it counts as a success if the worker
+  // exits because it was asked to stop.
   auto obeyed
     = before.stops > 0 && x.exit_reason == caf::exit_reason::user_shutdown;
   auto result = x.reported;
@@ -137,8 +137,8 @@ void activation::inspect() {
   auto& host = shared_.host;
   auto& x = *end_;
   auto& link = *control_->link;
-  // The reads below may take as long as a release may, since an outage would
-  // delay both alike.
+  // Give the reads below the same time limit as a release, since an outage of
+  // the store would delay both alike.
   due_ = host.now() + longest_release_wait;
   if (host.is_hurried || !window_->held())
     return;
@@ -153,18 +153,18 @@ void activation::inspect() {
     = x.state ? *x.state == 0
               : link.last_write == write::cleared
                   || (link.last_write == write::none && found_state_ == 0);
-  // If the entity seems to have no state, or seems to be retired still, read
-  // its state from the store. The worker may have stored one in a transaction
-  // of its own.
+  // Read the state from the store if the entity seems to have none, or if it
+  // was retired before this run and seems to have written nothing since. The
+  // worker may have stored a state in an SQL transaction of its own.
   x.awaits_state = !x.state && !is_for_good
                    && (seems_empty || (was_retired && !is_written()));
   if (x.awaits_state)
     shared_.requests.ask<prior>(host.options.lease, next_key(),
                                 read_request{tok_, {}, shared_.repeats},
                                 host.self->context());
-  // Acquire the alarm's record if the release may change it. For example, the
-  // stale alarm of a retired entity must be deleted before the entity is back
-  // in use.
+  // Acquire the lease on the alarm's record now, if the end of this run may
+  // change the alarm. For example, if a retired entity has been written to
+  // again, its stale alarm must be deleted.
   if (has_new_alarm() || (was_retired && is_written() && has_short_name())
       || ((is_for_good || seems_empty || x.last_call) && may_have_alarm()))
     alarm().hold();
@@ -196,8 +196,9 @@ bool activation::is_written() const {
 
 bool activation::is_record_needless() const {
   auto& x = *end_;
-  // Keep the record if it has a state, or to tell the next run of a failure.
-  // The failure of an entity that has never existed needs no record.
+  // Keep the record if it may have a state, or to tell the next run of a
+  // failure. A failure needs no record if the entity is new and has never taken
+  // a request.
   if (x.state != 0u
       || (x.has_failed
           && (found_exit_ != exit_mode::none || control_->link->has_served)))
@@ -286,8 +287,9 @@ void activation::rest() {
       tok_.work_id(), code_of(keeper->failure()),
       "its alarm could not be read or stored: "
         + describe_error(keeper->failure()));
-    // Drop the due alarms from the entity's queue. The marker_scan, which finds
-    // due alarms, delivers them again after a pause.
+    // Drop the due alarms from the entity's queue; they are the items with a
+    // `marker`. The scan that finds due alarms delivers them again after a
+    // pause.
     queue_.remove_if(false, [](auto& each) { return each.marker != nullptr; });
   }
   due_ = {};

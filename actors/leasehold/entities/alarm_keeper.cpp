@@ -14,9 +14,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The lease on an alarm's record serves only for fencing, and a checkpoint
-// revives it after a lapse. So its ttl is short, and the next run hardly waits
-// for it after a crash.
+// The lease on an alarm's record serves only to reject late writes, and a
+// checkpoint revives it after it has expired. So its ttl can be short, and the
+// entity's next run hardly waits for it after a crash.
 constexpr duration alarm_record_ttl = 2s;
 
 constexpr retry_policy alarm_call_retries{10ms, 500ms, 0.2};
@@ -75,8 +75,9 @@ void alarm_keeper::check(const due_marker_ptr& marker) {
   plan_.drop_slack();
   if (!is_loaded_ && !is_busy_ && marker->is_of_backlog && how_.follows_success)
     peek(marker->tok);
-  // Confirm any new alarm time before the check, since the worker may have
-  // moved the alarm while it was handling no request.
+  // Let any new alarm time replace the old ones before checking whether the
+  // alarm is due. The worker may have moved the alarm while it was handling no
+  // request, so nothing has confirmed that time yet.
   confirm();
 }
 
@@ -221,9 +222,10 @@ void alarm_keeper::peek(const token& marker) {
   store_.submit(
     backend::operation::read(tok),
     [this, self = shared_from_this(), tok](const backend::outcome& got) {
-      // Use the result only if the record is final: its last holder writes
-      // nothing more. Any change then needs a new token, and so makes the later
-      // deletion with this token fail.
+      // Use the result only if it shows one due time and no earlier attempt,
+      // the entity still has its lease, and the record `is_final`: its last
+      // holder writes nothing more. Any change then needs a new token, and so
+      // makes the later deletion with this token fail.
       if (auto found = fleet::decode_alarm(got.previous.state);
           got.ok() && found.is_final && !found.has_begun && found.failures == 0
           && found.times.size() == 1 && found.times.front() <= got.now_us
@@ -273,7 +275,8 @@ void alarm_keeper::on_read(const backend::outcome& got) {
       count_failure(now_us,
                     "its process or its lease ended during the handler");
     // Replace the alarm's marker (the record by which a scan finds the alarm)
-    // if it is long overdue, since somebody may have deleted that record.
+    // if it is long overdue and no scan has just delivered it. Somebody may
+    // have deleted that record.
     if (checked_.expired()
         && fleet::marker_in(marker_.work_id()).at_us
              < now_us - fleet::alarm_lateness.count())
@@ -310,8 +313,9 @@ void alarm_keeper::add_marker() {
                                       const backend::outcome& got) {
       if (got.ok()) {
         marker_ = tok;
-        // Release the marker as finished, since no sweep of any version deletes
-        // a finished record.
+        // The marker, the record by which a scan finds the alarm, must stay in
+        // the store. Release it as `finished`, because the cleanup of old
+        // records never deletes a finished one.
         store_.submit(backend::operation::release(tok, exit_mode::finished));
         for (auto& scan : scans_)
           scan.add(tok);

@@ -18,14 +18,14 @@ namespace leasehold::internal {
 /// Stores the alarm of one run of an entity, with one call to the store at a
 /// time. It lives on after the run until its last call is answered.
 ///
-/// An alarm has a record, and a marker by which a marker_scan finds it when it
-/// is due. A marker is stored before the record names it, and deleted after the
-/// record has stopped naming it. The record is acquired only within the
-/// entity's window, so the next run's acquire fences all that this run may
-/// still write.
+/// An alarm is stored as two records: its own, and a marker by which a
+/// marker_scan finds it when it is due. A marker is stored before the alarm's
+/// record names it, and deleted after that record has stopped naming it. The
+/// alarm's record is acquired only while the entity holds its own lease, so
+/// once the next run acquires it, the store rejects this run's late writes.
 ///
-/// Before the alarm's handler is called, the record notes that call. So the
-/// next run can count a crash as an attempt.
+/// Before the alarm's handler is called, that fact is written to the alarm's
+/// record. So the next run can count a crash as a failed attempt.
 class alarm_keeper : public std::enable_shared_from_this<alarm_keeper> {
 public:
   struct settings {
@@ -51,7 +51,8 @@ public:
 
   alarm_keeper(store_calls& store, std::span<marker_scan> scans, settings how);
 
-  /// Stores the time that the worker has asked for, if there is a new one.
+  /// Makes the calls that bring the store up to date, including any new alarm
+  /// time that the worker has asked for.
   void proceed();
 
   /// Whether the worker has asked for a time that is not confirmed yet. If so,
@@ -80,14 +81,16 @@ public:
     return plan_;
   }
 
-  /// Whether an answer waits in `when_stored`.
+  /// Whether a callback given to `when_stored` still waits for the store.
   bool is_awaited() const {
     return !waiting_.empty();
   }
 
   // -- a marker that is due ---------------------------------------------------
 
-  /// Asks the store whether the alarm is due.
+  /// Asks the store whether the alarm is really due. `marker` is the record by
+  /// which a scan has found the alarm, and may be stale. `verdict_on` returns
+  /// the result.
   void check(const due_marker_ptr& marker);
 
   queue_head verdict_on(const due_marker_ptr& marker) const;
@@ -111,15 +114,16 @@ public:
 
   void fail(due_marker_ptr marker, const std::string& why);
 
-  /// Deletes a marker whose verdict is `needless_alarm`.
+  /// Deletes `marker`, if it is not null, once the store is up to date. Call it
+  /// if `verdict_on` says that the alarm is not due after all.
   void drop(due_marker_ptr marker);
 
   void when_stored(on_stored then);
 
   // -- holding and releasing the alarm's record -------------------------------
 
-  /// Acquires the alarm's record now, so that it can still be changed after
-  /// `seal`.
+  /// Acquires the lease on the alarm's record now, unless the entity is known
+  /// to have no alarm. The record can then still be changed after `seal`.
   void hold();
 
   /// Call it when the entity's lease is being given up. From then on the keeper
@@ -129,7 +133,8 @@ public:
   /// Makes the next `confirm` remove the alarm.
   void cancel();
 
-  /// Stores the exact time, and releases the record until the next change.
+  /// Stores the alarm's exact time, in place of a later one that has saved
+  /// writes. Then releases the alarm's record until the next change.
   void let_go();
 
 private:
@@ -138,10 +143,11 @@ private:
   /// Begins the next call that the store needs. Returns false if there is none.
   bool call_store();
 
-  /// Reads the alarm's record without an acquire, using the token that is a
-  /// part of the marker's name. Most alarms of a backlog then cost only a read
-  /// and a deletion. But the record does not note that the handler is called,
-  /// so the first crash of the handler is not counted as an attempt.
+  /// Reads the alarm's record without acquiring it, using the fencing token
+  /// that is part of the work ID of `marker`. When many alarms are due at once,
+  /// most then cost only a read and a deletion. But the record does not show
+  /// that the handler is called, so its first crash is not counted as an
+  /// attempt.
   void peek(const token& marker);
 
   void acquire();
@@ -185,13 +191,16 @@ private:
   /// The token with which `peek` has read the record. It may be used only to
   /// delete the record.
   token peeked_;
-  /// The last token of the record that was put into the name of a marker.
+  /// The last fencing token of the alarm's record that `add_marker` has put
+  /// into a marker's work ID. Later markers under that token get a random
+  /// number.
   std::int64_t named_by_ = 0;
   std::int64_t sequence_ = 0;
   /// What the store has. Absent before the first read, and while the outcome of
   /// a write is unknown.
   std::optional<fleet::alarm_record> stored_;
-  /// The marker that the record names, or is about to.
+  /// The token of the alarm's marker, the record by which a scan finds the
+  /// alarm. The alarm's own record contains this token, or is about to.
   token marker_;
   std::vector<due_marker_ptr> old_markers_;
   std::vector<on_stored> waiting_;

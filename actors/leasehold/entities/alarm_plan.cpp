@@ -15,8 +15,8 @@ using namespace std::chrono_literals;
 
 constexpr retry_policy alarm_retries{1s, 10min, 0.2};
 
-// After this many failures an alarm is overdue, and its marker moves to the
-// list `retry`.
+// After this many failures of its handler, an alarm moves to a separate list of
+// alarms, `retry`, where it delays no healthy ones.
 constexpr std::uint32_t failures_until_retry_list = 4;
 
 // Each failed request may leave one more time in the alarm's record. Beyond
@@ -26,8 +26,9 @@ constexpr std::size_t max_alarm_times = 16;
 
 constexpr std::size_t max_alarm_error_bytes = 400;
 
-// This many moves of an alarm in a row are stored exactly. Further ones get
-// slack: a later time is stored, so that the next moves need no write.
+// The first this many moves of an alarm to a later time are stored exactly.
+// Further ones get slack: a still later time is stored, so that the next moves
+// need no write.
 constexpr int exact_moves = 2;
 
 // The slack is chosen to cover this many moves of the same size as the last

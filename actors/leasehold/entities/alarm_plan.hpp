@@ -11,13 +11,14 @@ namespace leasehold::internal {
 /// The alarm of one entity as it should be stored. This class uses no actors,
 /// clocks or stores.
 ///
-/// A new time is added at once, and replaces the other times only when the
-/// request that asked for it is confirmed. So whether or not the state of that
-/// request was stored, the time that goes with the stored state is among the
-/// stored times.
+/// A new alarm time is added at once, but replaces the old times only when the
+/// request that asked for it has succeeded. After a crash, the entity has its
+/// state from either before or after that request, and the alarm time for each
+/// of the two is stored.
 class alarm_plan {
 public:
-  /// Adds what the store had, unless a confirmed request has replaced that.
+  /// Adds the alarm that was read from the store, unless `confirm` has already
+  /// replaced it.
   void load(const fleet::alarm_record& found);
 
   /// The worker asks for an alarm at `at_us`, or cancels it with 0. If the
@@ -59,7 +60,8 @@ public:
     return asked_.has_value();
   }
 
-  /// Whether any time was asked for.
+  /// Whether the worker has ever set the alarm through `ask`. Cancelling it
+  /// does not count.
   bool was_set() const {
     return was_set_;
   }
@@ -67,13 +69,14 @@ public:
   /// Whether an alarm would be left after `confirm`.
   bool outlasts(std::int64_t served_us) const;
 
-  /// The alarm with its exact times and its failures, without a marker.
+  /// The alarm with its exact times and its failures. The field `marker` is
+  /// left empty for the alarm_keeper to fill in.
   const fleet::alarm_record& exact() const {
     return exact_;
   }
 
-  /// The alarm to store, with any slack added to its times, and without a
-  /// marker.
+  /// The alarm to store. It is like `exact`, but its times may be later by the
+  /// slack that `ask` adds to save writes.
   fleet::alarm_record record() const;
 
   /// The range of times to which the alarm can move without a change of

@@ -12,8 +12,10 @@
 
 namespace leasehold::internal {
 
-/// Observes the pool of a HOST for operators' triggers that name the markers of
-/// alarms. It passes all events on to the application's observer. Thread-safe.
+/// Collects operators' requests to retry failing entity alarms at once. Such a
+/// request is a trigger that names an alarm's marker, the record by which a
+/// scan finds the alarm. This class observes the pool of an entity type's
+/// shards, and passes all events on to the application's observer. Thread-safe.
 class alarm_triggers : public fleet::observer {
 public:
   /// `next` may be null.
@@ -24,7 +26,8 @@ public:
     // nop
   }
 
-  /// The markers of all triggers in force; nothing if they have not changed.
+  /// Returns the markers that the current triggers name, or nothing if they
+  /// have not changed since the last call.
   std::optional<std::vector<token>> take() {
     std::lock_guard guard{mtx_};
     if (!std::exchange(has_changed_, false))

@@ -12,8 +12,8 @@
 namespace leasehold::internal {
 
 /// Passes items from any thread to the actor that owns this queue, in order.
-/// All items that arrive before the actor's turn share one batch_ready message.
-/// If the actor has ended, they are destroyed with that message.
+/// One batch_ready message carries all items that are pushed until the actor
+/// calls `take`. If the actor has ended, they are destroyed with that message.
 template <class T>
 class batch_queue {
 public:

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The limits and errors that an ENTITY_ROUTER and a HOST have in common.
+// The limits and errors that are common to the actors which route requests to
+// entities (ENTITY_ROUTER) and which run the entities (HOST).
 #pragma once
 
 #include "leasehold/backend/catalogue.hpp"
@@ -65,7 +66,8 @@ inline std::string work_id_of(const entity_options& options,
                              : fleet::entity_work_id(options.type, id);
 }
 
-/// "customer:17" for the work ID of an entity; any other stays as it is.
+/// The name of an entity for error messages, such as "customer:17": its work ID
+/// without the library's prefix. Any other work ID is returned unchanged.
 inline std::string_view entity_name(std::string_view work_id) {
   if (fleet::is_entity_record(work_id))
     work_id.remove_prefix(entity_prefix.size());

@@ -36,8 +36,8 @@ std::string type_problem(const std::string& type) {
   return {};
 }
 
-/// Applies the configuration of `sys` to the options of a REGION, and returns
-/// the first problem with them. The name of the type is not checked here.
+/// Applies the configuration of `sys` to the options `x` of an entity type, and
+/// returns the first problem with them. The type's name is not checked here.
 std::string configure_region(const caf::actor_system& sys, entity_options& x) {
   if (auto why = internal::apply_overrides(
         sys, {{"entity-timeout", &x.timeout}, {"entity-idle", &x.idle}}))
@@ -78,8 +78,8 @@ entity_options with_entity_defaults(entity_options x) {
   return x;
 }
 
-/// The facts of the HOST that runs `job`; null unless the job is that of an
-/// entity or a singleton.
+/// The data that the HOST actor which runs `job` shares with its entities. Null
+/// unless the job is that of an entity or a singleton.
 internal::host_facts* host_of(const assignment& job) {
   return job.slot ? internal::shared_by<internal::host_facts>(job.slot)
                   : nullptr;

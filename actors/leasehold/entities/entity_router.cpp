@@ -14,8 +14,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// A HOST that owes replies and is silent for `probe_interval` is asked for a
-// sign of life. After `silence_limit`, it gets no more requests.
+// If a HOST (the actor that runs a shard's entities) owes replies and is silent
+// for `probe_interval`, it is asked for a sign of life. After `silence_limit`,
+// it gets no more requests.
 constexpr duration probe_interval = 250ms;
 constexpr duration silence_limit = 1s;
 
@@ -25,15 +26,18 @@ constexpr duration refusal_time = 250ms;
 
 constexpr const char* region_is_ending = "the sender's entities were stopped";
 
-// When an entity makes a request on behalf of its caller, it keeps up to this
-// much of the caller's time for its own answer.
+// If an entity sends a request while it handles another, the inner request
+// times out up to this much before the outer one. The entity then still has
+// time to answer the outer one.
 constexpr duration fallback_time = 1s;
 
-// If the holder of a shard has been asked for a route in vain for this long,
-// the router reports trouble with that shard.
+// If requests to a shard time out, and the router has tried for this long to
+// reach the shard's holder, it reports trouble with that shard.
 constexpr duration trouble_report_delay = 2s;
 
-/// Shortens the timeout of a request that an entity makes for its caller.
+/// Returns the timeout for the request `what`. If its sender is an entity that
+/// owes the answer to another request, `timeout` is shortened so that the
+/// entity can still give that answer in time.
 duration within_caller(duration timeout, const envelope& what,
                        caf::actor_clock& clock) {
   auto* own = what.sender && what.id.is_request()
@@ -235,8 +239,9 @@ void entity_router::advance(std::uint32_t shard, lane& x, fleet::moment now) {
     ++x.in_flight;
     if (to.in_flight++ == 0)
       to.heard_at = now;
-    // The HOST gets an earlier deadline, because only it can tell the caller
-    // for certain that the request was not delivered.
+    // The receiving HOST gets an earlier deadline than the router's own. If the
+    // request expires in its queue, the HOST can then report not_delivered
+    // before the router has to report unknown_outcome.
     auto left = each.deadline - now;
     left -= std::min(left / 10, refusal_time);
     to.outbox.push_back({each.entry->first,
@@ -317,9 +322,10 @@ void entity_router::on_found(const host_found& what) {
   auto host = caf::actor_cast<caf::actor>(current_sender());
   if (!host && what.session != 0)
     return;
-  // Adopt the holder's number of shards only while no HOST is known. If one is
-  // known, a different number means that the processes of this type disagree,
-  // which `routes` reports.
+  // A router that does not know the type's number of shards adopts the
+  // holder's, but only while it is connected to no HOST. Otherwise a different
+  // number means that the processes of this type disagree, which `routes_`
+  // reports.
   if (learns_shards_ && what.session != 0 && what.shards != routes_->size()
       && links_.empty())
     return change_shards(std::clamp(what.shards, 1u, max_shards));

@@ -29,16 +29,18 @@ using entity_router_impl = typed_actor<
   caf::result<void>(batch_ready), caf::result<void>(route_failed),
   caf::result<void>(flush), caf::result<void>(wake)>;
 
-/// Routes the requests of a REGION to the HOSTs. It keeps each request until it
-/// is answered, so that a request which one HOST returns can go to the next. It
-/// outlives the REGION for as long as its LEASE and an entity's handle are
-/// left.
+/// Routes each request for an entity to the HOST actor that runs its shard, in
+/// this or another process. It keeps the request until it is answered, so that
+/// one which a HOST hands back can go to the shard's next HOST. It belongs to a
+/// REGION (see spawn_entities), and outlives it for as long as both its LEASE
+/// and a handle to an entity exist.
 ///
 /// One rule keeps the requests in order: all unanswered requests that were sent
 /// to one entity went by the same route.
 class entity_router : public entity_router_impl::base {
 public:
-  /// The arguments are those of its `region`.
+  /// If `learns_shards` is true, the router takes the number of shards from the
+  /// first HOST that it finds, in place of `options.shards`.
   entity_router(caf::actor_config& cfg, entity_options options,
                 bool learns_shards);
 
@@ -78,19 +80,22 @@ private:
   struct lane {
     std::list<call*> calls;
     std::size_t in_flight = 0;
-    /// The route::epoch of the route by which the requests in flight were sent.
+    /// The route::epoch at which the requests in flight were sent. That number
+    /// grows whenever the entity's shard gets a new HOST.
     std::uint64_t epoch = 0;
   };
 
   struct shard_lanes {
     std::unordered_map<std::string, lane> lanes;
     std::size_t pending = 0;
-    /// Requests have waited for a route since the last tick.
+    /// Whether requests wait for this shard's HOST to be found, and the search
+    /// for it has begun.
     bool is_searching = false;
   };
 
-  /// A message from a handle. It is answered at the latest when it is
-  /// destroyed, which may be in the mailbox of an ENTITY_ROUTER that has ended.
+  /// A message that was sent to an entity's handle. If it is an unanswered
+  /// request, the destructor answers it with an error. That also covers calls
+  /// left in the mailbox of a router that has ended.
   struct call {
     call(caf::strong_actor_ptr to, const std::string& id, envelope message);
     call(const call&) = delete;
@@ -123,13 +128,14 @@ private:
 
   void accept(std::unique_ptr<call> fresh);
 
-  /// Appends a request to the lane of its entity.
+  /// Appends a request to its entity's `lane`, the queue of unanswered requests
+  /// to that entity.
   void add_to_lane(call& x);
 
   void set_deadline(call& x, fleet::moment when);
 
-  /// Sends the waiting requests of a lane, unless they could overtake requests
-  /// in flight.
+  /// Sends the waiting requests to one entity, unless they could overtake
+  /// requests that are in flight to an earlier HOST of its shard.
   void advance(std::uint32_t shard, lane& x, fleet::moment now);
 
   void send_outbox(link& to);
@@ -149,9 +155,9 @@ private:
   template <class Predicate>
   void give_up(const std::string& why, Predicate is_hit, ec also = ec::none);
 
-  /// Sends the requests of unblocked lanes, and quits if the router is closing
-  /// and done. Call it at the end of each handler that may have ended requests
-  /// in flight.
+  /// Sends the requests that were waiting for earlier ones to the same entity,
+  /// and quits if the router is closing and has no requests left. Call it at
+  /// the end of each handler that may have ended requests in flight.
   void proceed();
 
   void seek_route(std::uint32_t shard);
@@ -175,14 +181,15 @@ private:
   /// Fails a request whose time is up, unless it may wait longer.
   void expire(call& x, fleet::moment now);
 
-  /// Asks a HOST that owes replies for a sign of life, or routes around it.
+  /// Asks a HOST that owes replies for a sign of life. If it has been silent
+  /// for too long, the router also looks up the holders of its shards again.
   void probe(link& to);
 
   /// Takes no more requests, fails those that were not sent yet, and ends once
   /// those in flight are answered. With stop_mode::now, it ends at once.
   void close(stop_mode how);
 
-  /// Any thread may read the const members, here and below.
+  /// The const members below may be read from any thread.
   const caf::actor_addr lease_;
   const duration timeout_;
   /// The length of the prefix that an entity's work ID has before the entity's
@@ -209,7 +216,8 @@ private:
   std::uint64_t last_serial_ = 0;
   std::vector<shard_lanes> shards_;
   std::map<caf::actor_addr, link> links_;
-  /// Lanes that have nothing in flight any more, by shard and entity.
+  /// The shards and IDs of the entities whose waiting requests `proceed` must
+  /// try to send, because earlier requests are no longer in flight.
   std::vector<std::pair<std::uint32_t, std::string>> unblocked_;
   fleet::moment probe_at_ = fleet::long_ago;
   flush_timer<entity_router_impl> flushes_;

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The life of an entity: its states, the events that move it, and what each
-// step makes its HOST do. No actors, clocks or stores; README.md has the
-// diagram.
+// The state machine of an entity: its states, its events, and the effects that
+// the HOST actor, which runs the entity, carries out. It uses no actors, clocks
+// or stores. README.md has the diagram.
 #pragma once
 
 #include <cstddef>
@@ -40,8 +40,8 @@ std::string to_string(entity_phase x);
 struct entity_state {
   entity_phase phase = entity_phase::waiting;
 
-  /// A singleton runs once, under the lease of a SLOT, which also decides when
-  /// it ends.
+  /// A singleton is a worker made by `reachable`. It runs once, under the lease
+  /// of a SLOT, which also decides when it ends.
   bool is_singleton = false;
 
   /// The entity's worker was given the first request of the queue, and owes the
@@ -69,7 +69,7 @@ enum class queue_head : std::uint8_t {
   none,
   /// A request, or an alarm that is due.
   ready,
-  /// The next step waits for the record of the alarm.
+  /// The first item must wait until the entity's alarm is read or stored.
   blocked,
   unchecked_alarm,
   /// An alarm that is not due after all, because it was moved or cancelled.
@@ -85,20 +85,22 @@ struct recheck {
   queue_head head = queue_head::none;
   /// The time limit or the pause of the entity's phase is over.
   bool is_due = false;
-  /// The entity's shard is closed, or the SLOT of a singleton has asked it to
-  /// stop.
+  /// The entity's shard takes no more requests in this process. For a
+  /// singleton, its SLOT must also have asked it to stop.
   bool must_leave = false;
   /// The HOST was stopped with stop_mode::now.
   bool is_hurried = false;
-  /// The entity's window is open, and storing its alarm has not failed.
+  /// The entity still holds its lease, and storing its alarm has not failed.
   bool is_held = false;
-  /// store_then has taken the current request over.
+  /// The worker has called store_then, which will answer the current request
+  /// once the state is stored.
   bool is_promised = false;
   /// Fewer than max_active entities have a lease, or ask for one.
   bool has_room = false;
   /// Few enough workers are being stopped for this one to be stopped too.
   bool may_stop = false;
-  /// Everything that the release depends on has arrived.
+  /// The lease may be released: the reads and writes that must come first are
+  /// done, or need not be awaited any longer.
   bool may_release = false;
 };
 
@@ -156,8 +158,8 @@ enum class entity_effect : std::uint8_t {
   conclude,
   return_grant,
   release,
-  /// Send the answer that has waited for the release, let go of the alarm's
-  /// record, and forget the run.
+  /// Send the worker's last answer if it was held back for the release, release
+  /// the alarm's record, and forget the run.
   rest,
 };
 
@@ -170,7 +172,8 @@ struct entity_step {
   entity_effect effect = entity_effect::none;
 };
 
-/// The one place that decides how an entity moves.
+/// Returns the state of an entity after `event`, and the effect to carry out.
+/// All transitions are decided here.
 entity_step next(const entity_state& state, const entity_events::any& event);
 
 } // namespace leasehold::internal

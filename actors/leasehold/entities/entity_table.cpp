@@ -83,9 +83,9 @@ void entity_table::settle() {
     return first;
   };
   auto may_seek_room = [this] {
-    // An entity that was stopped to make room may have restarted, and taken
-    // that room again. So also let a waiting entity seek room if more entities
-    // wait than are ending.
+    // Retry an entity that waits for room under max_active if there is room, or
+    // if more entities wait than are ending. In that case one that was stopped
+    // to make room has taken it again, and another must be stopped.
     return shared_.has_room()
            || awaiting_room_.size() > shared_.count(entity_phase::stopping,
                                                     entity_phase::releasing);

@@ -14,8 +14,9 @@
 
 namespace leasehold::internal {
 
-/// Owns the activations (the live entities) of a HOST. It advances each after a
-/// message or a timer, and stops idle ones to make room for new ones.
+/// Owns the activations (the live entities) of one HOST actor. It calls
+/// `advance` on each after a message or a timer, and stops idle ones to make
+/// room for new ones.
 class entity_table {
 public:
   entity_table(activation_context& shared, trouble_reporter& reporter);
@@ -33,7 +34,8 @@ public:
     }
   }
 
-  /// Visits the entity `id`, which is added if it is new.
+  /// Calls `fn` with the entity `id`, which is added if it is new, and advances
+  /// it.
   template <class F>
   void visit(hosted_shard& home, std::string id, host_time now, F fn) {
     auto& x = find_or_add(home, std::move(id));
@@ -47,8 +49,9 @@ public:
   /// Advances the entities whose timers are due.
   void on_wake();
 
-  /// Advances the entities in activation_context::touched, and those that have
-  /// waited for room or for their turn to stop.
+  /// Advances the entities in activation_context::touched. Also advances those
+  /// that wait for room under max_active, or for fewer workers to be stopping,
+  /// if they can go on now.
   void settle();
 
 private:

@@ -13,7 +13,7 @@ namespace leasehold::internal {
 /// A batch of this size is sent without waiting for a `flush`.
 inline constexpr std::size_t max_entity_batch = 256;
 
-/// Empties an outbox, and leaves room for as many items.
+/// Takes all items out of `outbox`, and reserves capacity there for as many.
 template <class T>
 std::vector<T> take_items(std::vector<T>& outbox) {
   auto items = std::exchange(outbox, {});
@@ -21,10 +21,10 @@ std::vector<T> take_items(std::vector<T>& outbox) {
   return items;
 }
 
-/// Decides when an ENTITY_ROUTER or a HOST sends its batches: once its mailbox
-/// is empty or, in a dense stream of requests, up to `pause` later. CAF runs an
-/// actor right after the one that woke it, so without that pause each batch
-/// would have only one item.
+/// Decides when an actor sends its batches of entity requests or replies: after
+/// the messages that are in its mailbox now or, in a dense stream of requests,
+/// up to `pause` later. CAF runs an actor right after the one that woke it, so
+/// without that pause each batch would have only one item.
 template <class Handle>
 class flush_timer {
 public:

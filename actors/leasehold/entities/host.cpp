@@ -28,19 +28,20 @@ constexpr duration shard_poll = 200ms;
 // moving.
 constexpr duration drain_limit = 250ms;
 
-// An ending HOST waits at most this long for its ENTITY_ROUTERs to read its
-// last replies, and for each answer of the store.
+// An ending HOST waits at most this long for the routers that send it requests
+// to read its last replies, and for each answer of the store.
 constexpr duration end_wait_limit = 1s;
 
-// Unless max_alarms is set, each marker_scan has at most this many alarms in
+// Unless max_alarms is set, each scan for due alarms has at most this many in
 // progress, not counting those whose handlers are waiting. A backlog of alarms
 // then leaves room for requests and renewals.
 constexpr std::uint32_t alarm_window = 1024;
 
 } // namespace
 
-/// The parts of a HOST. Each calls only the parts that are declared before it,
-/// and reaches later ones through callbacks.
+/// The parts of a HOST, the actor that runs the entities of one type in this
+/// process. Each part calls only the parts that are declared before it, and
+/// reaches later ones through callbacks.
 struct entity_host::parts {
   parts(entity_host* self, entity_options options,
         const fleet::lease_facts& facts)
@@ -116,8 +117,9 @@ entity_host::entity_host(caf::actor_config& cfg, entity_options options,
     watches_(this) {
   shared.options = options;
   shared.options.make = nullptr;
-  // A singleton's HOST does not use the store, so it needs no facts and works
-  // with any implementation of the LEASE.
+  // A singleton (`shards` is 0) does not use the store directly. So it needs
+  // none of the LEASE's settings, and works with any implementation of the
+  // LEASE.
   auto facts = options.shards == 0 ? fleet::lease_facts{}
                                    : *fleet::facts_of(options.lease);
   parts_ = std::make_unique<parts>(this, std::move(options), facts);
@@ -195,9 +197,9 @@ void entity_host::end_turn() {
     auto& scans = parts_->scans;
     if (is_ending_ || std::ranges::none_of(scans, &marker_scan::has_returns))
       break;
-    // Both marker scans first free the room of their finished alarms, and only
-    // then start new ones, since they may share one limit on the alarms in
-    // progress.
+    // The two scans for due alarms may share one limit on the alarms in
+    // progress. So both first account for their finished alarms, and only then
+    // start new ones.
     for (auto& x : scans)
       x.take_returns();
     for (auto& x : scans)
@@ -242,8 +244,8 @@ void entity_host::start_pool() {
 
 void entity_host::handle(shard_granted& x) {
   auto& shard = *parts_->shards.of_work(x.offer->job.tok.work_id());
-  // If the shard's previous SLOT has failed, the session of that SLOT's grant
-  // is still here. End it first.
+  // A `session` lasts for one lease of the shard. If the shard's previous SLOT
+  // has failed, its session is still here, so end that first.
   if (shard.session) {
     parts_->shards.end_session(shard, {});
     parts_->entities.advance_all(&shard);
@@ -274,8 +276,8 @@ void entity_host::handle(shard_stopped& x) {
     shard->session->ends_at = now + (is_repeated ? 0s : drain_limit);
     return parts_->io.wake_at(now);
   }
-  // A singleton's SLOT times the grace period, and repeats the stop when that
-  // is over.
+  // For a singleton, the SLOT measures the time that the worker has to stop,
+  // and repeats the stop request (`is_repeated`) when that time is up.
   parts_->entities.visit(*shard, {}, clock().now(), [&](activation& only) {
     if (is_repeated && only.state().is_down)
       // The worker is gone, and only its state is still being stored. The

@@ -39,8 +39,9 @@ constexpr std::size_t max_control_bytes = 4096;
 // bytes before them name the format, which depends on the version of CAF.
 constexpr std::size_t node_id_value_bytes = 24;
 
-// A node that understands run notes and queries for histories lists this text
-// among the signatures of its actor, where older clients ignore it.
+// A node lists this text among the signatures of its actor if it can store
+// details about runs (`run_note`) and answer queries for run histories. Older
+// clients ignore the text.
 constexpr const char* history_signature = "leasehold history";
 
 std::string text_of(const wire_buffer& x) {
@@ -63,8 +64,8 @@ struct wire_config : config_base<caf::id_block::leasehold> {
   }
 };
 
-/// The actor system that the protocol engines of all sessions belong to. It has
-/// none of the application's actors and no port, and its threads stay idle.
+/// The actor system that every basp_session uses for CAF's protocol code. It
+/// has none of the application's actors and no port, and its threads stay idle.
 struct wire_system {
   wire_config cfg;
   caf::actor_system sys{cfg};
@@ -184,7 +185,8 @@ public:
                   caf::make_message_id(hdr.operation_data),
                   payload.size()};
     if (side_ == side::server && payload.starts_with(shared_.subscription)) {
-      // The handle in a subscription must name an actor of the client itself.
+      // A subscription (`watch_freed`) names the actor to notify of released
+      // leases. That actor must belong to the client's own process.
       payload.remove_prefix(shared_.subscription.size());
       if (!payload.ends_with(peer_id_)
           || !from_binary(payload.substr(0, payload.size() - peer_id_.size()),
@@ -271,7 +273,8 @@ private:
     return self_;
   }
 
-  // There is one peer, and nothing is routed or monitored.
+  // These callbacks do nothing, because a session has only one peer, and
+  // neither routes messages nor monitors actors.
   // clang-format off
   void flush(caf::io::connection_handle) override {}
   void handle_heartbeat() override {}

@@ -24,8 +24,8 @@ enum class side : std::uint8_t { client, server };
 template <class T, class... Ts>
 concept one_of = (std::is_same_v<T, Ts> || ...);
 
-/// A message for the other side. The constructor accepts only the types that
-/// the filter of a basp_session lets pass.
+/// A message to send over the connection. The constructor accepts only the
+/// types that the basp_session at the other end accepts.
 struct outgoing : caf::message {
   template <
     one_of<store_request, list_request, sweep_request, store_reply,
@@ -65,14 +65,15 @@ public:
   /// Whether the handshake is complete. Nothing can be sent before.
   bool is_ready() const noexcept;
 
-  /// For a client: whether the node understands run notes and queries for
-  /// histories.
+  /// For a client: whether the server can store details about runs (`run_note`)
+  /// and answer queries for run histories.
   bool knows_history() const noexcept;
 
   /// For a client: sends request number `id` to the published actor.
   void request(std::uint64_t id, const caf::message& what);
 
-  /// For a client: asks for `freed` messages.
+  /// For a client: asks the server to send a `freed` message whenever leases
+  /// are released.
   void subscribe();
 
   void send(caf::actor_id to, caf::message_id id, const caf::message& what);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Gives connected sockets to the middleman of an application. The middleman
-// then neither listens nor connects by itself; connecting to a dead host would
-// block it.
+// Gives connected sockets to an application's middleman, CAF's network module.
+// The middleman then neither listens nor connects by itself; connecting to a
+// dead host would block it.
 #pragma once
 
 #include "leasehold/caf_extensions/inbox.hpp"
