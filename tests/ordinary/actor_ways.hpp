@@ -266,7 +266,7 @@ inline int ask(host& here, const std::string& unit, const caf::actor& whom,
 }
 
 /// Sends the requests to entities and singletons. It runs in a separate
-/// process, which no event stops.
+/// process, which keeps running when the test stops or restarts the holders.
 inline void callers(const orders& todo) {
   host here;
   todo.for_each_unit([&](const std::string& unit) {

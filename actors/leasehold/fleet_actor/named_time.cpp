@@ -12,9 +12,9 @@ namespace {
 
 using internal::due_text;
 
-/// For a unit without a schedule: returns the due time of its last run for the
-/// day that begins at `time_us`, or else `time_us`. Such a unit has due times
-/// if a scheduled job triggers it, and passes its own due times on.
+/// For a unit without a schedule: returns the due time of its last run that was
+/// due on the day that begins at `time_us`, or else `time_us`. Such a unit gets
+/// due times from the scheduled job that triggers it.
 std::int64_t time_on_day(std::int64_t time_us,
                          const std::vector<run_record>& runs) {
   constexpr auto day_us = duration{std::chrono::days{1}}.count();

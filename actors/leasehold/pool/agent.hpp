@@ -76,7 +76,8 @@ public:
     removals_.recheck(work_id);
   }
 
-  /// A unit that is not retired has left the pool.
+  /// A unit has left the pool. This is not called for a retired unit, whose
+  /// work is done for good.
   void on_removed(const std::string& work_id) {
     removals_.on_removed(work_id);
   }

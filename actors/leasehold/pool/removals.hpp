@@ -69,9 +69,9 @@ private:
   /// later value takes precedence over an earlier one.
   enum class claim : std::uint8_t {
     none,
-    /// They may list it. The work IDs that they publish are incomplete, and
-    /// their list is an older version of this one, or the one that had the
-    /// unit.
+    /// They may list it, since they publish only a part of their work IDs.
+    /// They have an older version of our list, or the list that the unit was
+    /// removed from.
     possible,
     /// They list it in an older version of this list, so they are likely to
     /// drop it too.

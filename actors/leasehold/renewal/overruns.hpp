@@ -49,7 +49,8 @@ private:
 
   void check(caf::actor_id id, time_point now, const lease_options& options);
 
-  /// The watched leases, by the actor ID of their HOLD.
+  /// The watched leases, by the ID of their HOLD: the actor that lives while
+  /// the lease is held.
   std::unordered_map<caf::actor_id, entry> watched_;
   alarms<caf::actor_id> alarms_;
 };

@@ -106,8 +106,8 @@ struct wire_system {
   }
 
   /// The shared instance, which lives until the process ends. It is built on a
-  /// thread of its own, so that CAF's threads block all signals and the calling
-  /// thread stays tied to its own actor system.
+  /// temporary thread that blocks all signals, which CAF's threads inherit. A
+  /// new actor system also changes the thread-local state of its creator.
   static wire_system& get() {
     static auto* const shared = [] {
       std::packaged_task<wire_system*()> make{[] { return new wire_system; }};
