@@ -23,8 +23,9 @@ BUGS = {
         "if (!BUG) send_drop(x);"),
     "waiter_is_forgotten": (
         "actors/leasehold/lease/acquirer.cpp",
-        "// Free from the first millisecond after the expiry on.",
-        "if (BUG) return now + std::chrono::hours{1000};"),
+        "auto poll = now + request.poll;",
+        "if (BUG) return now + std::chrono::hours{1000};"
+        " auto poll = now + request.poll;"),
     "window_from_the_renewal": (
         "actors/leasehold/renewal/renewal.cpp",
         "auto until = sent +",
