@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/caf_extensions/threads.hpp"
 
+#include "leasehold/caf_extensions/job_group.hpp"
 #include "leasehold/caf_extensions/placement.hpp"
 
 #include <utility>
@@ -25,7 +26,7 @@ void caller_runs::exec_later(caf::resumable* job) {
   if (takes_jobs(this))
     add(job);
   else
-    system().scheduler().enqueue(job);
+    internal::schedule_job(system(), job);
 }
 
 caller_runs::turn::turn(caller_runs& unit, caf::scoped_actor& self)
@@ -65,7 +66,7 @@ void caller_runs::turn::leave() {
     if (home != nullptr)
       home->run(job, nullptr);
     else
-      unit_->system().scheduler().enqueue(job);
+      internal::schedule_job(unit_->system(), job);
 }
 
 #endif
