@@ -6,13 +6,22 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include <algorithm>
+
 namespace renewal_test {
 
 using namespace leasehold;
 using namespace std::chrono_literals;
 
 struct fixture : test::lease_world {
+  mutable int clock_reads = 0;
+
   lease_actor a = node("node-a");
+
+  window_time now() const noexcept override {
+    ++clock_reads;
+    return lease_world::now();
+  }
 
   lease_actor unobserved(std::string holder) {
     auto options = options_for(std::move(holder));
@@ -506,6 +515,23 @@ BOOST_AUTO_TEST_CASE(a_thousand_scattered_leases_need_few_requests) {
   BOOST_TEST(renewals() > 4000u);
   // ttl / 2 = 15 s in steps of a 64th: about 4.3 requests a second.
   BOOST_TEST(script->calls <= 64 * 4 + 8);
+}
+
+// The reads of the clock show how often RENEWAL has visited a lease.
+BOOST_AUTO_TEST_CASE(a_warning_visits_no_other_lease) {
+  constexpr int leases = 400;
+  for (int i = 0; i < leases; ++i) {
+    acquire(a, "w" + std::to_string(i));
+    advance(100us);
+  }
+  *line_is_up = false;
+  advance(22400ms);
+  seen->events.clear();
+  clock_reads = 0;
+  advance(200ms);
+  auto is_warning = [](auto& event) { return event.starts_with("low "); };
+  BOOST_TEST(std::ranges::count_if(seen->events, is_warning) == leases);
+  BOOST_TEST(clock_reads < 20 * leases);
 }
 
 BOOST_AUTO_TEST_CASE(one_fenced_lease_does_not_touch_the_others) {

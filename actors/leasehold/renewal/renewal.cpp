@@ -156,7 +156,10 @@ void renewal::look() {
   std::vector<lease_id> woken;
   std::vector<lease_id> due;
   auto must_send = false;
-  while (auto id = alarms_.pop_due(soon)) {
+  // Look ahead only when a request will be sent. Otherwise each warning of one
+  // lease would visit all leases whose alarms follow it closely, and the
+  // store's answers would wait behind that work.
+  while (auto id = alarms_.pop_due(must_send ? soon : now)) {
     if (*id == clocks)
       continue;
     auto& x = entries_.at(*id);
