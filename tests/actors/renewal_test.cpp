@@ -534,6 +534,22 @@ BOOST_AUTO_TEST_CASE(a_warning_visits_no_other_lease) {
   BOOST_TEST(clock_reads < 20 * leases);
 }
 
+BOOST_AUTO_TEST_CASE(a_short_lease_takes_no_long_ones_along) {
+  auto options = options_for("node-b");
+  options.ttl = 1h;
+  auto b = spawn_lease(options);
+  for (int i = 0; i <= 100; ++i) {
+    acquire_request request;
+    request.work_id = "w" + std::to_string(i);
+    request.ttl = i == 0 ? 1s : 40s;
+    ask<grant>(b, request);
+  }
+  clock_reads = 0;
+  advance(3s);
+  BOOST_TEST(renewals() == 6u);
+  BOOST_TEST(clock_reads < 100);
+}
+
 BOOST_AUTO_TEST_CASE(one_fenced_lease_does_not_touch_the_others) {
   auto first = acquire(a, "w1");
   auto second = acquire(a, "w2");

@@ -18,15 +18,19 @@ namespace {
 /// The alarm of notice_suspend.
 constexpr caf::actor_id clocks = 0;
 
+/// Fine enough to lose little of a window, coarse enough that thousands of
+/// leases make tens of requests per interval.
+duration quantum_of(duration renew) {
+  return renew / 64;
+}
+
 } // namespace
 
 renewal::renewal(caf::actor_config& cfg, backend_actor store,
                  caf::actor_addr lease, lease_options options)
   : renewal_impl::base(cfg), store_(std::move(store), options.store_timeout),
     lease_(std::move(lease)), options_(std::move(options)),
-    // Fine enough to lose little of a window, coarse enough that thousands of
-    // leases make tens of requests per interval.
-    quantum_(options_.renew / 64),
+    quantum_(quantum_of(options_.renew)),
     flow_(options_.store_timeout, statement_rows) {
   // nop
 }
@@ -152,14 +156,13 @@ void renewal::look() {
     if (is_abandoned())
       busy_lease_ = nullptr;
   }
-  auto soon = now + quantum_;
-  std::vector<lease_id> woken;
-  std::vector<lease_id> due;
+  // Look ahead only once a renewal is due, and only by a small part of that
+  // lease's interval. Otherwise each warning, or each renewal of a short lease,
+  // would visit many other leases while the store's answers wait.
+  auto soon = now;
   auto must_send = false;
-  // Look ahead only when a request will be sent. Otherwise each warning of one
-  // lease would visit all leases whose alarms follow it closely, and the
-  // store's answers would wait behind that work.
-  while (auto id = alarms_.pop_due(must_send ? soon : now)) {
+  std::vector<lease_id> woken;
+  while (auto id = alarms_.pop_due(soon)) {
     if (*id == clocks)
       continue;
     auto& x = entries_.at(*id);
@@ -169,17 +172,16 @@ void renewal::look() {
     }
     warn_if_low(x);
     woken.push_back(*id);
-    if (!x.in_flight && x.due <= soon) {
-      due.push_back(*id);
-      must_send = must_send || x.due <= now;
-    }
+    if (!x.in_flight && x.due <= now && !std::exchange(must_send, true))
+      soon += std::min(quantum_, quantum_of(x.held.terms->renew));
   }
   // What is due soon goes along with what is due, but does not go early for
   // the sake of a warning.
   if (must_send) {
-    for (auto id : due)
-      entries_.at(id).in_flight = true;
-    due_.insert(due_.end(), due.begin(), due.end());
+    for (auto id : woken)
+      if (auto& x = entries_.at(id);
+          x.due <= soon && !std::exchange(x.in_flight, true))
+        due_.push_back(id);
     send_due();
   }
   for (auto id : woken)

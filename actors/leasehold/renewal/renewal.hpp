@@ -127,7 +127,8 @@ private:
   /// Keeps the LEASE alive while it holds leases, until they are abandoned.
   caf::strong_actor_ptr busy_lease_;
   lease_options options_;
-  /// Leases due within so long of each other share a request.
+  /// Leases due within so long of each other share a request. The span is
+  /// shorter if the first of them has a shorter interval than the default.
   duration quantum_;
   std::unordered_map<lease_id, entry> entries_;
   /// The attempts that wait their turn; they count as in flight.
