@@ -37,6 +37,7 @@ void caf_main(caf::actor_system& sys, const config& cfg) try {
   options.work_ids = {"eu", "us"};
   options.work = worker_from(bill, cfg.total);
   options.observer = log;
+  options.fleet.observer = log;
   options.outlives_units = true;
   options.skips_retired = true;
 
