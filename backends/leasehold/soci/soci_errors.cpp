@@ -49,7 +49,7 @@ error_codes codes_of(const std::exception& error) {
   if (is_of("firebird"))
     return {.firebird = first_member<std::vector<std::intptr_t>>(*own)};
 #endif
-#if SOCI_VERSION >= 400102
+#if SOCI_VERSION >= 400101
   if (is_of("postgresql"))
     return {.postgres = own->get_sqlstate()};
   if (is_of("odbc"))

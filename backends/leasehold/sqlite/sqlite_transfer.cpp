@@ -26,7 +26,7 @@ public:
   bool next() {
     auto code = sqlite_api::sqlite3_step(stmt_);
     if (code != SQLITE_ROW && code != SQLITE_DONE)
-      throw soci::sqlite3_soci_error{sqlite_api::sqlite3_errstr(code), code};
+      throw last_sqlite_error(sqlite_api::sqlite3_db_handle(stmt_));
     return code == SQLITE_ROW;
   }
 
