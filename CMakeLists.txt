@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(leasehold VERSION 0.4.0 LANGUAGES CXX
+project(leasehold VERSION 0.5.0 LANGUAGES CXX
   DESCRIPTION "Lease-based work coordination, as actors")
 
 option(LEASEHOLD_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
@@ -16,6 +16,8 @@ set(LEASEHOLD_FIRST_TYPE_ID "" CACHE STRING
   "The first of the 250 CAF type IDs that leasehold reserves; the default is 700")
 set(LEASEHOLD_HOT_FLAGS "" CACHE STRING
   "A list of further flags for the units that each call of a lease goes through")
+set(LEASEHOLD_COLD_FLAGS "" CACHE STRING
+  "A list of further flags for the units of the configuration and the program")
 set(LEASEHOLD_TEST_FLAGS "" CACHE STRING
   "Further flags for the code of tests; -O0 halves the time that it takes")
 set(LEASEHOLD_SANITIZE "" CACHE STRING
@@ -33,10 +35,7 @@ if(PROJECT_IS_TOP_LEVEL)
   if(NOT CMAKE_BUILD_TYPE AND NOT CMAKE_CONFIGURATION_TYPES)
     set(CMAKE_BUILD_TYPE RelWithDebInfo)
   endif()
-  find_program(CCACHE_PROGRAM ccache)
-  if(CCACHE_PROGRAM AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-    set(CMAKE_CXX_COMPILER_LAUNCHER "${CCACHE_PROGRAM}")
-  endif()
+  include(cmake/LeaseholdCache.cmake)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
   include(cmake/LeaseholdJobs.cmake)
 endif()

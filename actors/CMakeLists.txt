@@ -12,6 +12,8 @@ configure_file(leasehold/protocol/first_type_id.hpp.in
 
 leasehold_sources(sources leasehold)
 list(FILTER sources EXCLUDE REGEX "/network/")
+# The program makes the calls of fleet_actor/, but needs no FLEET.
+set(fleet_actor "actor_store|fleet_actor|fleet_call|holder_watch")
 leasehold_add_component(actors
   ABOUT "Actors, blocking calls and locks"
   HEADERS
@@ -108,20 +110,24 @@ leasehold_add_component(actors
     internal/store_requests=backend/store_requests
     internal/type_ids=protocol/type_ids
   SOURCES ${sources}
+  ON_TOP "/(blocking|entities|lock)/|/(${fleet_actor}).cpp"
   PUBLIC leasehold::backends leasehold::schedule CAF::core)
 target_sources(leasehold_actors PUBLIC FILE_SET HEADERS BASE_DIRS "${generated}"
   FILES "${generated}/leasehold/first_type_id.hpp")
 target_compile_definitions(leasehold_actors PRIVATE
   LEASEHOLD_VERSION="${PROJECT_VERSION}")
 
-# Each unit pays for CAF's headers, and none should need more than 1.5 GB.
+# Each unit pays for CAF's headers, and none should need more than 1.5 GB. A
+# program links a unit whole, so entities and blocking calls have their own.
 leasehold_shared_unit(actors leasehold)
-leasehold_shared_unit(entities leasehold/entities leasehold/fleet
-  leasehold/fleet_actor)
-leasehold_shared_unit(pools leasehold/codec leasehold/lock leasehold/pool
-  leasehold/runner leasehold/settings leasehold/slot leasehold/vacuum
-  leasehold/worker)
-leasehold_hot_unit(leasehold_actors actors)
+leasehold_shared_unit(blocking leasehold/blocking)
+leasehold_shared_unit(entities leasehold/entities)
+leasehold_shared_unit(fleet leasehold/fleet leasehold/fleet_actor
+  leasehold/lock)
+leasehold_shared_unit(pools leasehold/codec leasehold/pool leasehold/runner
+  leasehold/settings leasehold/slot leasehold/vacuum leasehold/worker)
+leasehold_unit_flags(leasehold_actors_base "${LEASEHOLD_HOT_FLAGS}" actors)
+leasehold_unit_flags(leasehold_actors "${LEASEHOLD_HOT_FLAGS}" blocking)
 set_source_files_properties(leasehold/protocol/type_ids.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON)
 

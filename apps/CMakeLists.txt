@@ -38,10 +38,13 @@ leasehold_shared_unit(views leasehold/config_text leasehold/http leasehold/log
   leasehold/transfer)
 leasehold_shared_unit(service leasehold/bench leasehold/pool leasehold/run
   leasehold/worker)
+leasehold_unit_flags(leasehold_app "${LEASEHOLD_COLD_FLAGS}"
+  commands service views)
 target_compile_definitions(leasehold_app PUBLIC
   LEASEHOLD_VERSION="${PROJECT_VERSION}" LEASEHOLD_BUILT_ON_CAF="${CAF_VERSION}")
 target_link_libraries(leasehold_app
-  PUBLIC leasehold_process leasehold::network leasehold::config fmt::fmt
+  PUBLIC leasehold_process leasehold_actors_base leasehold_network_base
+         leasehold::config fmt::fmt
   PRIVATE leasehold::tls CLI11::CLI11 nlohmann_json::nlohmann_json
           prometheus-cpp::core Microhttpd::microhttpd leasehold_warnings)
 

@@ -25,7 +25,7 @@ leasehold_add_component(backends
   OLD_PATHS internal/enum_names=support/enum_names
   SOURCES ${core_sources})
 set_source_files_properties(${core_sources} PROPERTIES UNITY_GROUP core_all)
-leasehold_hot_unit(leasehold_backends core)
+leasehold_unit_flags(leasehold_backends "${LEASEHOLD_HOT_FLAGS}" core)
 
 leasehold_add_component(schedule
   ABOUT "Cron expressions"

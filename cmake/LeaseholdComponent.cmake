@@ -37,12 +37,16 @@ function(leasehold_shared_unit name)
   endif()
 endfunction()
 
-# Compiles a unit with LEASEHOLD_HOT_FLAGS. They go on the generated file,
-# because CMake takes a source that has flags of its own out of its unit.
-function(leasehold_hot_unit target name)
+# leasehold_unit_flags(TARGET FLAGS UNIT...)
+#
+# Compiles the units with further flags. They go on the generated files, because
+# CMake takes a source that has flags of its own out of its unit.
+function(leasehold_unit_flags target flags)
   set(folder "${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity")
-  set_source_files_properties("${folder}/unity_${name}_all_cxx.cxx" PROPERTIES
-    COMPILE_OPTIONS "${LEASEHOLD_HOT_FLAGS}")
+  foreach(name IN LISTS ARGN)
+    set_source_files_properties("${folder}/unity_${name}_all_cxx.cxx" PROPERTIES
+      COMPILE_OPTIONS "${flags}")
+  endforeach()
 endfunction()
 
 # One library that users can link.
@@ -53,6 +57,7 @@ endfunction()
 #     PRIVATE_HEADERS ...                    # installed, but no interface
 #     OLD_PATHS hold=renewal/hold ...        # released include path = its file
 #     SOURCES leasehold/renewal/hold.cpp ...
+#     ON_TOP  /entities/                     # matches some of the sources
 #     PUBLIC  leasehold::backends CAF::core
 #     PRIVATE ...)
 #
@@ -61,10 +66,13 @@ endfunction()
 # check compiles each header on its own. Without sources it is a library of
 # headers. A STORE is kept by the linker although nothing calls it.
 #
+# The leasehold program needs none of the sources that ON_TOP matches. The others
+# are also the object library leasehold_NAME_base, which the program links.
+#
 # If leasehold_without_NAME is set, or a dependency is missing, the component is
 # left out: whatever links it fails to build, with the reason.
 function(leasehold_add_component name)
-  cmake_parse_arguments(arg "STORE" "ABOUT;BASE"
+  cmake_parse_arguments(arg "STORE" "ABOUT;BASE;ON_TOP"
     "HEADERS;PRIVATE_HEADERS;OLD_PATHS;SOURCES;PUBLIC;PRIVATE" ${ARGN})
   set(target leasehold_${name})
   set_property(GLOBAL APPEND PROPERTY leasehold_components ${name})
@@ -75,8 +83,17 @@ function(leasehold_add_component name)
   endif()
   set(scope PUBLIC)
   if(arg_SOURCES)
+    set(base)
+    if(arg_ON_TOP)
+      set(base ${arg_SOURCES})
+      list(FILTER base EXCLUDE REGEX "${arg_ON_TOP}")
+      list(REMOVE_ITEM arg_SOURCES ${base})
+    endif()
     add_library(${target} ${arg_SOURCES})
     leasehold_unity(${target})
+    if(base)
+      leasehold_add_base(${target} "${base}" "${arg_PUBLIC}" "${arg_PRIVATE}")
+    endif()
     # Otherwise g++ inlines no function that a shared library exports.
     target_compile_options(${target} PRIVATE
       $<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)
@@ -122,6 +139,23 @@ function(leasehold_add_component name)
   if(NOT PROJECT_IS_TOP_LEVEL)
     set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
   endif()
+endfunction()
+
+# Adds `sources` to a component by way of an object library with the same flags.
+function(leasehold_add_base target sources public private)
+  set(base ${target}_base)
+  add_library(${base} OBJECT EXCLUDE_FROM_ALL ${sources})
+  leasehold_unity(${base})
+  target_sources(${target} PRIVATE $<TARGET_OBJECTS:${base}>)
+  foreach(property COMPILE_DEFINITIONS COMPILE_OPTIONS)
+    set_property(TARGET ${base} PROPERTY ${property}
+      "$<TARGET_PROPERTY:${target},${property}>")
+  endforeach()
+  set_property(TARGET ${base} PROPERTY POSITION_INDEPENDENT_CODE ON)
+  target_include_directories(${base} PUBLIC
+    "$<TARGET_PROPERTY:${target},INTERFACE_INCLUDE_DIRECTORIES>")
+  list(TRANSFORM public REPLACE "^leasehold::actors$" leasehold_actors_base)
+  target_link_libraries(${base} PUBLIC ${public} PRIVATE ${private})
 endfunction()
 
 # Writes a header for each OLD=NEW that includes leasehold/NEW.hpp.

@@ -1,5 +1,19 @@
+# Defines what tests/support/paths.hpp declares.
+set(paths "${CMAKE_CURRENT_BINARY_DIR}/paths$<CONFIG>.cpp")
+set(guard "$<$<TARGET_EXISTS:lease-guard>:$<TARGET_FILE:lease-guard>>")
+set(helper leasehold_process_helper)
+set(helper "$<$<TARGET_EXISTS:${helper}>:$<TARGET_FILE:${helper}>>")
+file(GENERATE OUTPUT "${paths}" CONTENT "#include \"support/paths.hpp\"
+const char* const leasehold::test_paths::sources = \"${PROJECT_SOURCE_DIR}\";
+const char* const leasehold::test_paths::guard = \"${guard}\";
+const char* const leasehold::test_paths::process_helper = \"${helper}\";
+")
+add_library(test_paths STATIC "${paths}")
+target_include_directories(test_paths PUBLIC "${PROJECT_SOURCE_DIR}/tests")
+
 add_library(test_main OBJECT "${PROJECT_SOURCE_DIR}/tests/support/main.cpp")
-target_link_libraries(test_main PUBLIC Boost::unit_test_framework leasehold_warnings)
+target_link_libraries(test_main PUBLIC
+  Boost::unit_test_framework test_paths leasehold_warnings)
 target_compile_features(test_main PUBLIC cxx_std_20)
 # Load tests that run in real time divide their size by this factor.
 set(slowdown 1)
@@ -78,7 +92,6 @@ function(leasehold_add_test name)
   set(target ${name}_test)
   add_executable(${target} ${arg_SOURCES})
   target_link_libraries(${target} PRIVATE ${arg_LINK} test_main)
-  target_include_directories(${target} PRIVATE "${PROJECT_SOURCE_DIR}/tests")
   if(LEASEHOLD_SANITIZE MATCHES thread AND TARGET caf_for_tsan)
     target_link_libraries(${target} PRIVATE caf_for_tsan)
   endif()

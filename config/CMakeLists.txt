@@ -10,3 +10,4 @@ leasehold_add_component(config
   PUBLIC leasehold::backends
   PRIVATE leasehold::schedule leasehold::sql yaml-cpp::yaml-cpp)
 leasehold_shared_unit(config leasehold)
+leasehold_unit_flags(leasehold_config "${LEASEHOLD_COLD_FLAGS}" config)

@@ -24,9 +24,6 @@ leasehold_add_test(actors
   LINK leasehold::testing
   LABELS unit)
 
-target_compile_definitions(actors_test PRIVATE
-  LEASEHOLD_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-
 leasehold_add_test(fleet
   SOURCES fleet_overview_test.cpp fleet_rules_test.cpp fleet_shares_test.cpp
           fleet_time_test.cpp fleet_wishes_test.cpp fleet_failures_test.cpp

@@ -3,6 +3,8 @@
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/slot/unit_state.hpp"
 
+#include "support/paths.hpp"
+
 #include <boost/test/unit_test.hpp>
 
 #include <array>
@@ -260,7 +262,8 @@ std::set<move> documented_moves() {
     return found;
   };
   std::set<move> result;
-  std::ifstream page{LEASEHOLD_SOURCE_DIR "/actors/leasehold/slot/README.md"};
+  std::ifstream page{std::string{test_paths::sources}
+                     + "/actors/leasehold/slot/README.md"};
   for (std::string line; std::getline(page, line);) {
     std::istringstream row{line};
     std::array<std::string, 4> cells;

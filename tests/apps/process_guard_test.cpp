@@ -14,7 +14,7 @@ namespace {
 /// over groups and sessions, all of them stubborn.
 struct owner {
   explicit owner(std::vector<std::string> arguments = {}) {
-    arguments.insert(arguments.begin(), {LEASEHOLD_PROCESS_HELPER, "owner"});
+    arguments.insert(arguments.begin(), {test_paths::process_helper, "owner"});
     std::vector<char*> words;
     for (auto& word : arguments)
       words.push_back(word.data());
@@ -23,7 +23,7 @@ struct owner {
     pid = ::fork();
     if (pid == 0) {
       ::dup2(ends->write.get(), STDOUT_FILENO);
-      ::execv(LEASEHOLD_PROCESS_HELPER, words.data());
+      ::execv(test_paths::process_helper, words.data());
       ::_exit(127);
     }
     ends->write.reset();
@@ -63,7 +63,7 @@ struct guards {
   }
 
   ~guards() {
-    set_guard_program(LEASEHOLD_GUARD);
+    set_guard_program(test_paths::guard);
   }
 };
 
@@ -108,11 +108,11 @@ BOOST_AUTO_TEST_CASE(a_killed_owner_leaves_work_elsewhere_to_the_stop_command) {
 
 // As if we were stopped right after the start.
 BOOST_AUTO_TEST_CASE(a_child_that_nobody_looks_after_has_its_limit) {
-  for (auto* program : {LEASEHOLD_GUARD, ""}) {
+  for (auto* program : {test_paths::guard, ""}) {
     guards kind{program};
     launch_plan plan;
-    plan.arguments = {LEASEHOLD_PROCESS_HELPER, "stubborn", "0"};
-    plan.programs = {LEASEHOLD_PROCESS_HELPER};
+    plan.arguments = {test_paths::process_helper, "stubborn", "0"};
+    plan.programs = {test_paths::process_helper};
     auto ends = make_pipe();
     plan.input = STDIN_FILENO;
     plan.output = plan.error = ends->write.get();

@@ -22,7 +22,7 @@ namespace {
 
 struct launch_world : world {
   ~launch_world() {
-    set_guard_program(LEASEHOLD_GUARD);
+    set_guard_program(test_paths::guard);
   }
 
   void install_guard(const std::string& text) {
@@ -162,7 +162,7 @@ BOOST_AUTO_TEST_CASE(a_guard_that_ends_before_the_start_is_named) {
 BOOST_AUTO_TEST_CASE(the_guard_serves_an_older_leasehold) {
   auto what = script("sleep 600 & exec env --block-signal \"$1\" $! $PPID 0 0 "
                      "- - touch stopped 3<&0 4<&0");
-  what.argv.emplace_back(LEASEHOLD_GUARD);
+  what.argv.emplace_back(test_paths::guard);
   what.directory = folder.path();
   BOOST_TEST(run(what).code == 0);
   BOOST_TEST(std::filesystem::exists(folder.file("stopped")));

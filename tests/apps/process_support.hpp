@@ -4,6 +4,8 @@
 
 #include "leasehold/process/supervisor.hpp"
 
+#include "support/paths.hpp"
+
 #include <boost/test/unit_test.hpp>
 #include <poll.h>
 #include <unistd.h>
@@ -28,7 +30,7 @@ using namespace std::chrono_literals;
 
 // It is not beside the tests.
 inline const auto uses_guard_program = [] {
-  set_guard_program(LEASEHOLD_GUARD);
+  set_guard_program(test_paths::guard);
   return true;
 }();
 
@@ -198,7 +200,7 @@ struct world {
   static child_spec spec(std::vector<std::string> arguments) {
     child_spec result;
     result.argv = std::move(arguments);
-    result.argv.insert(result.argv.begin(), LEASEHOLD_PROCESS_HELPER);
+    result.argv.insert(result.argv.begin(), test_paths::process_helper);
     result.label = "x";
     return result;
   }

@@ -6,6 +6,8 @@
 #include "leasehold/support/text.hpp"
 #include "leasehold/transaction/routines.hpp"
 
+#include "support/paths.hpp"
+
 #include <boost/test/unit_test.hpp>
 
 #include <cstdlib>
@@ -120,7 +122,8 @@ private:
 };
 
 void check_files(dialect kind, const std::string& folder) {
-  const fs::path top{LEASEHOLD_SQL_FOLDER};
+  const fs::path top
+    = fs::path{leasehold::test_paths::sources} / "backends/sql";
   std::ptrdiff_t count = 0;
   for (auto& entry : fs::directory_iterator{top / "templates" / folder}) {
     auto file = entry.path().stem().string();

@@ -6,6 +6,7 @@
 #include "simulation/bugs.hpp"
 #include "simulation/node.hpp"
 #include "simulation/simulation.hpp"
+#include "support/paths.hpp"
 
 #include <sys/wait.h>
 #include <unistd.h>
@@ -161,9 +162,9 @@ totals on_all_cores(unsigned jobs, F run) {
 
 std::string commit() {
   std::string result;
-  if (auto* in = popen("git -C '" LEASEHOLD_SOURCE_DIR
-                       "' describe --always --dirty 2>/dev/null",
-                       "r")) {
+  auto command = "git -C '" + std::string{test_paths::sources}
+                 + "' describe --always --dirty 2>/dev/null";
+  if (auto* in = popen(command.c_str(), "r")) {
     char text[80] = {};
     if (fgets(text, sizeof(text), in) != nullptr)
       result = text;

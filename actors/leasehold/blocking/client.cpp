@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The lifetime of a client, its errors, and the calls that hold no lease.
+// The lifetime of a client, and the calls that hold no lease.
 #include "leasehold/blocking.hpp"
 #include "leasehold/blocking/host.hpp"
 #include "leasehold/vacuum.hpp"
@@ -8,17 +8,6 @@
 #include <utility>
 
 namespace leasehold::blocking {
-
-std::string render(const failure& x) {
-  return x.code == ec::none ? "none"
-                            : leasehold::render(x.code, x.also, x.detail);
-}
-
-error::error(failure why)
-  : std::runtime_error(blocking::render(why)),
-    why_(std::make_shared<const failure>(std::move(why))) {
-  // nop
-}
 
 client::client(const store_factory& open, client_options options) {
   auto real = to_lease_options(options);

@@ -9,5 +9,6 @@ leasehold_add_component(network
     leasehold/network/options.hpp
     leasehold/network/peers.hpp
   SOURCES ${sources}
+  ON_TOP /peers.cpp
   PUBLIC leasehold::actors leasehold::sql
   PRIVATE CAF::io leasehold::tls)

@@ -1,7 +1,5 @@
 leasehold_add_test(c LINK leasehold::c Threads::Threads LABELS unit
   SOURCES arguments_test.cpp handles_test.cpp leases_test.cpp)
-target_compile_definitions(c_test PRIVATE
-  LEASEHOLD_C_HEADER="${PROJECT_SOURCE_DIR}/apps/c/leasehold.h")
 leasehold_unity(c_test)
 
 if(LEASEHOLD_SANITIZE)

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "fixture.hpp"
+#include "support/paths.hpp"
 
 #include <boost/algorithm/string/case_conv.hpp>
 
@@ -33,7 +34,8 @@ bool is_refusal(int code) {
 BOOST_FIXTURE_TEST_SUITE(arguments_suite, c_fixture)
 
 BOOST_AUTO_TEST_CASE(the_codes_in_the_header_match_their_names) {
-  std::ifstream header{LEASEHOLD_C_HEADER};
+  std::ifstream header{std::string{leasehold::test_paths::sources}
+                       + "/apps/c/leasehold.h"};
   int count = 0;
   for (std::string line; std::getline(header, line) && line != "};";) {
     char name[64];
