@@ -1,8 +1,4 @@
 # What earlier versions stored, and programs that were written against them.
-set(LEASEHOLD_TEST_BESIDE "" CACHE STRING
-  "Further released commits whose program runs beside this one: bc6e999")
-set(beside 7ce0ba6 93212f4 ${LEASEHOLD_TEST_BESIDE})
-list(REMOVE_DUPLICATES beside)
 set(here "${CMAKE_CURRENT_SOURCE_DIR}")
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 # clang needs a third less time than g++.
@@ -19,7 +15,7 @@ function(leasehold_stores_of result commit)
   set(${result} ${stores} PARENT_SCOPE)
 endfunction()
 
-foreach(commit c1ef09b 5a1b991 bc6e999 93212f4 7ce0ba6)
+foreach(commit c1ef09b 5a1b991 bc6e999 93212f4 7ce0ba6 fb1c203)
   leasehold_stores_of(stores ${commit})
   foreach(store IN LISTS stores)
     leasehold_test(released.${commit}.${store}
@@ -36,11 +32,11 @@ foreach(commit c1ef09b 5a1b991 bc6e999 93212f4 7ce0ba6)
       ENVIRONMENT "CXX=${quick_compiler}")
   endif()
 endforeach()
-set_tests_properties(released.7ce0ba6.programs PROPERTIES
+set_tests_properties(released.fb1c203.programs PROPERTIES
   ENVIRONMENT "CXX=${CMAKE_CXX_COMPILER}")
 
-# A released program beside this one. Nodes need the same CAF.
-foreach(commit IN LISTS beside)
+# The released programs. Their nodes need the same CAF as this one.
+foreach(commit c1ef09b bc6e999 93212f4 7ce0ba6 fb1c203)
   set(old "${CMAKE_CURRENT_BINARY_DIR}/${commit}")
   leasehold_test(released.${commit}.build
     COMMAND "${here}/build_program" ${commit} "${old}"
@@ -50,29 +46,42 @@ foreach(commit IN LISTS beside)
   set_tests_properties(released.${commit}.build PROPERTIES
     LABELS "released;consumer;background" FIXTURES_SETUP program_${commit}
     COST 2000 TIMEOUT 4800)
+endforeach()
+
+# Adds a test of a released program beside this one, on a store of that kind.
+# The other arguments are its command, in which @OLD@ is the released program.
+function(leasehold_test_beside commit name store)
+  set(server "${PROJECT_SOURCE_DIR}/tests/support/${store}_server" run)
+  if(store STREQUAL sqlite)
+    set(server)
+  endif()
+  list(TRANSFORM ARGN REPLACE "@OLD@"
+    "${CMAKE_CURRENT_BINARY_DIR}/${commit}/bin/leasehold")
+  leasehold_test(released.${commit}.${name} COMMAND ${server} ${ARGN})
+  set_tests_properties(released.${commit}.${name} PROPERTIES
+    LABELS "released;consumer;realtime" FIXTURES_REQUIRED program_${commit}
+    TIMEOUT 900 SKIP_RETURN_CODE 77)
+endfunction()
+
+set(python "${Python3_EXECUTABLE}" -B)
+foreach(commit bc6e999 93212f4 7ce0ba6 fb1c203)
   leasehold_stores_of(stores ${commit})
   list(REMOVE_ITEM stores export soci-sqlite)
   foreach(store IN LISTS stores)
-    set(server "${PROJECT_SOURCE_DIR}/tests/support/${store}_server" run)
-    if(store STREQUAL sqlite)
-      set(server)
-    endif()
-    leasehold_test(released.${commit}.beside.${store}
-      COMMAND ${server} "${Python3_EXECUTABLE}" -B "${here}/beside.py"
-              "${old}/bin/leasehold" $<TARGET_FILE:leasehold> ${store})
-    set_tests_properties(released.${commit}.beside.${store} PROPERTIES
-      LABELS "released;consumer;realtime" FIXTURES_REQUIRED program_${commit}
-      TIMEOUT 900 SKIP_RETURN_CODE 77)
+    leasehold_test_beside(${commit} beside.${store} ${store}
+      ${python} "${here}/beside.py" @OLD@ $<TARGET_FILE:leasehold> ${store})
   endforeach()
 endforeach()
 
-leasehold_test(released.7ce0ba6.repairs
-  COMMAND "${Python3_EXECUTABLE}" "${here}/../apps/program/run.py"
-          $<TARGET_FILE:leasehold> sqlite BesideEarlierVersion)
-set_tests_properties(released.7ce0ba6.repairs PROPERTIES
-  LABELS "released;consumer;realtime" FIXTURES_REQUIRED program_7ce0ba6
-  TIMEOUT 600 ENVIRONMENT
-  "LEASEHOLD_TEST_BEFORE_REPAIRS=${CMAKE_CURRENT_BINARY_DIR}/7ce0ba6/bin/leasehold")
+set(program_tests
+  ${python} "${here}/../apps/program/run.py" $<TARGET_FILE:leasehold>)
+leasehold_test_beside(7ce0ba6 repairs sqlite
+  env LEASEHOLD_TEST_BEFORE_REPAIRS=@OLD@
+  ${program_tests} sqlite BesideEarlierVersion)
+foreach(store sqlite postgres)
+  leasehold_test_beside(c1ef09b beside.${store} ${store}
+    env LEASEHOLD_TEST_RELEASED=@OLD@ ${program_tests} ${store} RollingUpgrade)
+endforeach()
 
 get_property(headers GLOBAL PROPERTY leasehold_components)
 list(TRANSFORM headers REPLACE ".+" "$<TARGET_PROPERTY:leasehold_\\0,HEADER_SET>")

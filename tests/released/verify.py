@@ -13,6 +13,7 @@ import subprocess
 import sys
 
 import verify_jobs
+import verify_repairs
 
 #: Work ID: last exit, state.
 RECORDS = {
@@ -29,6 +30,7 @@ RECORDS = {
 WITHOUT_FLEET = ("c1ef09b", "5a1b991")
 FLEET = {"fleet/nightly", "fleet/paused"}
 WITHOUT_JOBS = (*WITHOUT_FLEET, "bc6e999")
+WITHOUT_REPAIRS = (*WITHOUT_JOBS, "93212f4", "7ce0ba6")
 
 ENDINGS = {"finished": "succeeded", "abandoned": "failed",
            "retired": "retired", "expired": "crashed"}
@@ -60,6 +62,8 @@ def main():
     names = set(RECORDS) | (set() if commit in WITHOUT_FLEET else FLEET)
     if commit not in WITHOUT_JOBS:
         names |= verify_jobs.NAMES
+    if commit not in WITHOUT_REPAIRS:
+        names |= verify_repairs.NAMES
 
     def call(*arguments):
         return subprocess.run([program, *arguments], check=True,
@@ -76,6 +80,8 @@ def main():
     listed = {x["work_id"]: x["token"]
               for x in json.loads(call("list", "-o", "json"))["leases"]}
     assert set(listed) == names, sorted(listed)
+    if commit not in WITHOUT_REPAIRS:
+        verify_repairs.verify(program)
     if FLEET <= names:
         verify_fleet(program, call)
     for work, (wanted_exit, wanted_state) in RECORDS.items():

@@ -70,16 +70,23 @@ def wait_for(condition):
     return result
 
 
-class Jobs:
+def last_yearly(first, at):
+    """The last due time up to `at` of a yearly schedule since `first`."""
+    years = (first.replace(year=at.year - x) for x in (0, 1))
+    return max([first, *(x for x in years if x <= at)])
+
+
+class Store:
+    """The store, and a folder for the files of a pool."""
+
     def __init__(self, program, folder):
         self.program = program
         self.folder = folder
-        self.given_up = when(self.runs("given-up")[0]["due_at"])
-        self.last_owed = self.runs("owed")[0]
 
     def call(self, *words, code=0):
         got = subprocess.run([self.program, *words], capture_output=True,
-                             encoding="utf-8", timeout=120)
+                             encoding="utf-8", errors="surrogateescape",
+                             timeout=120)
         assert got.returncode == code, got
         return got.stdout
 
@@ -89,7 +96,15 @@ class Jobs:
 
     def lines(self, name):
         file = self.folder / "fleet" / name
-        return file.read_text().splitlines() if file.exists() else []
+        return (file.read_text("utf-8", "surrogateescape").splitlines()
+                if file.exists() else [])
+
+
+class Jobs(Store):
+    def __init__(self, program, folder):
+        super().__init__(program, folder)
+        self.given_up = when(self.runs("given-up")[0]["due_at"])
+        self.last_owed = self.runs("owed")[0]
 
     def check_histories(self):
         past = {x: self.runs(x) for x in HISTORIES}
@@ -153,11 +168,7 @@ class Jobs:
         assert self.given_up not in map(when, self.lines("given-up"))
         self.call("trigger", "fleet/given-up", "--wait")
         due = when(self.lines("given-up")[0])
-        assert due in map(self.last_yearly, (began, now())), due
-
-    def last_yearly(self, at):
-        years = (self.given_up.replace(year=at.year - x) for x in (0, 1))
-        return max(self.given_up, *(x for x in years if x <= at))
+        assert due in (last_yearly(self.given_up, x) for x in (began, now()))
 
 
 def verify(program):
