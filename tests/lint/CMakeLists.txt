@@ -26,6 +26,11 @@ if(EXISTS "${llvm}/clang-tidy" AND EXISTS "${llvm}/llvm" AND NOT LEASEHOLD_SANIT
   endforeach()
 endif()
 leasehold_add_lint(new_files "${PROJECT_BINARY_DIR}" NEEDS ${plugins})
-# It takes the processor time that tests in real time leave.
-set_tests_properties(lint.new_files PROPERTIES
-  LABELS "lint;background" COST 1000 TIMEOUT 4800)
+leasehold_test(lint.all_files
+  COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/new_files.py"
+          "${PROJECT_SOURCE_DIR}" "${PROJECT_BINARY_DIR}" --all
+  NEEDS ${plugins})
+# They take the processor time that tests in real time leave.
+set_tests_properties(lint.new_files lint.all_files PROPERTIES
+  LABELS "lint;background" COST 1000 TIMEOUT 4800 SKIP_RETURN_CODE 77)
+leasehold_add_lint(test_choice)

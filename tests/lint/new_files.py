@@ -2,9 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Holds files that were added since the first release to the linters.
 
-new_files.py SOURCE_FOLDER BUILD_FOLDER: clang-tidy for C++, shellcheck for
-shell scripts, flake8 for Python, and mypy for Python outside of tests. Files
-that are older stay as they are.
+new_files.py SOURCE_FOLDER BUILD_FOLDER [--all]: clang-tidy for C++, shellcheck
+for shell scripts, flake8 for Python, and mypy for Python outside of tests.
+Files that are older stay as they are. Without --all, clang-tidy takes only the
+files that differ from the commit ALL_PASSED.
 """
 
 import os
@@ -19,16 +20,28 @@ import tidy
 #: The first release.
 BASE = "c1ef09b"
 
+#: A commit on which `tests/run --long lint` has passed.
+ALL_PASSED = "fb1c203"
 
-def new_files(root):
+#: If this file has changed, no earlier result says anything.
+CHECKS = ".clang-tidy"
+
+
+def differing(root, commit, *options):
     got = subprocess.run(
-        ["git", "-C", root, "diff", "-M", "--diff-filter=A", "--name-only",
-         "-z", BASE], check=True, capture_output=True, text=True)
+        ["git", "-C", root, "diff", *options, "--name-only", "-z", commit],
+        check=True, capture_output=True, text=True)
     # Leave out files that were deleted again, and the programs that were
     # written against a released version, which must not change.
     return [x for x in got.stdout.split("\0")
             if x and os.path.exists(os.path.join(root, x))
             and not re.match("tests/released/.*/programs/", x)]
+
+
+def changed_since(root, commit, files):
+    """Those of `files` that clang-tidy has not passed on `commit`."""
+    changed = {root / x for x in differing(root, commit)}
+    return [x for x in files if x in changed or root / CHECKS in changed]
 
 
 def interpreter(path):
@@ -56,12 +69,13 @@ def script_linters(root, files):
 
 
 def main():
-    root, build = (Path(x).resolve() for x in sys.argv[1:])
-    if subprocess.run(["git", "-C", root, "cat-file", "-e", BASE],
-                      capture_output=True).returncode != 0:
-        print(f"commit {BASE} is not in this checkout, so nobody knows which "
-              "files are new; git fetch --unshallow brings it")
-        return 77
+    root, build = (Path(x).resolve() for x in sys.argv[1:3])
+    for commit in BASE, ALL_PASSED:
+        if subprocess.run(["git", "-C", root, "cat-file", "-e", commit],
+                          capture_output=True).returncode != 0:
+            print(f"commit {commit} is not in this checkout, so nobody knows "
+                  "which files to check; git fetch --unshallow brings it")
+            return 77
     for plugin in tidy.PLUGINS:
         if not (build / plugin).exists():
             print(f"{build / plugin} is not built; install libclang-dev "
@@ -70,9 +84,11 @@ def main():
     os.nice(19)
     # Huge pages make clang faster.
     os.environ["GLIBC_TUNABLES"] = "glibc.malloc.hugetlb=1"
-    files = new_files(root)
+    files = differing(root, BASE, "-M", "--diff-filter=A")
     cpp = [root / x for x in files if x.endswith((".cpp", ".hpp"))]
-    units, unbuilt = tidy.units(build, cpp)
+    chosen = (cpp if sys.argv[3:] == ["--all"]
+              else changed_since(root, ALL_PASSED, cpp))
+    units, unbuilt = tidy.units(build, chosen)
     # Start the largest units first, so that the cores finish together.
     units.sort(key=lambda x: -len(x[0]))
 
@@ -89,7 +105,8 @@ def main():
         problems.append("clang-tidy overlooks a planted mistake")
     for problem in problems:
         print(problem)
-    print(f"{len(files)} new files, {len(problems)} failed checks")
+    print(f"{len(files)} new files, {len(chosen)} of them for clang-tidy, "
+          f"{len(problems)} failed checks")
     return bool(problems)
 
 

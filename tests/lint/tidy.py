@@ -3,12 +3,14 @@
 
 Parsing CAF's headers takes longer than checking a file, so files that the
 build compiles together are also checked together, and those headers are
-precompiled. A unit that passed is not checked again until its preprocessed
-text, flags or checks change.
+precompiled. A unit that passed in any clone of the user is not checked again
+until its preprocessed text, flags or checks change.
 """
 
+import functools
 import hashlib
 import json
+import os
 import re
 import shlex
 import subprocess
@@ -16,6 +18,10 @@ import threading
 from pathlib import Path
 
 TESTS = Path(__file__).resolve().parents[1]
+
+#: Has an empty file for each unit that has passed.
+PASSED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache",
+              "leasehold/tidy")
 
 #: Limits the static analyzer's steps per function. With the defaults, it
 #: spends minutes per unit inside std::string.
@@ -64,21 +70,49 @@ def compiled(build):
         yield sources, [x for x in flags if not x.startswith(("-O", "-fPI"))]
 
 
+@functools.cache
+def named_by(file):
+    return re.findall(r'^# *include "(.*)"', file.read_text("utf-8"), re.M)
+
+
+def reached(sources, flags):
+    """The project's files that a unit includes, and the sources themselves."""
+    folders = [Path(x[2:]) for x in flags if x.startswith("-I")]
+    found, left = set(), list(sources)
+    while left:
+        if (file := left.pop()) not in found and file.is_file():
+            found.add(file)
+            left += [Path(os.path.normpath(folder / name))
+                     for name in named_by(file)
+                     for folder in (file.parent, *folders)]
+    return found
+
+
 def units(build, files):
-    """Groups `files`; returns (files, flags) pairs and unbuilt sources."""
+    """Groups `files`. Returns (files, flags) pairs, and the files that the
+    build never compiles."""
     left = set(files)
+    built = list(compiled(build))
     result = []
-    for sources, flags in compiled(build):
+    for sources, flags in built:
         # Headers are checked with the target of their folder, except under
         # tests/. A folder there has several targets, and headers that are only
-        # fragments, so its headers are checked where they are included.
+        # fragments.
         folders = {x.parent for x in sources if TESTS not in x.parents}
         chosen = sorted(x for x in left if x in sources
                         or x.suffix == ".hpp" and x.parent in folders)
         if chosen:
             left -= set(chosen)
             result.append((chosen, flags))
-    return result, sorted(x for x in left if x.suffix == ".cpp")
+    # The other headers are checked where they are included.
+    for unit in result:
+        left -= reached(*unit)
+    for sources, flags in built:
+        for source in sources:
+            if left and (headers := left & reached([source], flags)):
+                left -= headers
+                result.append(([source], flags))
+    return result, sorted(left)
 
 
 def precompile(build, expanded, flags):
@@ -100,6 +134,14 @@ def precompile(build, expanded, flags):
         return precompiled[text]
 
 
+@functools.cache
+def checker(root):
+    """All that decides the findings, besides the unit and the command."""
+    files = root / ".clang-tidy", *sorted(TESTS.glob("lint/*.cpp"))
+    return (subprocess.check_output(["clang-tidy", "--version"])
+            + b"".join(x.read_bytes() for x in files))
+
+
 def check(root, build, unit, flags, files):
     """Returns what clang-tidy finds in `files`; empty if it is nothing."""
     text = "".join(f'#include "{x}" // NOLINT(bugprone-suspicious-include)\n'
@@ -119,16 +161,18 @@ def check(root, build, unit, flags, files):
                "--checks=leasehold-*",
                f"--config-file={config}", f"--header-filter=^({seen})$",
                str(source), "--", *flags, *ANALYZER_BUDGET]
-    key = hashlib.sha256(expanded + config.read_bytes()
-                         + repr(command).encode()).hexdigest()
-    passed = source.with_suffix(".passed")
-    if passed.exists() and passed.read_text() == key:
+    key = expanded + repr(command).encode() + checker(root)
+    for folder in source, build, root:
+        key = key.replace(bytes(folder), b"")
+    passed = PASSED / hashlib.sha256(key).hexdigest()
+    if passed.exists():
         return ""
     command += precompile(build, expanded, flags)
     got = subprocess.run(command, capture_output=True, text=True)
     if got.returncode != 0:
         return f"clang-tidy {source}\n{got.stdout}{got.stderr}"
-    passed.write_text(key)
+    PASSED.mkdir(parents=True, exist_ok=True)
+    passed.touch()
     return ""
 
 
