@@ -21,9 +21,6 @@ leasehold_unity(process_test)
 set_source_files_properties(process_protocol_test.cpp PROPERTIES
   SKIP_UNITY_BUILD_INCLUSION ON)
 add_dependencies(process_test leasehold_process_helper lease-guard)
-target_compile_definitions(process_test PRIVATE
-  LEASEHOLD_GUARD="$<TARGET_FILE:lease-guard>"
-  LEASEHOLD_PROCESS_HELPER="$<TARGET_FILE:leasehold_process_helper>")
 
 leasehold_add_test(monitor
   SOURCES monitor_test.cpp
@@ -60,6 +57,9 @@ leasehold_test(program.sqlite COMMAND ${run_program_tests} sqlite ${main_paths})
 leasehold_test(program.postgres
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run
           ${run_program_tests} postgres)
+leasehold_test(program.mariadb
+  COMMAND "${PROJECT_SOURCE_DIR}/tests/support/mariadb_server" run
+          ${run_program_tests} mysql)
 leasehold_test(program.mysql84
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/mysql_server" run
           ${run_program_tests} mysql)
@@ -76,21 +76,18 @@ leasehold_test(program.etcd
 # These take longest, so they start first. They run one after another, because
 # `break` would take the commands of the same test on another store for its own.
 set_tests_properties(
-  program.main program.sqlite program.postgres program.mysql84 program.redis
-  program.etcd
+  program.main program.sqlite program.postgres program.mariadb program.mysql84
+  program.redis program.etcd
   PROPERTIES LABELS "program;realtime" COST 200 RESOURCE_LOCK program
   TIMEOUT 900 SKIP_RETURN_CODE 77)
 
-leasehold_test(program.mariadb
-  COMMAND "${PROJECT_SOURCE_DIR}/tests/support/mariadb_server" run
-          ${run_program_tests} mysql test_passwords test_new_user)
 foreach(server postgres mariadb mysql)
   leasehold_test(program.tls.${server}
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/program/over_tls" ${server}
             $<TARGET_FILE:leasehold>)
 endforeach()
 set_tests_properties(
-  program.mariadb program.tls.postgres program.tls.mariadb program.tls.mysql
+  program.tls.postgres program.tls.mariadb program.tls.mysql
   PROPERTIES LABELS "program;realtime" TIMEOUT 900 SKIP_RETURN_CODE 77)
 
 # With Debian's Python, which has Selenium.

@@ -35,8 +35,6 @@ leasehold_add_test(sql_files
   SOURCES sql_files_test.cpp
   LINK leasehold::sql SOCI::postgresql
   LABELS sql unit)
-target_compile_definitions(sql_files_test PRIVATE
-  LEASEHOLD_SQL_FOLDER="${PROJECT_SOURCE_DIR}/backends/sql")
 
 set(paste "${CMAKE_CURRENT_SOURCE_DIR}/paste_sql")
 leasehold_test(sql_files.paste.sqlite COMMAND "${paste}" sqlite)
@@ -119,7 +117,11 @@ leasehold_test(outage.outage_suite.etcd
   COMMAND ${etcd} $<TARGET_FILE:outage_test>)
 leasehold_test(order.order_suite.etcd
   COMMAND ${etcd} $<TARGET_FILE:order_test> --run_test=order_suite/any*,sessions*)
-set_tests_properties(
+leasehold_test(order.long
+  COMMAND env LEASEHOLD_TEST_ALL=1
+          "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run
+          $<TARGET_FILE:order_test> --run_test=order_suite)
+set_tests_properties(order.long
   outage.outage_suite.etcd order.order_suite.etcd
   outage.outage_suite.mysql full_disk.full_disk_suite.mysql
   order.order_suite.mysql order.order_suite.sqlite

@@ -54,6 +54,15 @@ class Installed(Linking):
                             QUICKSTART=QUICKSTART, targets=["quickstart"])
         self.check_quickstart(folder / "quickstart")
 
+    def test_a_pool_brings_no_entities_and_no_blocking_calls(self):
+        folder = self.build("actors", CMAKE_CXX_COMPILER="clang++",
+                            QUICKSTART=QUICKSTART, targets=["quickstart"])
+        library = run("nm", "-C", self.prefix / "lib/libleasehold_actors.a")
+        programs = run("nm", "-C", folder / "quickstart",
+                       self.prefix / "bin/leasehold")
+        for name in "blocking::client::read(", "peers::make_directory(":
+            self.assertTrue(name in library and name not in programs, name)
+
     def link(self, sources, flags):
         run("g++", *sources, *flags, "-o", self.work / "linked")
         return self.work / "linked"
@@ -68,7 +77,7 @@ class Installed(Linking):
     def test_requests_for_earlier_versions_are_met(self):
         for wanted, is_met in (
                 ("0.1", True), ("0.1.0", True), ("0.1...<1", True),
-                ("0.2", True),
+                ("0.2", True), ("0.4", True),
                 (f"0.1...{VERSION}", True), (f"{VERSION};EXACT", True),
                 ("0.1...<0.2", False), ("0.99", False), ("1", False)):
             with self.subTest(wanted):

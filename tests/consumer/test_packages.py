@@ -5,7 +5,6 @@ The cases share one root, and run in the order of their names.
 """
 
 import json
-import os
 import re
 import shutil
 
@@ -106,13 +105,14 @@ class Packages(BuildTest):
                       "dpkg --purge leasehold && rmdir /var/lib/leasehold")
 
     def earlier_package(self):
-        """Repackages the program with a lower version number, and perhaps with
-        an earlier binary."""
+        """Makes a package with a lower version number, which has the program
+        of the last release."""
         files = self.work / "earlier"
         run("dpkg-deb", "-R", *self.packages.glob("leasehold_*.deb"), files)
         run("sed", "-i", "s/^Version: .*/&~earlier/", files / "DEBIAN/control")
-        if program := os.environ.get("LEASEHOLD_TEST_EARLIER_PROGRAM"):
-            shutil.copy(program, files / "usr/bin/leasehold")
+        earlier = BUILD / "tests/released/fb1c203/bin"
+        shutil.copy(earlier / "leasehold", files / "usr/bin")
+        shutil.copy(earlier / "lease-guard", files / "usr/libexec")
         run("dpkg-deb", "-Znone", "-b", files, self.root.path / "srv/old.deb")
         return "/srv/old.deb"
 
@@ -271,5 +271,5 @@ class Packages(BuildTest):
         self.check("subdirectory", "direct through_plugin")
         # The preprocessor shows in seconds that the actors lack no header.
         root.run("make -C /srv/subdirectory/leasehold/actors "
-                 + " ".join(f"Unity/unity_{x}_all_cxx.i"
-                            for x in ("actors", "entities", "pools")))
+                 + " ".join(f"Unity/unity_{x}_all_cxx.i" for x in (
+                     "actors", "blocking", "entities", "fleet", "pools")))

@@ -3,11 +3,14 @@
 
 import difflib
 import os
+import random
 import re
 import signal
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from itertools import takewhile
 
 import suites
 from builds import Build
@@ -68,7 +71,8 @@ def run_overlapped(build, tests, stages=()):
     CPU-bound tests and `stages` in the background.
 
     A stage may return a function, which is then called in the foreground for
-    the work that needs real time.
+    the work that needs real time. The CPU-bound tests come last, so that they
+    fill the cores meanwhile.
     """
     make(build, tests)
     note(f"Running {len(tests)} tests")
@@ -82,7 +86,7 @@ def run_overlapped(build, tests, stages=()):
 
     with ThreadPoolExecutor(1) as background:
         jobs = [background.submit(attempt, x)
-                for x in (provide, lambda: run(build, computing), *stages)]
+                for x in (provide, *stages, lambda: run(build, computing))]
         run(build, tests)
         for job in jobs:
             if not job.done():
@@ -91,22 +95,11 @@ def run_overlapped(build, tests, stages=()):
                 attempt(rest)
 
 
-def if_time_allows(name, stage):
-    """Wraps `stage`, so that it is skipped if it might exceed the time limit.
-    A stage is assumed to take an eighth of the time used so far."""
-    def limited():
-        if limit and (time.monotonic() - BEGAN) * 9 / 8 > limit * 60:
-            return totals.leave_out(f"{name} (no time within {limit} min)")
-        return stage()
-
-    limit = int(os.environ.get("LEASEHOLD_TEST_MINUTES") or 0)
-    return limited
-
-
-def sanitize_stage(*arguments):
+def sanitize_stage(patterns, *arguments):
     build = Build("build/sanitize", totals, arguments, "sanitize:")
-    tests = build.configure("sanitize").tests()
-    make_and_run(build, [x for x in tests if "unit" in x.labels])
+    chosen = suites.choose(patterns, build.configure("sanitize"))
+    make_and_run(build, [x for x in build.tests()
+                         if "unit" in x.labels or x in chosen])
 
 
 def threads_stage(*arguments):
@@ -118,25 +111,6 @@ def threads_stage(*arguments):
     tests = suites.choose(suites.THREADS, build.configure("thread"))
     make(build, tests)
     return lambda: build.run(tests, 2)
-
-
-def debian_13_stage():
-    command = ("tests/run", "--system", "trixie", "--smoke",
-               *["--strict"] * totals.is_strict)
-    try:
-        call(*["sudo", "-n"] * (os.geteuid() != 0), "unshare", "-mpf", "true")
-    except (Failure, OSError):
-        say("Debian 13 needs namespaces, and root or sudo without a password")
-        return totals.add("Debian 13", SKIPPED)
-    note("Building in Debian 13")
-    call(*command, "-N")
-
-    def test():
-        note("Testing in Debian 13")
-        if "\nTried twice: " in call(*command, quietly=True):
-            totals.tried_twice.append("Debian 13")
-        totals.add("Debian 13", PASSED)
-    return test
 
 
 def release(*arguments):
@@ -151,6 +125,15 @@ def fetch_servers(*more):
         totals.add("servers from conda-forge", SKIPPED)
 
 
+def prepare(tests):
+    """Installs the packages and fetches the servers that the tests need."""
+    install(*sorted({"build"}.union(*map(suites.sections_for, tests))))
+    if any(suites.is_in(suites.FETCHED_FOR_PACKAGES, x) for x in tests):
+        fetch_servers("all")
+    elif any(suites.is_in(suites.FETCHED, x) for x in tests):
+        fetch_servers()
+
+
 def main_mode():
     install("main")
     build = release()
@@ -162,8 +145,7 @@ def all_mode():
     with ThreadPoolExecutor(1) as background:
         program = background.submit(call, "packaging/build", build.folder,
                                     "leasehold")
-        install()
-        fetch_servers("all")
+        install(*suites.FOR_ALL)
         note("Building the program")
         program.result()
     # Configure again, because CMake looks for some of the tools that have just
@@ -171,16 +153,78 @@ def all_mode():
     build = release()
     left_out = suites.choose(suites.LONG, build)
     run_overlapped(build, [x for x in build.tests() if x not in left_out],
-                   (sanitize_stage,
-                    if_time_allows("thread sanitizer", threads_stage),
-                    if_time_allows("Debian 13", debian_13_stage)))
+                   [threads_stage])
 
 
-def long_mode(*arguments):
-    install("main", "program", "test")
-    fetch_servers()
+def optimised_part(patterns, *arguments):
+    prepare(suites.choose(patterns, release(*arguments)))
+    # Configure again, because CMake looks for some of the tools that have just
+    # been installed.
     build = release(*arguments)
-    run_overlapped(build, suites.choose(suites.LONG, build))
+    run_overlapped(build, suites.with_fixtures(
+        suites.choose(patterns, build), build.tests()))
+
+
+def address_part(*arguments):
+    install("main", "program", "test", "sanitizers")
+    sanitize_stage(suites.ADDRESS, *arguments)
+
+
+def soci_part(*arguments):
+    install("main", "program", "test", "soci")
+    prefix = ROOT / "build/servers/soci"
+    call("packaging/with-progress", "building SOCI 4.1",
+         "tests/support/fetch_soci", prefix, quietly=True)
+    build = Build("build/soci", totals, arguments, "soci41:").configure(
+        "smoke", f"-DCMAKE_PREFIX_PATH={prefix}")
+    make_and_run(build, suites.choose(suites.SOCI, build))
+
+
+def debian_13_part(*arguments):
+    try:
+        call(*["sudo", "-n"] * (os.geteuid() != 0), "unshare", "-mpf", "true")
+    except (Failure, OSError):
+        say("Debian 13 needs namespaces, and root or sudo without a password")
+        return totals.add("Debian 13", SKIPPED)
+    if "\nTried twice: " in call(
+            "tests/run", "--system", "trixie",
+            *["--strict"] * totals.is_strict, "--smoke", *arguments):
+        totals.tried_twice.append("Debian 13")
+    totals.add("Debian 13", PASSED)
+
+
+LONG_PARTS = {
+    **{name: partial(optimised_part, x) for name, x in suites.PARTS.items()},
+    "address": address_part, "soci41": soci_part, "debian13": debian_13_part}
+
+
+def draw_seed():
+    """Returns the first of the simulator's new seeds, and passes it on to
+    tests/simulation/new_seeds."""
+    seed = (os.environ.get("LEASEHOLD_TEST_SEED")
+            or str(random.randrange(10**6, 10**9)))
+    if not re.fullmatch("[1-9][0-9]{0,17}", seed):
+        refuse(f'LEASEHOLD_TEST_SEED "{seed}" is no seed; give the number '
+               "that an earlier run has printed, or unset it")
+    os.environ["LEASEHOLD_TEST_SEED"] = seed
+    return seed
+
+
+def long_mode(*words):
+    names = list(takewhile(lambda x: not x.startswith("-"), words))
+    if len(names) != 1 and names != list(words):
+        refuse("a filter needs one part of --long, as in "
+               "--long servers -R mysql")
+    for name in names:
+        if name not in LONG_PARTS:
+            refuse(f'"{name}" is no part of --long; name some of: '
+                   + " ".join(LONG_PARTS))
+    seed = draw_seed()
+    for name in dict.fromkeys(names or LONG_PARTS):
+        note(f"Part {name}")
+        if name == "seeds":
+            say(f"To play these seeds again, set LEASEHOLD_TEST_SEED={seed}")
+        attempt(LONG_PARTS[name], *words[len(names):])
 
 
 def list_mode():
@@ -206,21 +250,16 @@ def only_mode(pattern, *arguments):
                + "".join(f", such as {x}" for x in near))
 
     tests = choose()
-    sections = set().union(*map(suites.sections_for, tests))
-    install(*sorted(sections))
-    if any(suites.is_in(suites.FETCHED_FOR_PACKAGES, x) for x in tests):
-        fetch_servers("all")
-    elif any(suites.is_in(suites.FETCHED, x) and not suites.is_in(
-            suites.MAIN, x) for x in tests):
-        fetch_servers()
+    prepare(tests)
     # Choose the tests again, because CMake looks for some of the tools that
     # have just been installed.
-    make_and_run(build, choose() if "check" in sections else tests)
+    has_tools = any("check" in suites.sections_for(x) for x in tests)
+    make_and_run(build, choose() if has_tools else tests)
 
 
 def sanitize_mode(*arguments):
     install("sanitizers")
-    sanitize_stage(*arguments)
+    sanitize_stage((), *arguments)
 
 
 def threads_mode(*arguments):
@@ -235,8 +274,7 @@ def smoke_mode(*arguments):
 
 
 def caf_mode(prefix, *arguments):
-    install()
-    fetch_servers()
+    install(*suites.FOR_ALL)
     (ROOT / "build/other-caf/CMakeCache.txt").unlink(missing_ok=True)
     build = Build("build/other-caf", totals, arguments).configure(
         "release", f"-DCMAKE_PREFIX_PATH={prefix}", "-DLEASEHOLD_WERROR=OFF")
@@ -245,7 +283,8 @@ def caf_mode(prefix, *arguments):
         filter(None, [f"{prefix}/lib", os.environ.get("LD_LIBRARY_PATH")])))
     run_overlapped(build, [
         x for x in build.tests() if not x.labels & {"lint", "packages"}
-        and not suites.is_in(suites.LONG, x)])
+        and (suites.is_in(suites.ALSO_ON_OTHER_CAF, x)
+             or not suites.is_in(suites.LONG, x))])
 
 
 MODES = {"": main_mode, "all": all_mode, "caf": caf_mode, "list": list_mode,

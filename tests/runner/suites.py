@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Which tests each mode of tests/run has, as patterns for whole names.
 
---all has each test that is not in LONG, so a new test needs no entry here.
+--all has each test that is in no part of --long, so a new test needs no entry here.
 """
 
 import re
@@ -17,24 +17,66 @@ MAIN = (
     r"simulation\.short",
 )
 
-#: The tests of --long. Each repeats a test of --all, with another version,
-#: client or seed.
-LONG = (
-    r"(outage|order|sql_mysql|busy)\..*mysql84",
-    r"(restore|replication|fleet_changes|transactions|python)\.(.*\.)?mysql",
-    r".*\.(postgres18|valkey9|valkey_cluster|sqlite334)",
-    r"released\.93212f4\.(build|beside\..*)", r"transfer",
-    r"(sql_faults\.soci\.odbc|full_disk\.soci\.postgres)",
-    r".*\.long",
+#: The parts of --long that take tests from the optimised build. They have what
+#: seldom breaks, and what repeats a test of --all on another server or version.
+PARTS = {
+    "servers": (
+        r".*\.(mysql84|postgres18|valkey\w*|sqlite334)",
+        r"(restore|replication|fleet_changes|transactions|python|sql_files"
+        r"|program)\.(.*\.)?mysql",
+        r".*\.(firebird|odbc|pooled|pooler)",
+        r"(busy|order|outage|sql_faults)\.soci\.mariadb",
+        r"full_disk\.soci\.postgres",
+        r"(busy|conformance_redis)\.redis_(cluster|tls_sentinel)",
+        r"program\.browser",
+    ),
+    "load": (r"(?!simulation\.).*\.long", r"bench\.\w+"),
+    "seeds": (r"simulation\.\w+\.long", r"simulation\.planted_bugs"),
+    "releases": (
+        r"released\.(?!fb1c203)\w+\."
+        r"(programs|build|beside\..*|repairs|transfer)",
+    ),
+    "linking": (
+        r"consumer\.(installed|sources|headers|versions|bindings|caches)",
+    ),
+    "packages": (r"consumer\.(packages|tarball)", r"container\.api_server"),
+    "lint": (r"lint\.all_files",),
+}
+LONG = sum(PARTS.values(), ())
+
+#: Another CAF may also break the ways to link, and the older programs.
+ALSO_ON_OTHER_CAF = (*PARTS["linking"], r"released\.\w+\.programs")
+
+THREADS = (r"(actors_threads|monitor|network|peers|process)\..*_suite",
+           r"sql\.store_threads_suite")
+
+#: What the address sanitizer runs in --long, besides the unit tests: the code
+#: that reads the bytes of files, peers and servers.
+ADDRESS = (
+    r"fuzz\.\w+",
+    r"(network|peers)\.\w+_suite", r"network\.(main|program)",
+    r"conformance(_postgres|_mysql|_redis|_etcd|_soci)?\.\w+_suite",
+    r"(sql|sql_postgres|sql_mysql|faults|redis|redis_group|etcd)\.\w+_suite",
+    r"outage\.outage_suite(\.mysql|\.etcd)?",
+    r"conformance_soci\.soci\.(postgres|mariadb)",
 )
 
-THREADS = (r"(actors_threads|monitor|network|process)\..*_suite",
-           r"sql\.store_threads_suite")
+#: The tests of the stores that use SOCI, for a build with SOCI 4.1.
+SOCI = (
+    r"conformance(_mysql|_soci)?\.\w+_suite",
+    r"(sql|transaction)\.\w+_suite", r"order\.order_suite\.sqlite",
+    r"(conformance_soci|sql_faults|outage|order)\.soci\.\w+",
+    r"busy\.(sqlite|soci\.\w+)", r"backups\.sqlite", r"program\.main",
+    r"released\.\w+\.((soci-)?sqlite|export)",
+)
 
 SMOKE = (r"program\.main", r"program\.sqlite")
 
+#: The sections of packaging/debian-packages.txt that --all needs.
+FOR_ALL = "main", "program", "test", "sanitizers", "check"
+
 #: These tests may need what tests/support/fetch_servers downloads.
-FETCHED = (r".*(mysql|postgres18|valkey|sqlite334).*",)
+FETCHED = PARTS["servers"]
 FETCHED_FOR_PACKAGES = (r"consumer\.tarball", r"container\.api_server")
 
 
@@ -63,6 +105,10 @@ def sections_for(test):
         return {"main"}
     if "lint" in test.labels:
         return {"sanitizers", "check"}
+    if "packages" in test.labels:
+        return {*FOR_ALL, "packages", "roots"}
+    if test.name == "program.browser":
+        return {"main", "program", "browser"}
     if "consumer" in test.labels:
-        return {"main", "program", "test", "sanitizers", "check", "roots"}
+        return {*FOR_ALL, *["released"] * is_in(PARTS["releases"], test)}
     return {"main", "program", "test"}

@@ -4,6 +4,7 @@
 import contextlib
 import io
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -126,6 +127,8 @@ class Building(InFolder):
         call("cmake", "--preset", "release", "-B", self.folder)
         demo = jobs()
         self.assertRegex(demo, r"-O2 .*unity_actors_all")
+        self.assertRegex(demo, r"-Og .*unity_commands_all")
+        self.assertNotRegex(demo, "unity_(blocking|entities)_all")
         Build(self.folder, Totals()).configure("release")
         self.assertEqual(jobs(), demo)
 
@@ -140,17 +143,34 @@ class Building(InFolder):
         self.assertEqual(process.returncode, 3)
 
 
-class Clock(unittest.TestCase):
-    def test_a_stage_for_which_there_is_no_time_is_named_as_skipped(self):
-        self.enterContext(mock.patch.multiple(
-            main, BEGAN=main.BEGAN - 3600, totals=Totals(is_strict=True)))
-        for minutes, wanted in ("", "ran"), ("90", "ran"), ("61", None):
-            with mock.patch.dict(os.environ, LEASEHOLD_TEST_MINUTES=minutes):
-                stage = main.if_time_allows("x", lambda: "ran")
-            self.assertEqual(stage(), wanted)
-        self.assertEqual(main.totals.text().splitlines(), [
-            "Skipped: x (no time within 61 min)",
-            "0 passed, 0 failed, 1 skipped"])
+class Long(InFolder):
+    def played(self, *words, **environment):
+        """Returns what the part `seeds` prints, and gives to the simulator."""
+        def part():
+            main.say(call("tests/simulation/new_seeds", "5", "echo"))
+
+        with (mock.patch.dict(main.LONG_PARTS, seeds=part),
+              mock.patch.dict(os.environ, environment),
+              contextlib.redirect_stdout(io.StringIO()) as output):
+            main.long_mode(*words)
+        text = output.getvalue()
+        seed = int(re.search(r"LEASEHOLD_TEST_SEED=(\d+)", text)[1])
+        self.assertIn(f"--seeds {seed}-{seed + 4}\n", text)
+        return seed
+
+    def test_each_run_has_new_seeds_unless_it_is_to_repeat_some(self):
+        self.assertNotEqual(*(self.played("seeds", LEASEHOLD_TEST_SEED="")
+                              for _ in range(2)))
+        self.assertEqual(self.played("seeds", LEASEHOLD_TEST_SEED="77"), 77)
+
+    def test_the_help_names_each_part_and_a_mistyped_one_is_refused(self):
+        self.assertEqual(
+            re.findall(r"^ {20}(\w+) ", call("tests/run", "--help"), re.M),
+            list(main.LONG_PARTS))
+        with (contextlib.redirect_stderr(io.StringIO()) as output,
+              self.assertRaises(SystemExit)):
+            main.long_mode("lint", "seed")
+        self.assertIn('"seed" is no part', output.getvalue())
 
 
 class Leftovers(unittest.TestCase):

@@ -69,10 +69,6 @@ class Totals:
             name, verdict = f"{name} (skipped)", FAILED
         self.verdicts[name] = verdict
 
-    def leave_out(self, name):
-        """Counts a test as skipped, even in a strict run."""
-        self.verdicts[name] = SKIPPED
-
     def names(self, verdict):
         return [name for name, x in self.verdicts.items() if x == verdict]
 

@@ -30,10 +30,8 @@ target_compile_options(simulator PRIVATE -O1)
 leasehold_unity(simulator)
 
 add_executable(simulate simulate.cpp)
-target_compile_definitions(simulate PRIVATE
-  LEASEHOLD_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 target_link_libraries(simulate
-  PRIVATE simulator leasehold::sql leasehold_warnings)
+  PRIVATE simulator leasehold::sql test_paths leasehold_warnings)
 
 # The same with planted bugs. It compiles copies of all actors as two units, so
 # the linker takes only the message types from the library.
@@ -52,10 +50,9 @@ add_custom_command(OUTPUT ${planted}
 add_executable(simulate_bugs simulate.cpp ${planted})
 target_compile_options(simulate_bugs PRIVATE -O1)
 target_compile_definitions(simulate_bugs PRIVATE
-  LEASEHOLD_VERSION="${PROJECT_VERSION}"
-  LEASEHOLD_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
+  LEASEHOLD_VERSION="${PROJECT_VERSION}")
 target_link_libraries(simulate_bugs
-  PRIVATE simulator leasehold::sql leasehold_warnings)
+  PRIVATE simulator leasehold::sql test_paths leasehold_warnings)
 
 # Each uses all cores.
 function(add_simulation name program)
@@ -64,11 +61,11 @@ function(add_simulation name program)
     LABELS "simulation;background" RESOURCE_LOCK simulation TIMEOUT 4800)
 endfunction()
 
-# tests/run --all plays the seeds up to `few`, and --long goes on to `many`.
+# tests/run --all plays the seeds up to `few`, and --long plays `many` new ones.
 function(add_scene name few many)
   add_simulation(${name} simulate ${ARGN} --seeds 1-${few})
-  math(EXPR next "${few} + 1")
-  add_simulation(${name}.long simulate ${ARGN} --seeds ${next}-${many})
+  add_simulation(${name}.long "${CMAKE_CURRENT_SOURCE_DIR}/new_seeds" ${many}
+    $<TARGET_FILE:simulate> ${ARGN})
 endfunction()
 
 add_scene(seeds 50 500)
@@ -82,8 +79,8 @@ add_scene(places 1 4 --scene places)
 add_scene(service 30 1000 --scene service)
 add_scene(check 30 1000 --scene check)
 add_scene(ordinary 100 200 --scene ordinary)
+add_scene(nights 1 2 --scene nights)
+add_scene(table 2 4 --scene table)
 add_simulation(short simulate --seeds 521-540)
 add_simulation(same_seed_same_run simulate --seeds 501-520 --times 2)
 add_simulation(planted_bugs simulate_bugs --seeds 1-200 --bug all)
-add_simulation(nights simulate --scene nights --seeds 1)
-add_simulation(table simulate --scene table --seeds 1-2)
