@@ -25,8 +25,9 @@ target_compile_definitions(test_main INTERFACE
 
 # Precompiled headers, on which most test programs would spend a third of their
 # compile time. Only a unity build uses them, so that the other builds reveal a
-# missing include.
-if(LEASEHOLD_UNITY)
+# missing include. Those of clang contain the path of the clone, so no other
+# clone could reuse a result that was compiled with them.
+if(LEASEHOLD_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
   file(CONFIGURE OUTPUT empty.cpp CONTENT "")
   foreach(target test_headers test_headers_with_caf)
     add_library(${target} OBJECT EXCLUDE_FROM_ALL

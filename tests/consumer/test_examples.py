@@ -61,11 +61,7 @@ class Examples(BuildTest):
                 finally:
                     server.kill()
 
-    def test_each_prints_what_is_expected(self):
-        names = sorted(x.parent.name
-                       for x in ROOT.glob("examples/*/CMakeLists.txt")
-                       if x.parent.name not in ASSEMBLED)
-        self.assertGreaterEqual(len(names), 17)
+    def check_output(self, names):
         with ThreadPoolExecutor(2) as pool:
             programs = list(pool.map(self.program, names))
         for name, program in zip(names, programs):
@@ -94,18 +90,10 @@ class Examples(BuildTest):
                     if SHOWN[name]:
                         self.assertEqual(again, expected)
 
-    def test_the_installed_suite_passes_the_skeleton_and_finds_a_bug(self):
-        source = self.examples / "own-store"
-        suite = "own-store-conformance"
-        self.assertIn("No errors",
-                      run(self.build("suite", source, [suite]) / suite))
-        header = source / "file_store.hpp"
-        good = header.read_text()
-        self.addCleanup(header.write_text, good)
-        # Plant a bug: the store forgets its counter of fencing tokens.
-        header.write_text(good.replace("out << last_number", "out << 0"))
-        self.assertIn("failures are detected",
-                      attempt(self.build("suite", source, [suite]) / suite)[1])
+
+class Shown(Examples):
+    def test_each_prints_what_is_expected(self):
+        self.check_output([*SHOWN, "quickstart"])
 
     def test_the_quick_start_ends_on_the_store_of_another_example(self):
         folder = self.empty_folder()
@@ -134,3 +122,23 @@ class Examples(BuildTest):
                 code, output = attempt(program, *arguments, cwd=self.work)
                 self.assertEqual((code, output.count("\n")), (1, 1), output)
                 self.assertIn(message, output)
+
+
+class Others(Examples):
+    def test_each_prints_what_is_expected(self):
+        names = {x.parent.name for x in ROOT.glob("examples/*/CMakeLists.txt")}
+        self.assertGreaterEqual(len(names), 19)
+        self.check_output(sorted(names - {*ASSEMBLED, *SHOWN, "quickstart"}))
+
+    def test_the_installed_suite_passes_the_skeleton_and_finds_a_bug(self):
+        source = self.examples / "own-store"
+        suite = "own-store-conformance"
+        self.assertIn("No errors",
+                      run(self.build("suite", source, [suite]) / suite))
+        header = source / "file_store.hpp"
+        good = header.read_text()
+        self.addCleanup(header.write_text, good)
+        # Plant a bug: the store forgets its counter of fencing tokens.
+        header.write_text(good.replace("out << last_number", "out << 0"))
+        self.assertIn("failures are detected",
+                      attempt(self.build("suite", source, [suite]) / suite)[1])

@@ -52,6 +52,7 @@ endforeach()
 # The other arguments are its command, in which @OLD@ is the released program.
 function(leasehold_test_beside commit name store)
   set(server "${PROJECT_SOURCE_DIR}/tests/support/${store}_server" run)
+  list(TRANSFORM server REPLACE mysql_server$ mariadb_server)
   if(store STREQUAL sqlite)
     set(server)
   endif()

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Which tests each mode of tests/run has, as patterns for whole names.
 
---all has each test that is in no part of --long, so a new test needs no entry here.
+--all has each test that is not in LONG, so a new test needs no entry here.
 """
 
 import re
@@ -18,7 +18,7 @@ MAIN = (
 )
 
 #: The parts of --long that take tests from the optimised build. They have what
-#: seldom breaks, and what repeats a test of --all on another server or version.
+#: seldom breaks, and what repeats a test of --all on another server.
 PARTS = {
     "servers": (
         r".*\.(mysql84|postgres18|valkey\w*|sqlite334)",
@@ -38,6 +38,7 @@ PARTS = {
     ),
     "linking": (
         r"consumer\.(installed|sources|headers|versions|bindings|caches)",
+        r"consumer\.other_examples",
     ),
     "packages": (r"consumer\.(packages|tarball)", r"container\.api_server"),
     "lint": (r"lint\.all_files",),

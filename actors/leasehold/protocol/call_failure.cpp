@@ -3,6 +3,7 @@
 // The failures of calls that wait. Calls to the fleet return them too, so they
 // are not in blocking/, which a program links as a whole.
 #include "leasehold/blocking/result.hpp"
+#include "leasehold/errors.hpp"
 
 namespace leasehold::blocking {
 
