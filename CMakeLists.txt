@@ -50,6 +50,11 @@ target_compile_options(leasehold_warnings INTERFACE
   # g++ takes the sources of a unity build for headers.
   $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>
   $<$<BOOL:${LEASEHOLD_WERROR}>:-Werror>)
+# With -Og, as in the preset smoke, g++ 12 takes each local std::stop_source for
+# uninitialized.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_FLAGS_RELEASE MATCHES -Og)
+  target_compile_options(leasehold_warnings INTERFACE -Wno-maybe-uninitialized)
+endif()
 # Only our own targets link it, so it also marks them for protocol/type_ids.hpp.
 target_compile_definitions(leasehold_warnings INTERFACE LEASEHOLD_IN_SAME_BUILD)
 if(LEASEHOLD_SANITIZE)
