@@ -176,7 +176,8 @@ def soci_part(*arguments):
     call("packaging/with-progress", "building SOCI 4.1",
          "tests/support/fetch_soci", prefix, quietly=True)
     build = Build("build/soci", totals, arguments, "soci41:").configure(
-        "smoke", f"-DCMAKE_PREFIX_PATH={prefix}")
+        "smoke", f"-DCMAKE_PREFIX_PATH={prefix}",
+        f"-DCMAKE_INSTALL_RPATH={prefix}/lib")
     make_and_run(build, suites.choose(suites.SOCI, build))
 
 
