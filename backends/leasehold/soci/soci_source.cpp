@@ -60,16 +60,18 @@ const soci::backend_factory& factory_of(const std::string& name) {
   return *all.try_emplace(name, name, "").first->second.get_factory();
 }
 
-/// Converts a connection string for PostgreSQL into a URI if a value contains a
-/// blank. SOCI 4.0 splits the string at each blank, even within quotes.
-std::string without_blanks(const std::string& backend, std::string text) {
-  constexpr int first_with_quotes = 400100;
+/// Converts a connection string for PostgreSQL into a URI if SOCI would misread
+/// a value. SOCI 4.0 splits the string at each blank, even within quotes. SOCI
+/// 4.1 knows quotes, but no backslash that escapes one.
+std::string as_soci_reads_it(const std::string& backend, std::string text) {
+  constexpr char misread = SOCI_VERSION < 400100 ? ' ' : '\\';
   std::string problem;
-  auto words = SOCI_VERSION < first_with_quotes && backend == "postgresql"
+  auto words = backend == "postgresql"
                  ? parse_connection_string(backend + "://" + text, problem)
                  : std::nullopt;
-  auto has_blank = [](auto& x) { return x.second.find(' ') != x.second.npos; };
-  if (!words || std::ranges::none_of(words->query, has_blank))
+  auto is_misread
+    = [](auto& x) { return x.second.find(misread) != x.second.npos; };
+  if (!words || std::ranges::none_of(words->query, is_misread))
     return text;
   std::vector<std::string> parameters;
   for (auto& [key, given] : words->query) {
@@ -87,7 +89,7 @@ std::string without_blanks(const std::string& backend, std::string text) {
 std::string open_by_name(soci::session& sql, const url& where,
                          const credentials& who) try {
   sql.open(factory_of(where.hosts),
-           without_blanks(where.hosts, connection_string(where, who)));
+           as_soci_reads_it(where.hosts, connection_string(where, who)));
   return {};
 
 } catch (const soci::soci_error& e) {
