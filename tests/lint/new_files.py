@@ -20,7 +20,7 @@ import tidy
 #: The first release.
 BASE = "c1ef09b"
 
-#: A commit on which `tests/run --long lint` has passed.
+#: A commit on which clang-tidy has passed all new files.
 ALL_PASSED = "fb1c203"
 
 #: If this file has changed, no earlier result says anything.
