@@ -28,12 +28,14 @@ CHECKS = ".clang-tidy"
 
 
 def differing(root, commit, *options):
-    got = subprocess.run(
-        ["git", "-C", root, "diff", *options, "--name-only", "-z", commit],
-        check=True, capture_output=True, text=True)
+    """The files that differ from `commit`, and those not yet added to git."""
+    names = "".join(
+        subprocess.check_output(["git", "-C", root, *x], text=True)
+        for x in (["diff", *options, "--name-only", "-z", commit],
+                  ["ls-files", "--others", "--exclude-standard", "-z"]))
     # Leave out files that were deleted again, and the programs that were
     # written against a released version, which must not change.
-    return [x for x in got.stdout.split("\0")
+    return [x for x in names.split("\0")
             if x and os.path.exists(os.path.join(root, x))
             and not re.match("tests/released/.*/programs/", x)]
 

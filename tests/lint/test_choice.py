@@ -1,12 +1,13 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""clang-tidy gets each file that has changed, and no other."""
+"""clang-tidy gets each file that has changed since it passed, and no other."""
 
 import json
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 import new_files
 import tidy
@@ -34,7 +35,7 @@ class Choice(unittest.TestCase):
 
     def checked_after_editing(self, name):
         """Returns the files that start a unit, and those that none reaches."""
-        (self.root / name).write_text(FILES[name] + "\n")
+        (self.root / name).write_text(FILES.get(name, "") + "\n")
         files = new_files.changed_since(self.root, "HEAD",
                                         sorted(self.root.glob("*/*.?pp")))
         units, unbuilt = tidy.units(self.root, files)
@@ -57,9 +58,37 @@ class Choice(unittest.TestCase):
         self.assertEqual(self.checked_after_editing("headers/unused.hpp"),
                          ([], ["unused.hpp"]))
 
+    def test_a_file_is_checked_before_it_is_added_to_git(self):
+        self.assertEqual(self.checked_after_editing("lib/new.hpp"),
+                         (["new.hpp"], []))
+
     def test_other_checks_apply_to_all_files(self):
         self.assertEqual(self.checked_after_editing(".clang-tidy"), (
             ["main.cpp", "a.cpp", "a.hpp", "b.cpp"], ["unused.hpp"]))
+
+
+class Results(unittest.TestCase):
+    def setUp(self):
+        self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.enterContext(mock.patch.multiple(
+            tidy, PASSED=self.folder / "passed", PLUGINS=()))
+
+    def findings(self, clone, macro):
+        root = self.folder / clone
+        (root / "build").mkdir(parents=True, exist_ok=True)
+        (root / ".clang-tidy").write_text("Checks: bugprone-*\n")
+        (source := root / "a.cpp").write_text(f"#define TWICE(x) {macro}\n")
+        return tidy.check(root, root / "build", [source], [], [source])
+
+    def test_clones_share_a_result_whatever_their_names(self):
+        for clone in "a", "b-c", "d.e f":
+            self.assertEqual(self.findings(clone, "((x) * 2)"), "")
+        self.assertEqual(len(list(tidy.PASSED.iterdir())), 1)
+
+    def test_a_changed_macro_is_checked_again(self):
+        for clone in "a", "josé":
+            self.assertEqual(self.findings(clone, "((x) * 2)"), "")
+            self.assertIn("macro-parentheses", self.findings(clone, "x * 2"))
 
 
 if __name__ == "__main__":

@@ -4,7 +4,7 @@
 Parsing CAF's headers takes longer than checking a file, so files that the
 build compiles together are also checked together, and those headers are
 precompiled. A unit that passed in any clone of the user is not checked again
-until its preprocessed text, flags or checks change.
+until its text, flags or checks change.
 """
 
 import functools
@@ -153,20 +153,24 @@ def check(root, build, unit, flags, files):
     source.write_text(text)
     expanded = subprocess.run(["clang++", *flags, "-E", "-C", source],
                               capture_output=True).stdout
-    included = b"".join(set(re.findall(rb'# 1 "(.*")', expanded)))
-    seen = "|".join(re.escape(str(x)) for x in files if bytes(x) in included)
+    own = reached(unit, flags)
+    seen = [x for x in files if x in own]
     config = root / ".clang-tidy"
     command = ["clang-tidy", "--quiet", "--warnings-as-errors=*",
                *(f"--load={build / x}" for x in PLUGINS),
-               "--checks=leasehold-*",
-               f"--config-file={config}", f"--header-filter=^({seen})$",
+               "--checks=leasehold-*", f"--config-file={config}",
                str(source), "--", *flags, *ANALYZER_BUDGET]
-    key = expanded + repr(command).encode() + checker(root)
+    # The preprocessed text lacks the definitions of macros, so the key also
+    # has the files as they are.
+    key = b"\0".join([expanded, checker(root), *map(os.fsencode, command),
+                      *(bytes(x) + x.read_bytes() for x in seen)])
     for folder in source, build, root:
         key = key.replace(bytes(folder), b"")
     passed = PASSED / hashlib.sha256(key).hexdigest()
     if passed.exists():
         return ""
+    pattern = "|".join(re.escape(str(x)) for x in seen)
+    command.insert(1, f"--header-filter=^({pattern})$")
     command += precompile(build, expanded, flags)
     got = subprocess.run(command, capture_output=True, text=True)
     if got.returncode != 0:
