@@ -2,8 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """A released program and a new one as one fleet: beside.py OLD NEW STORE
 
-LEASEHOLD_TEST_OLD_PROGRAM takes the place of OLD. STORE is as for
-tests/apps/program/run.py; nodes are tested on sqlite.
+STORE is as for tests/apps/program/run.py; nodes are tested on sqlite.
 """
 
 import json
@@ -140,7 +139,6 @@ class Beside(fleets.FleetTest):
 
 def main():
     old, new, worlds.STORE = sys.argv[1:]
-    old = os.environ.get("LEASEHOLD_TEST_OLD_PROGRAM") or old
     if not os.path.exists(old):
         sys.exit(f"there is no {old}; build_program makes it from the history")
     worlds.PROGRAM = os.path.abspath(new)

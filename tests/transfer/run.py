@@ -21,7 +21,7 @@ from pathlib import Path
 from stores import (FOLDER, KINDS, call, finish, move, new_url, records_in,
                     start)
 
-OLD = os.environ.get("LEASEHOLD_TEST_OLD_PROGRAM", sys.argv[2])
+OLD = sys.argv[2]
 RELEASED = Path(__file__).resolve().parents[1] / "released"
 REFUSED = 77
 
