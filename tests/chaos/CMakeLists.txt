@@ -14,10 +14,12 @@ set(run_chaos "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/run.py"
   --program $<TARGET_FILE:chaos_process>
   --check $<TARGET_FILE:leasehold-check>
   --leasehold $<TARGET_FILE:leasehold>)
-leasehold_test(chaos
-  COMMAND "${support}/postgres_server" run "${support}/mariadb_server" run
+set(servers "${support}/postgres_server" run "${support}/mariadb_server" run)
+leasehold_test(chaos COMMAND ${servers} ${run_chaos} sqlite postgres mysql)
+leasehold_test(chaos.long
+  COMMAND ${servers} sh -c [["$@" --seed "${LEASEHOLD_TEST_SEED:-$$}"]] sh
           ${run_chaos} sqlite postgres mysql)
-set_tests_properties(chaos PROPERTIES
+set_tests_properties(chaos chaos.long PROPERTIES
   LABELS "chaos;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77 RUN_SERIAL ON)
 
 set(run_one_offs "${support}/postgres_server" run "${Python3_EXECUTABLE}" -B

@@ -481,7 +481,7 @@ def main():
     parser.add_argument("--ttl", type=float, default=1)
     parser.add_argument("--units", type=int, default=6)
     parser.add_argument("--processes", type=int, default=3)
-    parser.add_argument("--seed", default=str(time.time_ns()))
+    parser.add_argument("--seed", default="1")
     parser.add_argument("--faults", choices=("all", "restart"), default="all")
     parser.add_argument("--count", type=int, default=50, help="restarts")
     parser.add_argument("--every", type=float, default=2,

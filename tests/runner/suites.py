@@ -30,8 +30,9 @@ PARTS = {
         r"(busy|conformance_redis)\.redis_(cluster|tls_sentinel)",
         r"program\.browser",
     ),
-    "load": (r"(?!simulation\.).*\.long", r"bench\.\w+"),
-    "seeds": (r"simulation\.\w+\.long", r"simulation\.planted_bugs"),
+    "load": (r"(?!simulation\.|chaos\.long).*\.long", r"bench\.\w+"),
+    "seeds": (r"simulation\.\w+\.long", r"simulation\.planted_bugs",
+              r"chaos\.long"),
     "releases": (
         r"released\.(?!fb1c203)\w+\."
         r"(programs|build|beside\..*|repairs|transfer)",
@@ -60,14 +61,14 @@ ADDRESS = (
     r"(sql|sql_postgres|sql_mysql|faults|redis|redis_group|etcd)\.\w+_suite",
     r"outage\.outage_suite(\.mysql|\.etcd)?",
     r"conformance_soci\.soci\.(postgres|mariadb)",
+    r"monitor\.http_suite", r"redis_group\.redis_tls_cluster",
 )
 
 #: The tests of the stores that use SOCI, for a build with SOCI 4.1.
 SOCI = (
     r"conformance(_mysql|_soci)?\.\w+_suite",
-    r"(sql|transaction)\.\w+_suite", r"order\.order_suite\.sqlite",
-    r"(conformance_soci|sql_faults|outage|order)\.soci\.\w+",
-    r"busy\.(sqlite|soci\.\w+)", r"backups\.sqlite", r"program\.main",
+    r"(sql|restore|transaction|transfer_fence)\.\w+_suite", r"\w+\.soci\.\w+",
+    r"(backups|busy|order\.order_suite)\.sqlite", r"program\.main",
     r"released\.\w+\.((soci-)?sqlite|export)",
 )
 

@@ -63,7 +63,9 @@ endfunction()
 
 # tests/run --all plays the seeds up to `few`, and --long plays `many` new ones.
 function(add_scene name few many)
-  add_simulation(${name} simulate ${ARGN} --seeds 1-${few})
+  if(few)
+    add_simulation(${name} simulate ${ARGN} --seeds 1-${few})
+  endif()
   add_simulation(${name}.long "${CMAKE_CURRENT_SOURCE_DIR}/new_seeds" ${many}
     $<TARGET_FILE:simulate> ${ARGN})
 endfunction()
@@ -81,6 +83,7 @@ add_scene(check 30 1000 --scene check)
 add_scene(ordinary 100 200 --scene ordinary)
 add_scene(nights 1 2 --scene nights)
 add_scene(table 2 4 --scene table)
+add_scene(crowd 0 2 --scene crowd)
 add_simulation(short simulate --seeds 521-540)
 add_simulation(same_seed_same_run simulate --seeds 501-520 --times 2)
 add_simulation(planted_bugs simulate_bugs --seeds 1-200 --bug all)

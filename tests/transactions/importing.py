@@ -112,6 +112,7 @@ def run(program, sql, url, workers, rows, faults, is_control=False):
                   call) for i in range(3)]
     kinds = ["kill", "pause", "kill the worker"]
     kinds += ["cut off"] * (sql.kind != "sqlite")
+    random.seed(1)
     plan = random.sample((kinds * faults)[:faults], faults)
 
     def is_done():
