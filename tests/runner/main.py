@@ -200,8 +200,7 @@ LONG_PARTS = {
 
 
 def draw_seed():
-    """Returns the first of the simulator's new seeds, and passes it on to
-    tests/simulation/new_seeds."""
+    """Returns the first of the new seeds, and passes it on to the tests."""
     seed = (os.environ.get("LEASEHOLD_TEST_SEED")
             or str(random.randrange(10**6, 10**9)))
     if not re.fullmatch("[1-9][0-9]{0,17}", seed):
@@ -214,7 +213,7 @@ def draw_seed():
 def long_mode(*words):
     names = list(takewhile(lambda x: not x.startswith("-"), words))
     if len(names) != 1 and names != list(words):
-        refuse("a filter needs one part of --long, as in "
+        refuse("a filter or -N needs one part of --long, as in "
                "--long servers -R mysql")
     for name in names:
         if name not in LONG_PARTS:

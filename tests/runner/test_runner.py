@@ -132,6 +132,17 @@ class Building(InFolder):
         Build(self.folder, Totals()).configure("release")
         self.assertEqual(jobs(), demo)
 
+    def test_cmake_gets_the_real_path_of_a_clone_behind_a_link(self):
+        (self.folder / "link").symlink_to(ROOT)
+        (cmake := self.folder / "cmake").write_text(
+            '#!/bin/sh\necho "in $PWD"; exit 1\n')
+        cmake.chmod(0o755)
+        got = subprocess.run(
+            [self.folder / "link/tests/run", "--list"], text=True,
+            env=dict(os.environ, PATH=f"{self.folder}:{os.environ['PATH']}"),
+            stdout=subprocess.PIPE)
+        self.assertIn(f"in {ROOT}\n", got.stdout)
+
     def test_a_silent_command_shows_progress_and_keeps_its_status(self):
         with subprocess.Popen(
                 [ROOT / "packaging/with-progress", "waiting", "sh", "-c",
