@@ -307,6 +307,40 @@ BOOST_AUTO_TEST_CASE(an_exit_does_not_wait_for_a_store_actor_that_has_ended) {
   BOOST_TEST(down->reason.has_value());
 }
 
+// contract 386
+BOOST_AUTO_TEST_CASE(a_grant_in_doubt_holds_up_no_exit_without_a_store_actor) {
+  script->lose_replies = true;
+  post_anon(a, acquire_request{.work_id = "w",
+                               .repeats = internal::acquire_repeats::in_doubt});
+  auto down = watch(a);
+  run();
+  caf::anon_send_exit(a, caf::exit_reason::user_shutdown);
+  advance(2s);
+  BOOST_TEST(!down->reason);
+  caf::anon_send_exit(store, caf::exit_reason::user_shutdown);
+  run();
+  BOOST_TEST(down->reason.has_value());
+}
+
+// contract 386, 387
+BOOST_AUTO_TEST_CASE(final_states_hold_up_no_exit_without_a_store_actor) {
+  auto runner = runner_of("b");
+  std::array ids{"u", "v", "w"};
+  for (const auto* id : ids)
+    call<run_result>(runner, run_work{id});
+  script->refuse = ec::unavailable;
+  for (const auto* id : ids)
+    tell(id, succeeded("last"));
+  auto down = watch(runner);
+  caf::anon_send_exit(runner, caf::exit_reason::user_shutdown);
+  advance(6s);
+  BOOST_TEST(!down->reason);
+  // Each checkpoint fails now, and is followed by a new release.
+  caf::anon_send_exit(store, caf::exit_reason::user_shutdown);
+  run();
+  BOOST_TEST(down->reason.has_value());
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 } // namespace short_outage_test

@@ -117,6 +117,9 @@ private:
 
   void await(const await_releases& which, std::function<void()> then);
 
+  /// Makes the end of the BACKEND end all waits for it.
+  void watch_store();
+
   void give_up(const pending_releases::selection& these);
 
   /// Drops what is known about leases that ended long ago, which piles up if
@@ -214,8 +217,8 @@ private:
   /// The running contenders, by the ticket of their acquire_request.
   std::multimap<std::uint64_t, contender_actor> contenders_;
   std::size_t prune_at_ = 1000;
-  /// The LEASE has got an exit message.
-  bool is_ending_ = false;
+  /// Set by an exit message.
+  caf::error exit_reason_;
 };
 
 } // namespace leasehold::internal

@@ -30,7 +30,7 @@ lease::behavior_type lease::make_behavior() {
     [this](acquire_request& x) -> caf::result<grant> {
       if (is_remote(this, current_sender()))
         return local_only_error(x.work_id);
-      if (is_ending_)
+      if (exit_reason_)
         return ended_error();
       prune();
       return x.places == 0 ? acquirer_.start(x) : contend(x);
@@ -181,8 +181,10 @@ void lease::report_loss(const held& x, ec why) {
 }
 
 void lease::wind_down(const caf::error& reason) {
-  if (!reason || std::exchange(is_ending_, true))
+  if (!reason || exit_reason_)
     return;
+  exit_reason_ = reason;
+  watch_store();
   for (auto& [work_id, entry] : held_) {
     if (entry.hold)
       send_exit(std::exchange(entry.hold, nullptr), reason);
@@ -207,9 +209,18 @@ void lease::await(const await_releases& which, std::function<void()> then) {
   if (which.gives_up)
     give_up(std::exchange(these, {}));
   if (!these.empty())
-    watches_.add(this, outbox_.store(),
-                 [this](const caf::error&) { give_up(releases_.select({})); });
+    watch_store();
   releases_.await(std::move(these), std::move(then));
+}
+
+void lease::watch_store() {
+  watches_.add(this, outbox_.store(), [this](const caf::error&) {
+    // This answers the waiters at once. Later they would find the releases that
+    // follow the failed checkpoints, and wait for those.
+    await({.gives_up = true}, [] {});
+    if (exit_reason_)
+      quit(exit_reason_);
+  });
 }
 
 void lease::give_up(const pending_releases::selection& these) {

@@ -49,7 +49,7 @@ void lease::erase(const std::string& work_id) {
 
 caf::error lease::loss_error(const token& tok) {
   auto* entry = find(tok);
-  if (entry == nullptr && is_ending_)
+  if (entry == nullptr && exit_reason_)
     return ended_error();
   if (entry == nullptr || entry->stopped)
     return {};
