@@ -24,7 +24,7 @@ struct work_result {
   std::string detail;
 
   /// The final state. If absent, the stored state stays; an empty one clears
-  /// it.
+  /// it, unless a stop or a limit keeps a success from counting.
   std::optional<std::string> state;
 
   /// Why the work ended early, if its SLOT did not ask it to.

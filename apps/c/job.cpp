@@ -33,7 +33,7 @@ struct job_state {
   job_state(client_state& owner, const std::string& work_id,
             const leasehold_terms& terms)
     : run(owner.leases, work_id, run_options_of(terms, owner),
-          log_waits(owner.log)),
+          log_waits(owner.log), terms.dry_run != 0),
       table(owner.table), store(owner.store),
       max_state_bytes(owner.max_state_bytes), stops(owner.stops) {
     // nop
@@ -145,7 +145,8 @@ int leasehold_request(leasehold_client* client, const char* work_id,
       *clients::get(client), text("work_id", work_id),
       sized("terms", terms,
             {offsetof(leasehold_terms, afresh),
-             offsetof(leasehold_terms, time_limit)})));
+             offsetof(leasehold_terms, time_limit),
+             offsetof(leasehold_terms, dry_run)})));
   });
 }
 

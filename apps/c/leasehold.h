@@ -124,6 +124,7 @@ typedef struct leasehold_terms {
   int64_t afresh;       /* a success clears the checkpoint; since 0.3.0 */
   double time_limit;    /* none: a longer run is stopped, and has failed */
   double grace;         /* 10: from the time limit to the end of renewals */
+  int64_t dry_run;      /* stores nothing, and is no run; since 0.5.0 */
 } leasehold_terms;
 
 /** A granted lease. The job owns it. Later versions may append fields. */

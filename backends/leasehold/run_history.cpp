@@ -13,7 +13,8 @@ namespace {
 using internal::run_line;
 
 run_ending ending_of(const run_line& x, const run_note& note, bool is_held) {
-  if (note.ending == run_ending::quarantined)
+  if (note.ending == run_ending::quarantined
+      || (note.ending == run_ending::scheduled && !note.is_removed))
     return note.ending;
   if (is_held)
     return run_ending::running;

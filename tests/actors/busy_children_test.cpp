@@ -2,6 +2,7 @@
 //
 // Child actors that are busy when their lease moves, tested on real threads.
 #include "leasehold/leasehold.hpp"
+#include "leasehold/run_history.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -70,6 +71,21 @@ struct world {
     });
   }
 
+  /// What the history says of the run before the current holder's.
+  std::string detail_of_predecessor(const std::string& id) {
+    std::string result;
+    list_request request;
+    request.query = {.work_id = id, .with_details = true, .with_history = true};
+    post(self, request)
+      .request(store, caf::infinite)
+      .receive(
+        [&](const backend::listing& got) {
+          result = runs_of(got.rows.at(0), got.now_us).at(1).note.detail;
+        },
+        [](const caf::error& why) { BOOST_ERROR(render(why)); });
+    return result;
+  }
+
   ~world() {
     for (const auto& lease : {lapsing, lasting, next})
       caf::anon_send_exit(lease, caf::exit_reason::user_shutdown);
@@ -123,7 +139,7 @@ BOOST_AUTO_TEST_CASE(no_child_begins_a_handler_beside_its_successor) {
   }
 }
 
-// contract 390
+// contract 390, 453
 BOOST_AUTO_TEST_CASE(the_release_waits_for_a_handler_that_is_running) {
   for (auto is_entity : {false, true}) {
     tally seen;
@@ -152,6 +168,9 @@ BOOST_AUTO_TEST_CASE(the_release_waits_for_a_handler_that_is_running) {
       seen.at_work.wait();
       own.self->wait_for(
         own.succeed(is_entity ? "leasehold.entity/n:x" : "w", seen));
+      if (!is_entity)
+        BOOST_TEST(own.detail_of_predecessor("w")
+                   == "a child was asked to stop with a handler running");
     }
     BOOST_TEST(seen.has_successor);
     BOOST_TEST(seen.ended_late == 0);
@@ -242,7 +261,42 @@ BOOST_AUTO_TEST_CASE(a_child_that_is_stuck_keeps_no_lease_past_the_time_limit) {
   seen.at_work.wait();
   own.self->wait_for(own.succeed("w", seen));
   BOOST_TEST(seen.has_successor);
+  BOOST_TEST(own.detail_of_predecessor("w").ends_with("its time limit of 2s"));
   enough.count_down();
+}
+
+// contract 454
+BOOST_AUTO_TEST_CASE(a_hang_stays_in_the_history_whenever_the_result_comes) {
+  for (auto finishes_first : {false, true}) {
+    tally seen;
+    std::latch enough{1};
+    world own;
+    runner_options options;
+    options.lease
+      = *spawn_lease(own.sys, own.store, {.holder_id = "c", .ttl = 3s});
+    options.time_limit = 1s;
+    options.grace = 10ms;
+    options.work = worker_from([&](plain* self, const assignment& job) {
+      if (finishes_first)
+        finish(self, job, completed(""));
+      seen.at_work.count_down();
+      enough.wait();
+      if (!finishes_first)
+        finish(self, job, completed(""));
+    });
+    auto runner = *spawn_runner(own.sys, options);
+    auto caller = own.sys.spawn([runner](plain* me) {
+      post(me, run_work{"w"})
+        .request(runner, caf::infinite)
+        .then([](const run_result&) {}, [](const caf::error&) {});
+    });
+    seen.at_work.wait();
+    own.self->wait_for(own.succeed("w", seen));
+    enough.count_down();
+    own.self->wait_for(caller);
+    BOOST_TEST(
+      own.detail_of_predecessor("w").ends_with("its time limit of 1s"));
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -151,6 +151,33 @@ BOOST_AUTO_TEST_CASE(each_combination_of_facts_keeps_every_promise) {
   BOOST_TEST(count == 4'718'592u);
 }
 
+// contract 135
+BOOST_AUTO_TEST_CASE(a_success_clears_the_checkpoint_exactly_if_it_counts) {
+  using f = run_facts;
+  all_facts all;
+  all.now.has_state = all.now.clears_state = true;
+  all.now.released = ec::none;
+  all.vary(&f::work, {ec::none, ec::retire});
+  all.vary(&f::declared, {exit_mode::none, exit_mode::finished});
+  all.vary(&f::owner, {run_owner::pool, run_owner::runner});
+  all.vary(&f::stop,
+           {release_reason::none, release_reason::stop, release_reason::pause});
+  for (auto flag : {&f::is_cut_short, &f::is_overdue, &f::is_stalled,
+                    &f::is_dropped, &f::is_hurried, &f::afresh})
+    all.vary(flag, {false, true});
+  do {
+    auto x = all.now;
+    x.veto = x.stop == release_reason::pause ? ec::paused : ec::none;
+    auto got = verdict_on(x);
+    auto counts
+      = x.owner == run_owner::pool
+          ? got.tally == run_tally::succeeded
+          : got.result == ec::none && got.recorded != exit_mode::abandoned;
+    auto release_clears = x.afresh && is_success(got.release, got.reason);
+    BOOST_TEST_REQUIRE(got.stores_state + release_clears == (counts ? 1 : 0));
+  } while (all.turn());
+}
+
 // contract 128, 129, 130, 148
 BOOST_AUTO_TEST_CASE(what_the_work_said_decides_while_the_lease_is_held) {
   check_plan({ec::none, ec::none, true}, true, exit_mode::finished, ec::none);

@@ -99,6 +99,8 @@
     "a member acquires a unit to see if it is retired")                        \
   X(normal_exit_is_a_success, "the normal end of a link finishes all work")    \
   X(success_drops_messages, "children end at once after a success")            \
+  X(denied_success_clears, "a stopped run stores its empty final state")       \
+  X(drain_is_silent, "a child is ended with rows left, and nobody says so")    \
   X(lost_looks_removed, "a unit that no member lists raises no alarm")         \
   X(removal_is_not_recorded, "a unit that has left its list becomes late")     \
   X(restart_removes_nothing, "only a reload records a removal")                \

@@ -219,7 +219,7 @@ BUGS = {
         "auto skip = result.ahead;",
         "auto skip = BUG ? 0 : result.ahead;"),
     "place_is_freed_early": (
-        "actors/leasehold/slot/slot.cpp",
+        "actors/leasehold/slot/supervision.cpp",
         "  if (place_) {",
         "  if (BUG) if (place_) {"
         " post_anon(options_->lease, place_->take_release());"
@@ -254,6 +254,14 @@ BUGS = {
         "actors/leasehold/worker/family.cpp",
         "if (is_success &&",
         "if (!BUG && is_success &&"),
+    "denied_success_clears": (
+        "actors/leasehold/protocol/run_end.cpp",
+        "if (x.clears_state &&",
+        "if (!BUG && x.clears_state &&"),
+    "drain_is_silent": (
+        "actors/leasehold/worker/start.cpp",
+        "if (what.empty())",
+        "if (BUG || what.empty())"),
     "lost_looks_removed": (
         "actors/leasehold/fleet/unit_judge.cpp",
         "listed.list == 0)",

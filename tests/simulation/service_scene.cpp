@@ -3,7 +3,7 @@
 // Simulates pools that run as services while their list of units changes. Their
 // processes are killed just after calls to the store and steps of the work. The
 // workers write into a ledger what they really did, and the store must claim no
-// more than that.
+// more than that. No run may repeat the steps before a confirmed checkpoint.
 #include "leasehold/backend/due.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/worker/child.hpp"
@@ -38,6 +38,9 @@ public:
       x.seed = luck_.next();
       x.program = {std::shared_ptr<void>{}, this};
     }
+    internal::log_taker = [](const std::string& text) {
+      return text.find("but a child was") != text.npos;
+    };
     stage world{how, std::move(what)};
     world_ = &world;
     auto& outside = world.outside();
@@ -78,6 +81,7 @@ public:
     options.afresh = afresh_;
     options.outlives_units = options.skips_retired = true;
     options.progress_within = 3s;
+    options.failures.time_limit = time_limit_;
     auto pool = *spawn_pool(sys, std::move(options));
     at.own(pool.address());
     post_anon(pool, run_pool{});
@@ -100,6 +104,16 @@ private:
   static constexpr std::size_t members = 3;
   static constexpr ticks calm = 60 * second;
   static constexpr int last_step = 4;
+
+  struct unit_progress {
+    /// The last step that the store has confirmed since the last success.
+    int confirmed = 0;
+    /// The token of a run that has asked to discard the checkpoint. A release
+    /// that denies its success makes this 0 again.
+    std::int64_t cleared_by = 0;
+    /// The token of the last release, which the store may confirm again.
+    std::int64_t released = 0;
+  };
 
   bool is_calm() const {
     return world_->outside().now() >= calm;
@@ -125,15 +139,70 @@ private:
   }
 
   void judge(const backend::operation& op) {
-    if (op.kind != backend::op_kind::release
-        || op.work_id.starts_with(reserved_prefix)
-        || !internal::is_success(op.exit, op.reason))
+    if (op.work_id.starts_with(reserved_prefix))
       return;
+    if (op.kind == backend::op_kind::checkpoint)
+      note_checkpoint(op);
+    if (op.kind != backend::op_kind::release)
+      return;
+    auto& unit = progress_[op.work_id];
+    if (op.number <= unit.released)
+      return;
+    unit.released = op.number;
+    auto note = decode_note(op.note);
+    if (!internal::is_success(op.exit, op.reason)) {
+      // The request stands if only the store's answer to it was lost.
+      auto is_denied = op.reason != release_reason::none || note.is_overdue
+                       || note.detail.starts_with("no checkpoint within");
+      if (is_denied && unit.cleared_by == op.number)
+        unit.cleared_by = 0;
+      return;
+    }
+    unit.confirmed = 0;
     if (!book_.runs[op.number].complete)
       world_->complain("ledger", op.work_id,
                        "the store has a success that no worker has earned");
+    if (note.detail.starts_with("a child was") != (rows_left_[op.number] > 0))
+      world_->complain("ledger", op.work_id,
+                       "the history is wrong about the rows of a child");
     if (op.exit == exit_mode::retired)
       retired_.insert(op.work_id);
+  }
+
+  void note_checkpoint(const backend::operation& op) {
+    auto& unit = progress_[op.work_id];
+    if (op.state && !op.state->empty())
+      unit.confirmed = std::max(unit.confirmed, std::stoi(*op.state));
+    else if (!afresh_)
+      unit.cleared_by = op.number;
+  }
+
+  /// Checks that a run does not begin before a confirmed checkpoint.
+  void judge_start(const assignment& job) {
+    auto& unit = progress_[job.tok.work_id()];
+    if (unit.cleared_by != 0)
+      unit = {.released = unit.released};
+    if (std::stoi(job.found.state.value_or("0")) < unit.confirmed)
+      world_->complain("ledger", job.tok.work_id(),
+                       "it repeats the steps before a confirmed checkpoint");
+  }
+
+  /// A child that writes some rows. For each, it sends itself a message or asks
+  /// the store.
+  caf::behavior write_rows(caf::event_based_actor* self, const assignment& job,
+                           bool asks) {
+    return {[=, this](int) {
+      auto write = [=, this] {
+        if (--rows_left_[job.tok.number()] > 0)
+          post(self, 0).send(caf::actor{self});
+      };
+      if (!asks)
+        return write();
+      post(self, read_request{job.tok})
+        .request(job.lease, caf::infinite)
+        .then([write](const prior&) { write(); },
+              [write](const caf::error&) { write(); });
+    }};
   }
 
   /// The worker writes its last row to the ledger through a child actor.
@@ -141,8 +210,11 @@ private:
                      const assignment& job) {
     at.own(self->address());
     auto& id = job.tok.work_id();
-    if (!at.is_dead && job.window->held() && retired_.contains(id))
-      world_->complain("ledger", id, "it has begun after its retirement");
+    if (!at.is_dead && job.window->held()) {
+      if (retired_.contains(id))
+        world_->complain("ledger", id, "it has begun after its retirement");
+      judge_start(job);
+    }
     auto writer = spawn_worker_child(self, job, [this, tok = job.tok] {
       return caf::behavior{[this, tok](int step) {
         book_.runs[tok.number()].complete = step >= last_step;
@@ -158,11 +230,18 @@ private:
       if (at.luck.chance(0.5))
         self->quit();
       else
-        finish(self, job, succeeded());
+        finish(self, job, at.luck.chance(0.5) ? succeeded() : succeeded(""));
     };
     return exit_aware(self, on_exit, [=, this, &at](int step) {
       post(self, step).send(writer);
       may_kill(std::stoul(job.tok.holder_id().substr(5)), 0.01);
+      if (step >= last_step && at.luck.chance(0.3)) {
+        rows_left_[job.tok.number()] = at.luck.between(1, 5);
+        auto child
+          = [this, job, asks = at.luck.chance(0.5)](
+              caf::event_based_actor* me) { return write_rows(me, job, asks); };
+        post(self, 0).send(spawn_worker_child(self, job, child));
+      }
       if (step >= last_step)
         return finish(self, job,
                       job.tok.work_id().starts_with("once") ? retired()
@@ -183,10 +262,14 @@ private:
   fleet::share_mode share_ = static_cast<fleet::share_mode>(luck_.below(3));
   std::uint32_t max_held_ = luck_.chance(0.3) ? 3 : 0;
   bool afresh_ = luck_.chance(0.5);
+  duration time_limit_ = luck_.chance(0.5) ? 1s : 0s;
   stage* world_ = nullptr;
   std::vector<std::string> list_;
   std::size_t last_unit_ = 0;
   ledger book_;
+  std::map<std::string, unit_progress> progress_;
+  /// The rows that the child of each run has not written, by token.
+  std::map<std::int64_t, std::int64_t> rows_left_;
   /// The units whose retirement the store has confirmed.
   std::set<std::string> retired_;
 };

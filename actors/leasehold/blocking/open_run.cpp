@@ -2,6 +2,7 @@
 #include "leasehold/blocking/open_run.hpp"
 
 #include "leasehold/blocking/rendezvous.hpp"
+#include "leasehold/protocol/run_end.hpp"
 
 #include <atomic>
 #include <functional>
@@ -51,6 +52,7 @@ struct open_run::impl {
   std::shared_ptr<run_signals> signals = std::make_shared<run_signals>();
   runner_actor runner;
   duration time_limit{0};
+  bool is_dry_run = false;
   std::stop_source finishing;
   std::once_flag beginning;
   /// Held while a read, renewal or checkpoint passes `check` and is sent, so
@@ -65,7 +67,8 @@ struct open_run::impl {
 };
 
 open_run::open_run(client& leases, std::string_view work_id,
-                   const run_options& options, wait_observer on_wait)
+                   const run_options& options, wait_observer on_wait,
+                   bool is_dry_run)
   : impl_(std::make_unique<impl>()) {
   caf_scope scope;
   auto& x = *impl_;
@@ -78,8 +81,10 @@ open_run::open_run(client& leases, std::string_view work_id,
   patient.cleanup = leasehold::internal::longest_release_wait;
   patient.grace = max_duration;
   x.time_limit = options.time_limit;
+  x.is_dry_run = is_dry_run;
   leasehold::internal::foreign_work rules{
-    options.grace, std::bind_front(&run_signals::reach_time_limit, x.signals)};
+    options.grace, std::bind_front(&run_signals::reach_time_limit, x.signals),
+    is_dry_run};
   x.runner = x.handoff->start(*x.owner, work_id, patient, std::move(policy),
                               std::bind_front(&run_signals::follow, x.signals),
                               std::move(rules));
@@ -229,6 +234,10 @@ open_call_ptr open_run::renew() {
 }
 
 open_call_ptr open_run::checkpoint(std::string state) {
+  if (impl_->is_dry_run)
+    throw error{failure{
+      ec::invalid_argument, ec::none,
+      "a dry run stores no checkpoint; leave out the call, or dry_run"}};
   return std::make_shared<token_call>(*this,
                                       checkpoint_request{{}, std::move(state)});
 }
@@ -305,6 +314,12 @@ open_call_ptr open_run::finish(work_result outcome) {
     // SLOT would accept the run as a success.
     if (is_overdue())
       outcome.exit = exit_mode::none;
+    if (x.is_dry_run) {
+      outcome = {ec::cancelled, "it was a dry run", {}, release_reason::unused};
+      outcome.exit = leasehold::internal::unused_exit(x.found.exit);
+      // If the release comes too late, its note replaces the mark of the start.
+      outcome.note.ending = run_ending::scheduled;
+    }
     std::lock_guard guard{x.order};
     x.handoff->finish(std::move(outcome));
   } else {

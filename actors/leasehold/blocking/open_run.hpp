@@ -23,9 +23,10 @@ public:
 
   /// Asks for the lease, and returns at once. `options.cleanup` is ignored.
   /// `options.grace`, the time that the work gets to stop, applies only once
-  /// the run has exceeded `options.time_limit`.
+  /// the run has exceeded `options.time_limit`. A dry run is released as
+  /// unused, however it ends.
   open_run(client& leases, std::string_view work_id, const run_options& options,
-           wait_observer on_wait = {});
+           wait_observer on_wait = {}, bool is_dry_run = false);
 
   /// Withdraws the request for the lease. If the lease was granted and `finish`
   /// was not called, it is released as unused.

@@ -14,6 +14,13 @@ bool is_kill(caf::mailbox_element& x) {
          && content.get_as<caf::exit_msg>(0).reason == caf::exit_reason::kill;
 }
 
+struct open_requests : caf::scheduled_actor {
+  static bool exist_in(const caf::scheduled_actor& x) {
+    return !(x.*&open_requests::multiplexed_responses_).empty()
+           || !(x.*&open_requests::awaited_responses_).empty();
+  }
+};
+
 } // namespace
 
 #if LEASEHOLD_CAF_017
@@ -95,6 +102,8 @@ void gate::close(const caf::error& reason) {
   if (!reason_)
     reason_ = reason;
   hold_failed_.store(true, std::memory_order_release);
+  if (is_busy() && is_in_users_handler_)
+    unfinished_ = "a handler running";
 }
 
 void gate::end_worker(const caf::error& reason) {
@@ -112,6 +121,7 @@ gate::~gate() {
 void gate::install(caf::scheduled_actor* worker,
                    caf::scheduled_actor::exception_handler& on_exception) {
   leave();
+  self_ = worker;
   auto has_thrown = std::make_shared<bool>(false);
   has_thrown_ = has_thrown;
 #if LEASEHOLD_CAF_017
@@ -140,14 +150,26 @@ void gate::set_filter(std::function<bool(const caf::mailbox_element&)> admits) {
   has_filter_.store(true, std::memory_order_release);
 }
 
+bool gate::passes_filter(const caf::mailbox_element& x) {
+  is_in_users_handler_
+    = x.mid.is_response() ? x.mid != marker_id() : is_mail(x);
+  if (filter_(x))
+    return true;
+  if (is_mail(x))
+    unfinished_ = "a message left";
+  return false;
+}
+
 void gate::note_dropped(const caf::mailbox_element& x) {
+  if (hold_failed_ && is_mail(x))
+    unfinished_ = "a message left";
   if (has_filter_ && !hold_failed_ && is_mail_for(worker_.id(), x))
     has_dropped_mail_ = true;
 }
 
 #if LEASEHOLD_CAF_017
 void gate::note_dropped(caf::scheduled_actor* worker) {
-  if (!has_filter_ || worker->mailbox().closed())
+  if (!(has_filter_ || hold_failed_) || worker->mailbox().closed())
     return;
   worker->mailbox().fetch_more();
   auto note = [this](const caf::mailbox_element& x) { note_dropped(x); };
@@ -175,6 +197,10 @@ gate::verdict gate::judge(caf::mailbox_element& x) {
   }
   if (!is_last && x.sender == hold_)
     return verdict::deliver_down;
+  if (is_mail(x))
+    unfinished_ = "a message left";
+  else if (open_requests::exist_in(*self_))
+    unfinished_ = "a request open";
   caf::detail::sync_request_bouncer{
     caf::make_error(caf::sec::request_receiver_down)}(x);
   return is_last ? verdict::end : verdict::refuse;

@@ -64,7 +64,7 @@ public:
   void set_filter(std::function<bool(const caf::mailbox_element&)> admits);
 
   /// Call it for each message `x` that is still in the mailbox when the worker
-  /// ends. It updates `has_dropped_mail`.
+  /// ends. It updates `has_dropped_mail` and `unfinished`.
   void note_dropped(const caf::mailbox_element& x);
 
 #if LEASEHOLD_CAF_017
@@ -77,6 +77,12 @@ public:
   /// and CAF's system messages do not count.
   bool has_dropped_mail() const noexcept {
     return has_dropped_mail_.load();
+  }
+
+  /// What the gate has kept the worker from completing, such as "a request
+  /// open"; null if nothing.
+  const char* unfinished() const noexcept {
+    return unfinished_.load();
   }
 
   /// Whether the worker's constructor or one of its handlers is running.
@@ -99,7 +105,7 @@ public:
   verdict enter(caf::mailbox_element& x) {
     if (!enter())
       return judge(x);
-    if (has_filter_.load(std::memory_order_acquire) && !filter_(x)) {
+    if (has_filter_.load(std::memory_order_acquire) && !passes_filter(x)) {
       leave();
       return verdict::refuse;
     }
@@ -159,10 +165,14 @@ public:
   }
 
 private:
+  bool passes_filter(const caf::mailbox_element& x);
+
   verdict judge(caf::mailbox_element& x);
 
   void on_hold_down(const caf::error& reason);
 
+  /// The worker, for use on its own thread only.
+  caf::scheduled_actor* self_ = nullptr;
   caf::strong_actor_ptr hold_;
   lease_window_ptr window_;
   caf::error (*to_error_)(ec) = nullptr;
@@ -177,6 +187,10 @@ private:
   std::atomic<bool> hold_failed_{false};
   std::atomic<bool> has_filter_{false};
   std::atomic<bool> has_dropped_mail_{false};
+  /// False if the filter has last seen a message that is not for the user's
+  /// code.
+  std::atomic<bool> is_in_users_handler_{true};
+  std::atomic<const char*> unfinished_{nullptr};
   std::function<bool(const caf::mailbox_element&)> filter_;
   /// The worker's exception handler owns this flag, so the pointer expires if
   /// the worker replaces that handler.

@@ -16,31 +16,28 @@ bool is_end_of_link(const caf::exit_msg& x) {
   return !source || internal::is_gone(source);
 }
 
-bool is_mail_for(caf::actor_id receiver, const caf::mailbox_element& x) {
+bool is_mail(const caf::mailbox_element& x) {
   const auto& content = x.content();
 #if !LEASEHOLD_CAF_017
   if (content.match_elements<caf::action>())
     return false;
 #endif
-  return !x.mid.is_response() && !is_plain_message_from(receiver, x)
-         && !content.match_elements<caf::exit_msg>()
+  return !x.mid.is_response() && !content.match_elements<caf::exit_msg>()
          && !content.match_elements<caf::down_msg>()
          && !content.match_elements<caf::timeout_msg>();
 }
 
 void send_marker(const caf::strong_actor_ptr& whom,
                  std::function<void()> then) {
-  constexpr auto no_request = gate::tracked - 1;
   std::shared_ptr<void> on_drop{nullptr,
                                 [fn = std::move(then)](void*) { fn(); }};
   // Send a dummy response whose sender is a new inbox, to which nothing else
   // refers. When `whom` drops the response, that inbox is destroyed, and with
   // it `on_drop`, which calls `then`.
   internal::deliver(
-    whom,
-    {internal::inbox::make(*whom->home_system,
-                           [kept = std::move(on_drop)](auto&&...) {}),
-     caf::make_message_id(no_request).response_id(), caf::make_message(true)});
+    whom, {internal::inbox::make(*whom->home_system,
+                                 [kept = std::move(on_drop)](auto&&...) {}),
+           marker_id(), caf::make_message(true)});
 }
 
 #if !LEASEHOLD_CAF_017

@@ -47,9 +47,19 @@ inline bool is_plain_message_from(caf::actor_id sender,
   return x.mid.is_async() && x.sender && x.sender->id() == sender;
 }
 
-/// Whether `x` is a message or a request that another actor has sent to
-/// `receiver`. Responses and CAF's system messages do not count.
-bool is_mail_for(caf::actor_id receiver, const caf::mailbox_element& x);
+/// Whether `x` is a message or a request. Responses and CAF's system messages
+/// do not count.
+bool is_mail(const caf::mailbox_element& x);
+
+/// Whether `x` is mail that another actor has sent to `receiver`.
+inline bool is_mail_for(caf::actor_id receiver, const caf::mailbox_element& x) {
+  return is_mail(x) && !is_plain_message_from(receiver, x);
+}
+
+/// The ID of a marker; see send_marker.
+inline caf::message_id marker_id() {
+  return caf::make_message_id(gate::tracked - 1).response_id();
+}
 
 /// Calls `then` when `whom` has handled all that is in its mailbox now, or has
 /// ended. To find out, it sends `whom` a marker: a response to a request that

@@ -98,6 +98,9 @@ void activation::conclude(const entity_state& before) {
   if (x.has_failed)
     shared_.host.options.observer->on_entity_failed(tok_.work_id(), code,
                                                     detail);
+  else
+    report_dropped_work(*control_, tok_.work_id(), x.result.note,
+                        shared_.runs_with_drops);
   // If the worker has ended by itself before it took any request, it would do
   // so again for each waiting request. So all of them fail now.
   if (!link.has_served && before.stops == 0 && lost == ec::none) {
@@ -235,6 +238,7 @@ void activation::release() {
   }
   auto facts = facts_in(result);
   facts.lost = lost;
+  facts.owner = run_owner::host;
   auto verdict = verdict_on(facts);
   post(host.self, stop_request{tok_}).send(host.options.lease);
   // The entity waits this long for its release. After that, the LEASE goes on

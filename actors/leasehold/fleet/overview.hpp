@@ -159,8 +159,10 @@ private:
   std::optional<run_note> expectation(unit_report& x, const list_status& listed,
                                       const member* lister) const;
 
-  void decide(unit_report& x, const list_status& listed,
-              std::int64_t now_us) const;
+  /// `before_idle` is set if the unit's newest grant runs no work, and is the
+  /// exit that this grant has found.
+  void decide(unit_report& x, const list_status& listed, std::int64_t now_us,
+              std::optional<exit_mode> before_idle) const;
 
   const view& all_;
   std::map<std::string, const member*> named_;

@@ -13,11 +13,15 @@ namespace {
 /// Describes `run` as the predecessor of the next run, when history marks
 /// (entries without a run) lie between the two. `kept` is the exit mode in the
 /// record. That is still the run's exit mode, since marks preserve it, unless
-/// the run's lease has lapsed.
+/// the lease of the run or of a mark has lapsed.
 prior predecessor(const run_record& run, exit_mode kept) {
   auto has_lapsed = run.ended_us > run.seen_us
                     || run.ending == run_ending::crashed
                     || run.ending == run_ending::broken;
+  if (kept == exit_mode::expired)
+    kept = run.ending == run_ending::succeeded ? exit_mode::finished
+           : run.ending == run_ending::retired ? exit_mode::retired
+                                               : exit_mode::abandoned;
   return {std::nullopt, has_lapsed ? exit_mode::expired : kept, run.holder_id,
           run.ending == run_ending::handed_over ? release_reason::handover
           : run.ending == run_ending::paused    ? release_reason::pause

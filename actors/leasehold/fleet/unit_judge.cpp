@@ -60,13 +60,29 @@ bool is_failing(const std::vector<run_record>& runs, std::int64_t now_us) {
 
 /// Whether the lease of the unit's last run has lapsed. Uses of the record as a
 /// plain lock do not count.
-bool has_lapsed(const unit_report& x, std::int64_t now_us) {
+bool has_lapsed(const unit_report& x, bool is_unreleased) {
   auto run = std::ranges::find_if(
     x.runs, [](const run_record& each) { return !each.note.is_lock; });
   if (run != x.runs.begin())
     return run != x.runs.end() && run->ending == run_ending::crashed;
-  return x.record && !is_held(*x.record, now_us)
-         && x.record->exit == exit_mode::none;
+  return is_unreleased;
+}
+
+/// If the newest grant of a record runs no work, as for a dry run, returns the
+/// exit that this grant has found.
+std::optional<exit_mode>
+exit_before_idle_grant(const backend::row& record,
+                       const std::vector<run_record>& lines,
+                       const unit_past& past) {
+  auto is_idle
+    = record.exit == exit_mode::none
+        ? !lines.empty() && lines[0].note.ending == run_ending::scheduled
+        : record.details.reason == release_reason::unused;
+  if (!is_idle)
+    return std::nullopt;
+  return record.previous_exit == exit_mode::expired && past.found
+           ? past.found->exit
+           : record.previous_exit;
 }
 
 member_problem overlap_problem(const std::string& work_id, const member& x,
@@ -233,15 +249,17 @@ std::optional<run_note> unit_judge::expectation(unit_report& x,
 }
 
 void unit_judge::decide(unit_report& x, const list_status& listed,
-                        std::int64_t now_us) const {
+                        std::int64_t now_us,
+                        std::optional<exit_mode> before_idle) const {
   auto named = named_.find(x.work_id);
   const auto* lister = named != named_.end() ? named->second : nullptr;
   auto wanted = expectation(x, listed, lister);
   auto expected = wanted.value_or(run_note{});
   x.pool = expected.pool;
-  auto held = x.record && is_held(*x.record, now_us);
+  auto held = x.record && is_held(*x.record, now_us) && !before_idle;
   auto* last = x.runs.empty() ? nullptr : &x.runs.front();
-  if (x.record && x.record->exit == exit_mode::retired) {
+  if ((x.record && x.record->exit == exit_mode::retired)
+      || before_idle == exit_mode::retired) {
     x.condition = unit_condition::retired;
     return;
   }
@@ -279,7 +297,12 @@ void unit_judge::decide(unit_report& x, const list_status& listed,
               && !is_paused;
   if (x.is_late && x.due_us == 0)
     x.due_us = waits_us;
-  auto is_lapsed = !held && has_lapsed(x, now_us);
+  // A member that lists the unit has given its grant back only to run it later.
+  auto is_lapsed
+    = before_idle
+        ? before_idle == exit_mode::expired && lister == nullptr
+            && has_lapsed(x, true)
+        : !held && has_lapsed(x, x.record && x.record->exit == exit_mode::none);
   // Earlier versions keep holding the lease of a quarantined unit.
   if (held ? last != nullptr
                && (last->ending == run_ending::quarantined
@@ -327,7 +350,9 @@ unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
   result.is_lock = !result.runs.empty() && !named_.contains(result.work_id)
                    && std::ranges::all_of(
                      result.runs, [](auto& run) { return run.note.is_lock; });
-  auto listed = list_status_of(lines_of(record, now_us));
+  auto lines = lines_of(record, now_us);
+  auto listed = list_status_of(lines);
+  auto before_idle = exit_before_idle_grant(record, lines, past);
   result.progress = progress_of(result, record);
   if (auto report = decode_shard(record, now_us)) {
     auto seconds = std::chrono::duration<double>{report->period}.count();
@@ -340,13 +365,13 @@ unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
   if (!result.runs.empty()
       || (result.standing.owed_us == 0 && result.pool.empty()))
     result.record = std::move(record);
-  decide(result, listed, now_us);
+  decide(result, listed, now_us, before_idle);
   return result;
 }
 
 unit_report unit_judge::judge_absent(const std::string& work_id) const {
   unit_report result{work_id};
-  decide(result, {}, all_.now_us);
+  decide(result, {}, all_.now_us, {});
   return result;
 }
 

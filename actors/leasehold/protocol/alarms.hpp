@@ -41,6 +41,13 @@ public:
     sift(*pos);
   }
 
+  /// Sets the deadline of `key`, unless it has an earlier one.
+  void set_if_earlier(const Key& key, time_point when) {
+    if (auto pos = when_.find(key);
+        pos == when_.end() || when < pos->second.when)
+      set(key, when);
+  }
+
   void clear(const Key& key) {
     if (auto pos = when_.find(key); pos != when_.end()) {
       auto& last = *order_.back();

@@ -119,6 +119,9 @@ std::string render(const caf::error& err) {
              ? "asked to stop"
              : "asked to stop ("
                  + render(also_of(err), ec::none, detail_of(err)) + ")";
+  if (err == caf::sec::runtime_error)
+    return "unknown_outcome: the actor has thrown an exception, or failed ("
+           + caf::to_string(err) + ")";
   auto code = error_as<ec>(err);
   if (!code)
     return "unknown_outcome: no answer (" + caf::to_string(err) + ")";

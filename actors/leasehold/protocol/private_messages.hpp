@@ -161,6 +161,9 @@ struct run_report {
 
   /// fenced or lease_window_exhausted if the lease was lost, else none.
   ec lost = ec::none;
+
+  /// The history already says why the lease lapses, and that entry must stay.
+  bool is_in_history = false;
 };
 
 /// The report of a run that failed without a token to report.

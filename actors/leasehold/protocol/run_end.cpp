@@ -11,7 +11,10 @@ namespace {
 /// Sets `work`, `is_overdue` and `reason` of the verdict. Returns the exit that
 /// the work has declared if that is valid, and otherwise `none`.
 exit_mode judge_work(const run_facts& x, run_verdict& out) {
-  out.work = x.work;
+  // On a schedule, a permanent failure ends only the attempts for this due
+  // time. The unit runs again at the next one.
+  out.work
+    = x.work == ec::work_permanent && x.has_schedule ? ec::work_failed : x.work;
   out.reason = x.reason;
   auto declared = is_declarable(x.declared) ? x.declared : exit_mode::none;
   if ((x.is_cut_short || x.is_stalled) && did_not_fail(x.work)) {
@@ -28,8 +31,10 @@ exit_mode judge_work(const run_facts& x, run_verdict& out) {
       out.work = ec::work_failed;
     return declared;
   }
+  // If an immediate stop has kept the worker's children from handling their
+  // last messages, the run counts as stopped and not as failed.
   if (out.reason == release_reason::none)
-    out.reason = x.stop;
+    out.reason = x.is_cut_short && x.is_hurried ? release_reason::stop : x.stop;
   // If the HOLD (the actor that lives while the lease is kept) ends although
   // the lease is not lost, a worker function is asked to stop, and a worker
   // actor quits normally. In both cases the work was cut short, so the run must
@@ -43,11 +48,24 @@ exit_mode judge_work(const run_facts& x, run_verdict& out) {
   return declared;
 }
 
+/// Whether the work has reported a success that does not count as one.
+bool is_success_denied(const run_facts& x, exit_mode declared,
+                       const run_verdict& out) {
+  if (!did_not_fail(x.work) || out.work == ec::retire
+      || declared != exit_mode::none)
+    return false;
+  if (out.release != exit_mode::finished)
+    return true;
+  return x.owner == run_owner::pool
+           ? out.reason != release_reason::none
+           : x.owner == run_owner::runner && x.veto != ec::none;
+}
+
 /// Sets `stores_state`, `release` and `result` for a lease that is still held.
 void judge_held(const run_facts& x, exit_mode declared, run_verdict& out) {
   out.result = did_not_fail(out.work) ? ec::none : out.work;
   if (out.work == ec::work_threw) {
-    out.release = x.releases_thrower ? exit_mode::abandoned : exit_mode::none;
+    out.release = out.may_go_on ? exit_mode::none : exit_mode::abandoned;
     return;
   }
   // With `afresh`, a run that was stopped early is not released as `finished`.
@@ -60,6 +78,13 @@ void judge_held(const run_facts& x, exit_mode declared, run_verdict& out) {
                 : out.work == ec::retire    ? exit_mode::retired
                                             : exit_mode::abandoned;
   if (!x.has_state || (x.is_cut_short && did_not_fail(x.work)))
+    return;
+  // The work will run again, and would repeat all steps without its checkpoint.
+  if (x.clears_state && is_success_denied(x, declared, out))
+    return;
+  // With `afresh`, the release itself clears the checkpoint, so that no crash
+  // can come between the two.
+  if (x.clears_state && x.afresh && is_success(out.release, out.reason))
     return;
   out.stores_state = !x.stored;
   if (auto got = x.stored.value_or(ec::none); got != ec::none) {
@@ -74,7 +99,7 @@ void judge_lost(const run_facts& x, exit_mode declared, run_verdict& out) {
   // Work that threw, or had to be killed, gave no result of its own.
   auto has_thrown = out.work == ec::work_threw;
   out.result = out.work == ec::none || has_thrown ? x.lost : out.work;
-  if (!has_thrown && x.source != result_source::nobody)
+  if (!has_thrown && x.source != result_source::nobody && !x.is_in_history)
     out.release
       = is_success(declared, out.reason) ? exit_mode::abandoned : declared;
 }
@@ -88,20 +113,48 @@ run_tally tally_of(const run_facts& x, exit_mode declared,
     return out.result == ec::none && is_success(out.release, out.reason)
              ? run_tally::succeeded
              : run_tally::none;
-  return x.has_ending || is_success(declared, out.reason) ? run_tally::none
-                                                          : run_tally::failed;
+  if (x.has_ending || is_success(declared, out.reason))
+    return run_tally::none;
+  return x.is_unstarted ? run_tally::unstarted : run_tally::failed;
+}
+
+/// Sets `has_obeyed`, `lost` and `also`, and the `result` of a run that obeyed.
+void judge_report(const run_facts& x, run_verdict& out) {
+  out.has_obeyed = x.veto != ec::none && out.recorded != exit_mode::none
+                   && x.lost == ec::none && out.work != ec::retire
+                   && out.result != ec::work_permanent
+                   && out.tally != run_tally::succeeded;
+  if (out.has_obeyed)
+    out.result = x.veto;
+  if (out.result == ec::fenced)
+    out.lost = ec::fenced;
+  else if (is_loss(x.lost))
+    out.lost = x.lost;
+  if (out.result == x.lost)
+    out.also = x.lost_also;
+  else if (out.is_overdue && x.is_overdue)
+    out.also = ec::deadline_exceeded;
+  else if (out.result != out.lost)
+    out.also = out.lost;
 }
 
 } // namespace
 
 run_facts facts_in(const work_result& result) {
-  return {result.code, result.state.has_value(), result.exit, result.reason,
-          result.note.ending != run_ending::running};
+  return {.work = result.code,
+          .has_state = result.state.has_value(),
+          .declared = result.exit,
+          .reason = result.reason,
+          .has_ending = result.note.ending != run_ending::running,
+          .clears_state = result.state && result.state->empty(),
+          .is_unstarted = result.note.is_unstarted};
 }
 
 run_verdict verdict_on(const run_facts& facts) {
   run_verdict out;
   auto declared = judge_work(facts, out);
+  out.is_permanent = facts.work == ec::work_permanent && !out.is_overdue;
+  out.may_go_on = out.work == ec::work_threw && !facts.releases_thrower;
   if (facts.work == ec::fenced || facts.lost == ec::fenced)
     out.result = ec::fenced;
   else if (facts.lost != ec::none)
@@ -115,6 +168,10 @@ run_verdict verdict_on(const run_facts& facts) {
       out.result = *facts.released;
   }
   out.tally = tally_of(facts, declared, out);
+  judge_report(facts, out);
+  // A pool gets no credit for a unit that was retired already.
+  if (facts.was_retired && out.tally == run_tally::succeeded)
+    out.tally = run_tally::none;
   return out;
 }
 

@@ -23,6 +23,17 @@ enum class result_source : std::uint8_t {
   nobody,
 };
 
+/// What has started a run. It decides whether a stop denies a success.
+enum class run_owner : std::uint8_t {
+  /// A pool runs a stopped unit again, so each stop denies the success.
+  pool,
+  /// A runner or a leader reports a success after its caller's own stop, but
+  /// not after an operator's.
+  runner,
+  /// An entity or a singleton has no work to complete, and ends by a stop.
+  host,
+};
+
 /// All that is known of the end of a run.
 struct run_facts {
   // -- the result: see work_result --------------------------------------------
@@ -34,6 +45,10 @@ struct run_facts {
   /// The work has itself said how it ended, in work_result::note.ending. The
   /// run then does not count as a failure.
   bool has_ending = false;
+  /// The final state is empty, so storing it would clear the checkpoint.
+  bool clears_state = false;
+  /// See run_note::is_unstarted.
+  bool is_unstarted = false;
   result_source source = result_source::work;
   /// The work has reported a success, but a child of the worker has not handled
   /// all messages that were sent to it.
@@ -43,6 +58,10 @@ struct run_facts {
 
   /// Why the work was asked to stop, if that was no fault of its own.
   release_reason stop = release_reason::none;
+  /// The run was to stop at once, without a grace period.
+  bool is_hurried = false;
+  /// `paused` or `handover` if one of those has interrupted the work.
+  ec veto = ec::none;
   /// The work was asked to stop because of its time limit.
   bool is_overdue = false;
   /// The work was asked to stop for lack of progress. The run then fails, even
@@ -54,10 +73,18 @@ struct run_facts {
   /// Why the lease was lost: `fenced`, `lease_window_exhausted`, or `cancelled`
   /// if the LEASE has ended. `none` if it was not lost.
   ec lost = ec::none;
+  /// The second code of that loss.
+  ec lost_also = ec::none;
+  /// See run_report::is_in_history.
+  bool is_in_history = false;
 
   // -- the rules of this run --------------------------------------------------
 
+  run_owner owner = run_owner::pool;
   bool afresh = false;
+  bool has_schedule = false;
+  /// The unit was retired before this run.
+  bool was_retired = false;
   /// Release the lease even if the work threw, because nothing of the work runs
   /// any more.
   bool releases_thrower = false;
@@ -78,6 +105,10 @@ struct run_verdict {
   ec work = ec::none;
   /// The run has failed because of its time limit or its lack of progress.
   bool is_overdue = false;
+  /// No further attempt will help, at least for this due time.
+  bool is_permanent = false;
+  /// Something of the work may still run, so its leases have to lapse.
+  bool may_go_on = false;
 
   /// The final state must be stored next.
   bool stores_state = false;
@@ -88,6 +119,12 @@ struct run_verdict {
   /// The code that the caller gets. `none` means that the work did not fail,
   /// and that its state and its release are stored.
   ec result = ec::none;
+  /// The second code of `result`.
+  ec also = ec::none;
+  /// `fenced` or `lease_window_exhausted` if the lease was lost.
+  ec lost = ec::none;
+  /// The run has made way for a pause or a handover, which `result` names.
+  bool has_obeyed = false;
   /// The exit that the store has confirmed.
   exit_mode recorded = exit_mode::none;
   /// Whether the run counts as a success, as a failure, or as neither.
@@ -100,6 +137,7 @@ struct run_verdict {
 /// state is stored, and the lease is released only if the work has declared an
 /// exit: otherwise the successor must find `expired`. After a stop, a run is a
 /// success only if it retires or declares its exit. After a loss, it never is.
+/// A success that is denied clears no checkpoint.
 run_verdict verdict_on(const run_facts& facts);
 
 /// Success and retirement are the two ways in which work does not fail.

@@ -469,11 +469,7 @@ private:
     auto& run = x.report;
     auto lapses = !run.tok.empty() && run.recorded == exit_mode::none
                   && (run.lost != ec::none || run.code == ec::lease_expired);
-    // For work behind the C interface (`foreign`) that passed its time limit,
-    // the SLOT has already written to the history why the lease lapses.
-    auto was_overdue = options_->foreign && run.code == ec::work_failed
-                       && run.also == ec::deadline_exceeded;
-    if (!policy_.explains_losses || !lapses || was_overdue)
+    if (!policy_.explains_losses || !lapses || run.is_in_history)
       return explain_fence(x);
     // Record the loss in the unit's history, and wait for the answer. The LEASE
     // records it too, but the process may exit before the LEASE has done so.

@@ -6,6 +6,7 @@
 // at the end.
 #include "leasehold/slot/slot.hpp"
 #include "leasehold/worker/entity_link.hpp"
+#include "leasehold/worker/start.hpp"
 
 namespace leasehold::internal {
 
@@ -35,6 +36,19 @@ void slot::begin_attempt(slot_start start) {
     start.found->state = std::move(found.state);
     found = std::move(*start.found);
   }
+  // Only the history knows of a retirement if a dry run has crashed since.
+  if (options_->skips_retired && found.exit == exit_mode::retired)
+    return step(unit_events::give_back{ec::retire}, failed_run(ec::retire, {}));
+  if (options_->failures)
+    x.policy = options_->failures();
+  // A dry run marks its entry in the history as one without work, in case it
+  // crashes.
+  x.is_in_history = options_->foreign && options_->foreign->is_dry_run;
+  if (x.is_in_history)
+    return ask_before_start<prior>(
+      note_request(x.held.tok,
+                   with_run_details({.ending = run_ending::scheduled})),
+      [this] { on_start(); });
   auto is_spent = start.discards_state
                   || (options_->afresh
                       && (start.has_spent_state
@@ -62,8 +76,6 @@ void slot::note_start(run_note start, bool follows_spent_state) {
   note.is_afresh = options_->afresh;
   auto pace = options_->pace();
   note.late_after = pace.late_after;
-  if (options_->failures)
-    x.policy = options_->failures();
   auto own = std::exchange(failed_, nullptr);
   if (!note.standing && own && !follows_success(found)) {
     fleet::set_tried_time(*own, note.due_us);
@@ -103,10 +115,6 @@ bool slot::has_singleton_ended() const {
 void slot::end_attempt() {
   auto& x = *run_;
   auto& facts = x.facts;
-  if (auto place = std::exchange(place_, nullptr)) {
-    watches_.remove(this, place->held.hold.address());
-    place->lapses = facts.work == ec::work_threw && !has_singleton_ended();
-  }
   // The down message that reports a lost lease may still be on its way, so
   // `facts.lost` below also asks the lease's `window` object, which knows of a
   // loss at once.
@@ -114,27 +122,39 @@ void slot::end_attempt() {
   facts.is_dropped
     = is_gone(caf::actor_cast<caf::strong_actor_ptr>(x.held.hold));
   facts.lost = x.lost != ec::none ? x.lost : x.held.window->why_lost();
-  facts.is_overdue = x.overdue == ec::deadline_exceeded;
-  facts.is_stalled = x.overdue == ec::work_failed;
+  facts.is_in_history = x.is_in_history;
+  facts.lost_also = x.lost_also;
+  facts.is_overdue
+    = x.is_stopped_by_limit && x.passed_limit == ec::deadline_exceeded;
+  facts.is_stalled = x.is_stopped_by_limit && x.passed_limit == ec::work_failed;
+  facts.is_hurried = state_.stop == stop_mode::now;
+  facts.veto = state_.veto;
+  facts.owner = x.control->link ? run_owner::host
+                : single_       ? run_owner::runner
+                                : run_owner::pool;
   facts.afresh = options_->afresh;
+  facts.has_schedule = options_->pace().has_schedule;
+  facts.was_retired = x.held.found.exit == exit_mode::retired;
   // If a singleton threw and has ended, release its lease, so that its callers
   // need not wait for the lease to lapse.
   facts.releases_thrower = has_singleton_ended();
-  // If an immediate stop has kept the worker's children from handling their
-  // last messages, the run counts as stopped and not as failed.
-  if (facts.is_cut_short && state_.stop == stop_mode::now)
-    facts.stop = release_reason::stop;
-  // On a schedule, a permanent failure ends only the attempts for this
-  // scheduled time. The unit runs again at the next one.
-  if (facts.work == ec::work_permanent && options_->pace().has_schedule)
-    facts.work = ec::work_failed;
   auto verdict = verdict_on(facts);
+  if (place_) {
+    watches_.remove(this, place_->held.hold.address());
+    place_->lapses = verdict.may_go_on;
+    place_.reset();
+  }
   auto& result = *x.result;
-  if (verdict.is_overdue)
+  if (verdict.result == ec::none)
+    x.has_dropped_work = report_dropped_work(*x.control, work_id_, result.note,
+                                             *options_->runs_with_drops);
+  else if (verdict.is_overdue)
     mark_overdue(result);
   else if (verdict.work == ec::cancelled && facts.work == ec::none)
     result.detail = "its lease was stopped before it gave a result";
-  if (verdict.tally != run_tally::failed || single_ || !options_->failures)
+  auto has_failed = verdict.tally == run_tally::failed
+                    || verdict.tally == run_tally::unstarted;
+  if (!has_failed || single_ || !options_->failures)
     return conclude();
   if (verdict.stores_state) {
     x.count = count_failure(fleet::state_digest(result.state));
@@ -164,8 +184,7 @@ void slot::end_attempt() {
 
 void slot::limit_count_wait() {
   if (state_.stop && run_ && run_->repeats && !run_->ended_at)
-    wake_at(run_->count_deadline = std::min(
-              run_->count_deadline, clock().now() + answer_limit() / 5));
+    set_alarm(slot_alarm::count, answer_limit() / 5);
 }
 
 slot::failure_count slot::count_failure(std::uint32_t state) const {
@@ -200,12 +219,12 @@ slot::failure_count slot::count_failure(std::uint32_t state) const {
     note.detail = result.detail.empty() ? std::string{explain(result.code)}
                                         : result.detail;
   auto policy = x.policy;
-  auto is_permanent
-    = result.code == ec::work_permanent && x.overdue == ec::none;
+  auto is_permanent = verdict_on(x.facts).is_permanent;
   if (is_permanent && !pace.has_schedule) {
     // After a permanent failure, each pool of the fleet tries the unit once and
     // then ends its SLOT. Only the first pool reports that it gives up.
-    out.gives_up = !std::exchange(standing.has_given_up, true);
+    out.gives_up = !standing.has_given_up;
+    standing.has_given_up = true;
   } else if (is_permanent) {
     policy.attempts = 1;
     standing.crashed_attempts.clear();
@@ -218,6 +237,17 @@ slot::failure_count slot::count_failure(std::uint32_t state) const {
   }
   note.standing = std::move(standing);
   return out;
+}
+
+void slot::keep_failure(const token& tok, const failure_count& count) {
+  if (count.gives_up)
+    options_->observer->on_slot_gave_up(tok, count.note);
+  failed_ = std::make_unique<unit_standing>(*count.note.standing);
+  auto pace = options_->pace();
+  if (failed_->is_quarantined)
+    failed_->pause = max_duration;
+  else if (count.gives_up && !pace.has_schedule)
+    failed_->pause = std::max(pace.rerun, pace.backoff);
 }
 
 } // namespace leasehold::internal

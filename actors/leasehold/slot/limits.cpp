@@ -11,7 +11,8 @@ namespace leasehold::internal {
 void slot::set_limits() {
   auto& x = *run_;
   if (auto limit = x.policy.time_limit; limit > duration::zero())
-    x.overdue_at = x.began + std::min(limit, max_duration);
+    set_alarm(slot_alarm::time_limit,
+              x.began + std::min(limit, max_duration) - clock().now());
   if (x.control->progress_within > duration::zero()) {
     if (auto* last = shared_by<last_checkpoint>(x.held.hold))
       last->is_watched = true;
@@ -19,7 +20,6 @@ void slot::set_limits() {
     x.progress_digest = fleet::state_digest(x.held.found.state);
     check_progress();
   }
-  watch_limits();
 }
 
 void slot::check_progress(bool has_read) {
@@ -32,8 +32,8 @@ void slot::check_progress(bool has_read) {
     x.progress_digest = last->state;
   }
   auto limit = std::min(x.control->progress_within, max_duration);
-  if (clock().now() < x.progress_at + limit)
-    return wake_at(x.progress_check_at = x.progress_at + limit);
+  if (auto left = x.progress_at + limit - clock().now(); left.count() > 0)
+    return set_alarm(slot_alarm::progress, left);
   if (has_read)
     return on_overdue(ec::work_failed);
   // Read the state before giving up. If the work stores checkpoints in a
@@ -46,9 +46,10 @@ void slot::check_progress(bool has_read) {
                                  : run_->progress_digest;
     // A changed state counts as progress. So does an outage during the read,
     // since the work could not have stored anything meanwhile.
-    if (std::exchange(run_->progress_digest, digest) != digest
+    if (run_->progress_digest != digest
         || (now != nullptr && repeats->last_error()))
       run_->progress_at = clock().now();
+    run_->progress_digest = digest;
     check_progress(true);
   };
   post(this, read_request{x.held.tok, {}, repeats})
@@ -58,6 +59,8 @@ void slot::check_progress(bool has_read) {
 }
 
 void slot::on_overdue(ec why) {
+  if (run_->passed_limit == ec::none)
+    run_->passed_limit = why;
   // Work that is ending already needs no second stop. Work behind the C
   // interface (`foreign`) does, because an earlier stop sets no deadline for
   // it.
@@ -70,13 +73,15 @@ void slot::on_overdue(ec why) {
 }
 
 void slot::mark_overdue(work_result& result) const {
-  result.note.is_overdue = run_->overdue == ec::deadline_exceeded;
+  result.note.is_overdue = run_->passed_limit == ec::deadline_exceeded;
   result.detail = result.note.is_overdue
                     ? "it did not end within its time limit of "
                         + format_duration(run_->policy.time_limit)
                     : "no checkpoint within "
                         + format_duration(run_->control->progress_within)
                         + " (progress.within), so it was stopped";
+  if (!result.note.detail.empty())
+    result.note.detail.insert(0, result.detail + "; ");
 }
 
 } // namespace leasehold::internal

@@ -23,6 +23,7 @@ constexpr duration first_release_check = 250ms;
 
 void slot::conclude() {
   auto& x = *run_;
+  alarms_.clear(slot_alarm::count);
   if (x.repeats)
     x.repeats->is_given_up = true;
   if (x.worker) {
@@ -36,10 +37,12 @@ void slot::conclude() {
   x.facts.lost = x.lost;
   auto verdict = verdict_on(x.facts);
   // After a loss, prefer the reason of the loss: the worker only knows that it
-  // was stopped.
-  x.detail = !x.lost_detail.empty() ? x.lost_detail
-             : x.lost != ec::none   ? std::string{explain(x.lost)}
-                                    : x.result->detail;
+  // was stopped. But a lease that was given up for a limit is no such loss.
+  if (x.lost == ec::none || (x.is_in_history && verdict.is_overdue))
+    x.detail = x.result->detail;
+  else
+    x.detail
+      = x.lost_detail.empty() ? std::string{explain(x.lost)} : x.lost_detail;
   // Stop renewing now that the work has ended. The result of a renewal in
   // flight is ignored.
   post(this, stop_request{x.held.tok}).send(options_->lease);
@@ -64,11 +67,15 @@ run_note slot::note() const {
     result.detail = x.detail;
   if (!x.interruption.empty() && x.result->exit == exit_mode::none)
     result.reason = x.interruption;
-  return single_ ? with_call_details(std::move(result))
-                 : with_start(std::move(result), x.start);
+  // The history of a stopped run shows its reason in place of its detail.
+  if (x.has_dropped_work && verdict_on(x.facts).reason != release_reason::none)
+    result.reason += (result.reason.empty() ? "" : "; ") + result.detail;
+  return with_run_details(std::move(result));
 }
 
-run_note slot::with_call_details(run_note result) const {
+run_note slot::with_run_details(run_note result) const {
+  if (!single_)
+    return with_start(std::move(result), run_->start);
   if (single_->call.places != 0)
     fleet::note_place(result);
   result.period = single_->call.at_most_every;
@@ -113,10 +120,10 @@ void slot::watch_release() {
                                  since + options_->timing.cleanup);
   else if (why)
     end = now;
+  if (now < since + first_release_check)
+    end = std::min(end, since + first_release_check);
   if (now < end)
-    return wake_at(now < since + first_release_check
-                     ? std::min(end, since + first_release_check)
-                     : end);
+    return set_alarm(slot_alarm::release, end - now);
   // Stop waiting. The LEASE goes on with the release, unless the stop mode was
   // `now`.
   if (!why)
@@ -142,6 +149,28 @@ void slot::on_release(const run_facts& answered, std::string detail) {
   if (!detail.empty())
     x.detail = std::move(detail);
   settle();
+}
+
+void slot::settle() {
+  auto ended = std::move(run_);
+  auto& tok = ended->held.tok;
+  // If the work never began, treat the grant as a refusal.
+  if (auto& facts = ended->facts; facts.source == result_source::nobody)
+    return facts.work == ec::retire
+             ? on_retired(tok)
+             : on_refusal(fail(facts.work, ended->result->detail));
+  auto verdict = verdict_on(ended->facts);
+  auto& detail = verdict.has_obeyed ? ended->interruption : ended->detail;
+  if (ended->count && verdict.result != ec::fenced)
+    keep_failure(tok, *ended->count);
+  if (verdict.result == ec::fenced && !single_)
+    options_->observer->on_slot_lost(tok, verdict.result, detail);
+  tally_ = verdict.tally;
+  step(
+    unit_events::released{verdict.result, verdict.recorded, verdict.has_obeyed},
+    {tok, verdict.result, verdict.also, detail, verdict.recorded, verdict.lost,
+     ended->is_in_history},
+    due_.at_us != 0 ? std::nullopt : std::optional{options_->pace().rerun});
 }
 
 } // namespace leasehold::internal

@@ -7,7 +7,6 @@
 #include "leasehold/worker/start.hpp"
 
 #include <algorithm>
-#include <typeinfo>
 #include <utility>
 
 namespace leasehold::internal {
@@ -16,9 +15,6 @@ namespace {
 
 using std::chrono::duration_cast;
 using namespace std::chrono_literals;
-
-// Added to the grace period, so that a worker that stops on time is not killed.
-constexpr duration kill_slack = 500ms;
 
 // After an outage, a SLOT waits this long to ask again if its work may start.
 constexpr duration wishes_retry = 500ms;
@@ -70,10 +66,12 @@ slot::behavior_type slot::make_behavior() {
   return {
     [this](work_result& result) {
       auto is_own = run_ && current_sender() == run_->worker;
-      if (is_own && !run_->result)
+      if (is_own && !run_->result) {
         run_->result = std::move(result);
-      else if (!is_own && !std::exchange(has_logged_stray_, true))
+      } else if (!is_own && !has_logged_stray_) {
+        has_logged_stray_ = true;
         log_stray_result(work_id_, result);
+      }
     },
     [this](const slot_yields& x) {
       if (is_current(x.number))
@@ -133,8 +131,8 @@ void slot::on_exit() {
   single_.reset();
   pool_ = nullptr;
   admission_ = nullptr;
-  // A pending timer may keep this object alive for a whole grace period. Drop
-  // the options, so that their handle does not keep the LEASE alive that long.
+  // A handle may keep this object alive for long. Drop the options, so that
+  // their handle does not keep the LEASE alive too.
   options_.reset();
 }
 
@@ -146,6 +144,8 @@ void slot::step(const unit_events::any& event, const run_report& cause,
   auto effect = advance(state_, event, work_id_);
   // Copy the state, because the effect may call `step` again.
   auto after = state_;
+  if (after.phase != before.phase)
+    alarms_.clear();
   auto tell_pool = [&] {
     if (pool_)
       post(this, slot_is{index_, after.phase, after.yielded,
@@ -206,8 +206,7 @@ void slot::on_stop(stop_mode how) {
   if (auto limit = options_->timing.finish;
       how == stop_mode::stop && limit > 0s
       && state_.phase == unit_phase::running) {
-    run_->stop_at = std::min<time_point>(run_->stop_at, clock().now() + limit);
-    watch_limits();
+    set_alarm(slot_alarm::finish, limit);
     how = stop_mode::drain;
   }
   step(unit_events::stop{how});
@@ -215,51 +214,54 @@ void slot::on_stop(stop_mode how) {
   watch_release();
 }
 
+void slot::set_alarm(slot_alarm which, caf::timespan after) {
+  alarms_.set_if_earlier(which, clock().now() + after);
+  alarms_.arm(this, slot_impl{this});
+  if (run_)
+    run_->self = this;
+}
+
 void slot::on_wake() {
-  auto now = clock().now();
-  auto has_come = [now](time_point& when) {
-    return now >= when && (when = time_point::max(), true);
-  };
   if (run_ && run_->awaits_children && !run_->control->family().has_children())
     on_work_over();
-  if (run_ && has_come(run_->overdue_at))
-    on_overdue(ec::deadline_exceeded);
-  if (run_ && has_come(run_->progress_check_at))
-    check_progress();
-  if (run_ && has_come(run_->stop_at))
-    step(unit_events::stop{stop_mode::stop});
-  if (run_ && has_come(run_->grace_end) && run_->worker) {
-    if (run_->awaits_children && !run_->control->family().is_draining())
-      log_line("the release of " + printable(work_id_)
-               + " waits for a child of its worker; make that child return "
-                 "when its stop token fires");
-    else
-      run_->control->end_grace(
-        fail(ec::cancelled, "it did not stop within its grace period"));
+  while (auto which = alarms_.pop_due(clock().now()))
+    on_alarm(*which);
+  alarms_.arm(this, slot_impl{this});
+}
+
+void slot::on_alarm(slot_alarm which) {
+  switch (which) {
+    case slot_alarm::acquire:
+      // The LEASE gives back a grant that comes later.
+      post(this, cancel_acquire{ticket_, false}).send(options_->lease);
+      return;
+    case slot_alarm::wishes:
+      return check_wishes();
+    case slot_alarm::time_limit:
+      return on_overdue(ec::deadline_exceeded);
+    case slot_alarm::progress:
+      return check_progress();
+    case slot_alarm::finish:
+      return step(unit_events::stop{stop_mode::stop});
+    case slot_alarm::grace:
+      return end_grace();
+    case slot_alarm::escalation:
+      return escalate();
+    case slot_alarm::count:
+      return conclude();
+    case slot_alarm::release:
+      return watch_release();
   }
-  if (run_ && has_come(run_->ask_at) && state_.phase == unit_phase::checking)
-    check_wishes();
-  if (run_ && has_come(run_->count_deadline) && !run_->ended_at)
-    conclude();
-  // Stop waiting for the acquire. The LEASE gives back a grant that comes
-  // later.
-  if (has_come(cancel_at_))
-    post(this, cancel_acquire{ticket_, false}).send(options_->lease);
-  if (has_come(timer_at_))
-    watch_limits();
-  if (run_ && run_->escalate_at && now >= *run_->escalate_at)
-    on_grace_over();
-  watch_release();
 }
 
 void slot::on_give_back(const slot_give_back& why) {
   // If an outage has kept the work from starting, a RUNNER's SLOT keeps the
   // lease and asks again. A pool's SLOT releases it, since the pool retries.
-  auto when = clock().now() + wishes_retry;
-  if (!single_ || !is_outage(why.code) || when >= run_->ask_until)
+  if (!single_ || !is_outage(why.code) || state_.phase != unit_phase::checking
+      || clock().now() + wishes_retry >= run_->ask_until)
     return step(unit_events::give_back{why.code},
                 failed_run(why.code, why.detail));
-  wake_at(run_->ask_at = when);
+  set_alarm(slot_alarm::wishes, wishes_retry);
 }
 
 void slot::on_start() {
@@ -269,132 +271,6 @@ void slot::on_start() {
       failed_run(why, printable(work_id_) + " was lost before its work began"));
   else
     step(unit_events::start{});
-}
-
-void slot::on_hold_down(const caf::error& reason) {
-  if (!run_)
-    return;
-  run_->control->request_stop();
-  auto code = code_of(reason);
-  if (code == ec::none)
-    return; // Not a loss. `end_attempt` checks whether the HOLD has ended.
-  // Any reason other than a loss means that the LEASE itself has ended.
-  run_->lost = is_loss(code) ? code : ec::cancelled;
-  run_->lost_also = also_of(reason);
-  run_->lost_detail = detail_of(reason);
-  step(unit_events::lost{});
-}
-
-void slot::on_worker_down(const caf::error& reason) {
-  if (!run_)
-    return;
-  auto& family = run_->control->family();
-  // Tell `family`, which tracks the children, that the worker has ended.
-  // `start_work` arranges that too, but this down message may come first.
-  if (run_->result && !did_not_fail(run_->result->code))
-    family.end_children(reason);
-  else
-    family.on_worker_end(reason);
-  run_->exit_reason = reason;
-  if (!run_->result && state_.force >= escalation::killed
-      && reason == caf::exit_reason::kill)
-    run_->result
-      = work_result{ec::work_threw, "the worker had to be killed", {}};
-  if (!family.has_children())
-    return on_work_over();
-  run_->awaits_children = true;
-  family.after_children([self = slot_impl{this}] { post_anon(self, wake{}); });
-  // The worker has ended, so `grace_end` now only decides when to log that the
-  // release waits for its children. Children that are draining (handling their
-  // last messages after a success) have a time limit of their own.
-  if (!family.is_draining())
-    wake_at(run_->grace_end
-            = std::min(run_->grace_end, clock().now() + slot_timing{}.grace));
-}
-
-bool slot::has_result() const {
-  return run_->result || run_->awaits_children
-         || run_->control->family().has_result();
-}
-
-bool slot::hurry_if_ending() {
-  if (!has_result() && !run_->control->stop_requested())
-    return false;
-  // Work that has ended by itself has no deadline yet, and a handler of the
-  // worker or a child may be stuck.
-  if (run_->worker && run_->control->family().has_had_children()
-      && options_->timing.grace < max_duration)
-    escalate_in(options_->timing.grace + kill_slack);
-  return true;
-}
-
-void slot::on_work_over() {
-  run_->facts
-    = end_work(*run_->control, run_->worker, run_->exit_reason, run_->result);
-  run_->worker = nullptr;
-  run_->awaits_children = false;
-  run_->escalate_at.reset();
-  step(unit_events::worker_down{});
-}
-
-void slot::on_grace_over() {
-  run_->escalate_at.reset();
-  auto lost = is_loss(run_->lost) ? run_->lost : ec::none;
-  step(unit_events::grace_over{},
-       {run_->held.tok, lost == ec::none ? ec::cancelled : lost, ec::none,
-        "the work did not stop within its grace period and was left running",
-        exit_mode::none, lost});
-}
-
-void slot::settle() {
-  auto verdict = verdict_on(run_->facts);
-  auto result = verdict.result;
-  auto pace = options_->pace();
-  if (run_->count && result != ec::fenced) {
-    auto& [failure, gives_up] = *run_->count;
-    if (gives_up)
-      options_->observer->on_slot_gave_up(run_->held.tok, failure);
-    failed_ = std::make_unique<unit_standing>(*failure.standing);
-    if (failed_->is_quarantined)
-      failed_->pause = max_duration;
-    else if (gives_up && !pace.has_schedule)
-      failed_->pause = std::max(pace.rerun, pace.backoff);
-  }
-  auto ended = std::exchange(run_, nullptr);
-  auto& facts = ended->facts;
-  if (facts.source == result_source::nobody) {
-    // The work never began, so treat the grant as a refusal.
-    return facts.work == ec::retire
-             ? on_retired(ended->held.tok)
-             : on_refusal(fail(facts.work, ended->result->detail));
-  }
-  // A successful run on a unit that was retired already does not count as a
-  // success of this pool.
-  if (verdict.tally != run_tally::succeeded
-      || ended->held.found.exit != exit_mode::retired)
-    tally_ = verdict.tally;
-  if (tally_ == run_tally::failed && ended->result->note.is_unstarted)
-    tally_ = run_tally::unstarted;
-  auto obeyed = state_.veto != ec::none && verdict.recorded != exit_mode::none
-                && ended->lost == ec::none && verdict.work != ec::retire
-                && result != ec::work_permanent
-                && verdict.tally != run_tally::succeeded;
-  if (obeyed) {
-    result = state_.veto;
-    ended->detail = ended->interruption;
-  }
-  if (result == ec::fenced && !single_)
-    options_->observer->on_slot_lost(ended->held.tok, result, ended->detail);
-  auto lost = result == ec::fenced ? result : ended->lost;
-  auto is_late = verdict.is_overdue && ended->overdue == ec::deadline_exceeded;
-  step(unit_events::released{result, verdict.recorded, obeyed},
-       {ended->held.tok, result,
-        result == ended->lost             ? ended->lost_also
-        : is_late                         ? ec::deadline_exceeded
-        : result != lost && is_loss(lost) ? lost
-                                          : ec::none,
-        ended->detail, verdict.recorded, is_loss(lost) ? lost : ec::none},
-       due_.at_us != 0 ? std::nullopt : std::optional{pace.rerun});
 }
 
 // -- carrying out the effects of unit_state.hpp -------------------------------
@@ -415,8 +291,7 @@ void slot::perform(unit_effect effect, const run_report& cause,
     case unit_effect::cancel_acquire_soon:
       post(this, cancel_acquire{ticket_, true}).send(options_->lease);
       if (effect == unit_effect::cancel_acquire_soon)
-        wake_at(cancel_at_
-                = std::min(cancel_at_, clock().now() + answer_limit()));
+        set_alarm(slot_alarm::acquire, answer_limit());
       return;
     case unit_effect::check_wishes:
       return check_wishes();
@@ -446,14 +321,15 @@ void slot::perform(unit_effect effect, const run_report& cause,
       // them before the lease is released.
       return ask_worker(fail(ec::cancelled, "stopped at once"), 0s);
     case unit_effect::stop_overdue_worker:
-      run_->overdue = cause.code;
+      run_->is_stopped_by_limit = true;
       if (options_->foreign)
         options_->foreign->on_overdue();
       return ask_worker(stop_for(cause.code, cause.detail),
                         options_->foreign ? options_->foreign->overdue_grace
                                           : timing.grace);
     case unit_effect::shorten_grace:
-      return escalate_in(
+      return set_alarm(
+        slot_alarm::escalation,
         std::clamp(duration_cast<duration>(run_->held.window->until_end()),
                    duration::zero(), timing.grace));
     case unit_effect::ask_worker_again:
@@ -482,30 +358,8 @@ void slot::perform(unit_effect effect, const run_report& cause,
                    ec::lease_held);
     case unit_effect::wait_until_due:
       return rest(due_in);
-    case unit_effect::back_off: {
-      auto is_counted = failed_ && !cause.tok.empty();
-      auto pace = options_->pace();
-      auto pause = is_counted ? failed_->pause : pace.backoff;
-      // The backoff of a scheduled unit is long by default. After an outage of
-      // the store, the run is still due, so retry sooner than that.
-      if (!is_counted && is_outage(cause.code) && pace.has_schedule)
-        pause = std::min(pause, slot_timing{}.backoff);
-      if (!is_counted || (failed_->attempts != 0 && !failed_->is_quarantined))
-        observer.on_slot_backoff(work_id_, cause.tok, cause.code, cause.detail,
-                                 pause);
-      // A zero backoff means that the pool has given up this scheduled run.
-      if (pause == 0s)
-        return sleep(pause, ec::not_due);
-      // Without a token, it was the acquire that failed, and not the work.
-      if (cause.tok.empty()
-          && (cause.code == ec::store_failed || is_outage(cause.code)))
-        return sleep(pause, cause.code);
-      return sleep(pause, is_counted
-                              || (cause.recorded == exit_mode::abandoned
-                                  && !is_loss(cause.code))
-                            ? ec::work_failed
-                            : ec::none);
-    }
+    case unit_effect::back_off:
+      return back_off(cause);
     case unit_effect::announce_retired:
       return observer.on_slot_retired(cause.tok);
     case unit_effect::announce_dead:
@@ -565,106 +419,33 @@ void slot::check_wishes() {
     .send(admission_);
 }
 
-void slot::start_worker() {
-  auto& held = run_->held;
-  watches_.add(this, held.hold,
-               [this](const caf::error& reason) { on_hold_down(reason); });
-  options_->observer->on_slot_acquired(held.tok, held.found);
-  assignment job{held.tok,     held.found,      held.hold,
-                 held.window,  options_->lease, slot_actor{slot_impl{this}},
-                 run_->control};
-  run_->began = clock().now();
-  auto& start = run_->start;
-  job.info = {start.due_us, std::max(start.attempt, 1u),
-              start.standing && start.standing->is_triggered};
-  if (place_) {
-    job.info.place = place_->held.tok;
-    place_->lapses = true;
-    watches_.add(this, place_->held.hold, [this](const caf::error& why) {
-      if (!is_loss(code_of(why)))
-        return;
-      // If the place in the semaphore is lost, end the work as if its own lease
-      // were lost.
-      run_->held.window->lose(ec::lease_window_exhausted);
-      post(this, stop_request{run_->held.tok}).send(options_->lease);
-    });
-  }
-  run_->control->progress_within = options_->progress_within;
-  run_->worker = start_work(options_->work, system(), std::move(job),
-                            options_->timing.grace, run_->result);
-  if (!run_->worker)
-    return on_work_over();
-  watches_.add(this, run_->worker,
-               [this](const caf::error& reason) { on_worker_down(reason); });
-  set_limits();
-}
-
-void slot::ask_worker(const caf::error& reason, duration grace) {
-  // Do not fire the stop token while the worker's children handle their last
-  // messages after a success, or they might skip those messages.
-  if (!run_->control->family().is_draining())
-    run_->control->request_stop();
-  send_exit(run_->worker, reason);
-  // Set no timer for an endless grace period: it would keep this object alive
-  // forever.
-  if (grace >= max_duration)
-    return;
-  // Even with a grace period of zero, give the worker a moment to handle the
-  // exit message.
-  run_->grace_end = std::min(run_->grace_end,
-                             clock().now() + (grace > 0s ? grace : kill_slack));
-  wake_at(run_->grace_end);
-  escalate_in(grace + kill_slack);
-}
-
-void slot::abandon_worker() {
-  auto& observer = *options_->observer;
-  observer.on_slot_stuck(run_->held.tok, options_->timing.grace);
-  // Log the problem here if no observer of the user reports it.
-  if (single_ || typeid(observer) == typeid(pool_observer))
-    log_line("the work on " + printable(work_id_)
-             + " has not stopped within its grace period, so its lease "
-               "will lapse; make it end when it is asked to stop");
-  // If a RUNNER's work was too slow, record a failure, or the history would
-  // show a crash. In a pool, such a run does count as a crash.
-  if (single_ && run_->overdue != ec::none && run_->lost == ec::none) {
-    work_result failure;
-    mark_overdue(failure);
-    failure.note.ending = run_ending::failed;
-    failure.note.detail = failure.detail;
-    post_anon(options_->lease,
-              note_request(run_->held.tok, with_call_details(failure.note)));
-  }
-  post(this, stop_request{run_->held.tok}).send(options_->lease);
-}
-
-void slot::escalate_in(duration pause) {
-  auto when = clock().now() + pause;
-  if (run_->escalate_at && *run_->escalate_at <= when)
-    return;
-  run_->escalate_at = when;
-  post(this, wake{}).delay(pause).send(slot_impl{this});
-}
-
-void slot::watch_limits() {
-  wake_at(run_ ? std::min({run_->overdue_at, run_->stop_at, run_->grace_end,
-                           run_->ask_at, run_->count_deadline,
-                           run_->progress_check_at})
-               : cancel_at_);
-}
-
 duration slot::answer_limit() const {
   return std::min(options_->timing.cleanup, slot_timing{}.cleanup);
 }
 
-void slot::wake_at(time_point when) {
-  if (when >= timer_at_)
-    return;
-  timer_at_ = when;
-  post(this, wake{})
-    .delay(
-      std::max<duration>(std::chrono::ceil<duration>(when - clock().now()), 0s))
-    .send(slot_impl{this});
+void slot::back_off(const run_report& cause) {
+  auto is_counted = failed_ && !cause.tok.empty();
+  auto pace = options_->pace();
+  auto pause = is_counted ? failed_->pause : pace.backoff;
+  // The backoff of a scheduled unit is long by default. After an outage of
+  // the store, the run is still due, so retry sooner than that.
+  if (!is_counted && is_outage(cause.code) && pace.has_schedule)
+    pause = std::min(pause, slot_timing{}.backoff);
+  if (!is_counted || (failed_->attempts != 0 && !failed_->is_quarantined))
+    options_->observer->on_slot_backoff(work_id_, cause.tok, cause.code,
+                                        cause.detail, pause);
+  // A zero backoff means that the pool has given up this scheduled run.
+  if (pause == 0s)
+    return sleep(pause, ec::not_due);
+  // Without a token, it was the acquire that failed, and not the work.
+  if (cause.tok.empty()
+      && (cause.code == ec::store_failed || is_outage(cause.code)))
+    return sleep(pause, cause.code);
+  sleep(pause,
+        is_counted
+            || (cause.recorded == exit_mode::abandoned && !is_loss(cause.code))
+          ? ec::work_failed
+          : ec::none);
 }
 
 void slot::rest(std::optional<duration> time) {

@@ -4,12 +4,14 @@
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/wishes.hpp"
+#include "leasehold/protocol/alarms.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/slot.hpp"
 #include "leasehold/slot/foreign_work.hpp"
 #include "leasehold/slot/semaphore_place.hpp"
 #include "leasehold/slot/unit_state.hpp"
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -57,6 +59,9 @@ struct slot_options {
   bool skips_retired = false;
   duration progress_within{0};
   std::function<fleet::timetable()> current_timetable = {};
+  /// See report_dropped_work.
+  std::shared_ptr<std::atomic<std::uint64_t>> runs_with_drops
+    = std::make_shared<std::atomic<std::uint64_t>>();
 
   slot_pace pace() const {
     if (!current_timetable)
@@ -82,7 +87,7 @@ using slot_impl = typed_actor<
   caf::result<void>(slot_interrupt),
   // From close_run.
   caf::result<void>(run_report),
-  // From the SLOT itself: one of the deadlines in `run` has come.
+  // From the SLOT itself: an alarm is due, or the last child has ended.
   caf::result<void>(wake)>;
 
 /// The interface through which a SLOT reports to its POOL.
@@ -101,6 +106,23 @@ inline bool follows_success(const prior& found) {
 
 /// Answers slot_asks.
 void answer_grant(const slot_impl& whom, slot_start start, fleet::veto why);
+
+/// The deadlines of a SLOT. Each lasts only for the phase in which it was set.
+enum class slot_alarm : std::uint8_t {
+  /// A stop no longer waits for the acquire in flight.
+  acquire,
+  /// After an outage, the SLOT asks again whether the work may start.
+  wishes,
+  time_limit,
+  progress,
+  /// A stop no longer waits for the run to end by itself.
+  finish,
+  grace,
+  escalation,
+  /// A stop no longer waits for the read that the count of failures needs.
+  count,
+  release,
+};
 
 /// Runs one unit: turns messages into the events of unit_state.hpp, and carries
 /// out the effects. Unless it fails, a SLOT ends normally, and only after its
@@ -144,6 +166,7 @@ private:
     /// Set until the worker and all its children have ended.
     caf::actor worker;
     bool awaits_children = false;
+    bool has_dropped_work = false;
     caf::error exit_reason;
     std::optional<work_result> result;
     /// The text of the slot_interrupt that has stopped the work, if any.
@@ -152,10 +175,6 @@ private:
     ec lost = ec::none;
     ec lost_also = ec::none;
     std::string lost_detail;
-    /// When the grace period ends, and when to take the next `escalation` step
-    /// against the worker.
-    time_point grace_end = time_point::max();
-    std::optional<time_point> escalate_at;
     /// The facts about the end of the run. Set once the work has ended.
     run_facts facts;
     /// A copy of `facts` with the answers of the store. `close_run` writes it
@@ -171,31 +190,25 @@ private:
     repeats_ptr repeats;
     /// When the SLOT began the run's final checkpoint and release.
     std::optional<time_point> ended_at;
-    /// After an outage: when to ask again whether the work may start, and when
-    /// to stop asking.
-    time_point ask_at = time_point::max();
+    /// When to stop asking, during an outage, whether the work may start.
     time_point ask_until;
-    /// When to stop waiting for the read that a failure count needs; see
-    /// limit_count_wait.
-    time_point count_deadline = time_point::max();
     /// These three fields are set at the start of the run: the failure policy
     /// in force, the run's history note, and the time at which the work began.
     failure_policy policy;
     run_note start;
     time_point began;
-    /// `overdue_at` is when the run reaches its time limit. `stop_at` is when
-    /// the work is asked to stop, if a stop has first left it some time to
-    /// finish.
-    time_point overdue_at = time_point::max();
-    time_point stop_at = time_point::max();
-    /// `deadline_exceeded` if the run was stopped for its time limit, and
-    /// `work_failed` if it was stopped for lack of progress.
-    ec overdue = ec::none;
-    /// The time and the state digest of the last known checkpoint, and when to
-    /// check for the next one.
+    /// The first limit that the run has passed: `deadline_exceeded` for its
+    /// time limit, and `work_failed` for lack of progress.
+    ec passed_limit = ec::none;
+    /// False if the work was ending already when it passed that limit.
+    bool is_stopped_by_limit = false;
+    /// See run_report::is_in_history.
+    bool is_in_history = false;
+    /// The time and the state digest of the last known checkpoint.
     time_point progress_at;
     std::uint32_t progress_digest = 0;
-    time_point progress_check_at = time_point::max();
+    /// Keeps the SLOT alive for its alarms, even if its owner has ended.
+    slot_impl self;
   };
 
   // -- handling the events of unit_state.hpp: slot.cpp ------------------------
@@ -216,16 +229,43 @@ private:
   void on_grant(grant& won);
 
   void on_stop(stop_mode how);
+
+  /// Sets an alarm, unless it is set for an earlier time: a stop must not
+  /// extend the deadline that a loss has set.
+  void set_alarm(slot_alarm which, caf::timespan after);
+
   void on_wake();
+
+  void on_alarm(slot_alarm which);
 
   /// Handles a unit that an earlier run, with the token `tok`, has retired. The
   /// work does not start.
   void on_retired(const token& tok);
 
-  /// Gives up on a worker that does not end, and lets its lease lapse.
-  void abandon_worker();
   void on_start();
   void on_give_back(const slot_give_back& why);
+
+  // -- carrying out the effects of unit_state.hpp: slot.cpp -------------------
+
+  void acquire();
+
+  void check_wishes();
+
+  /// How long a stop waits for a call that is in flight.
+  duration answer_limit() const;
+
+  void back_off(const run_report& cause);
+
+  /// Hands the unit back to the POOL until it must run again. That is after
+  /// `time`, or after `idle` if `time` is absent. If the run was for a
+  /// scheduled time (`due_.at_us`), the POOL decides instead.
+  void rest(std::optional<duration> time);
+
+  void sleep(duration pause, ec cause = ec::none);
+
+  // -- the worker: supervision.cpp --------------------------------------------
+
+  void start_worker();
 
   void on_hold_down(const caf::error& reason);
 
@@ -236,48 +276,21 @@ private:
 
   bool has_result() const;
 
-  /// Returns whether the work is ending already. If so, and the worker has had
-  /// children, it also sets a deadline for their end, unless the grace period
+  /// Returns whether the work is ending already. If it has a result or has had
+  /// children, this also sets a deadline for its end, unless the grace period
   /// is endless.
   bool hurry_if_ending();
-
-  void on_grace_over();
-
-  /// Reports the result and ends the run. Called when the release is over, or
-  /// if there is no release.
-  void settle();
-
-  // -- carrying out the effects of unit_state.hpp: slot.cpp -------------------
-
-  void acquire();
-
-  void check_wishes();
-
-  void start_worker();
 
   /// Asks the worker to stop, and gives it the time `grace` for that.
   void ask_worker(const caf::error& reason, duration grace);
 
-  /// Schedules the next `escalation` step against a worker that does not end,
-  /// unless one is due earlier: a stop must not extend the deadline that a loss
-  /// has set.
-  void escalate_in(duration pause);
+  void end_grace();
 
-  /// Sets a timer for the earliest deadline of the run or the acquire.
-  void watch_limits();
+  /// Takes the next step against a worker that outlasts its grace period.
+  void escalate();
 
-  /// Sets a timer, unless an earlier one is set.
-  void wake_at(time_point when);
-
-  /// How long a stop waits for a call that is in flight.
-  duration answer_limit() const;
-
-  /// Hands the unit back to the POOL until it must run again. That is after
-  /// `time`, or after `idle` if `time` is absent. If the run was for a
-  /// scheduled time (`due_.at_us`), the POOL decides instead.
-  void rest(std::optional<duration> time);
-
-  void sleep(duration pause, ec cause = ec::none);
+  /// Gives up on a worker that does not end, and lets its lease lapse.
+  void abandon_worker();
 
   // -- the time limit and the watch on progress: limits.cpp -------------------
 
@@ -323,6 +336,9 @@ private:
   /// or 0 if that is not known.
   failure_count count_failure(std::uint32_t state) const;
 
+  /// Remembers a failure for the backoff, and reports if the pool gives up.
+  void keep_failure(const token& tok, const failure_count& count);
+
   /// After a stop, limits the wait for the read in `end_attempt`, so that the
   /// stop does not wait out an outage only to count a failure.
   void limit_count_wait();
@@ -335,9 +351,8 @@ private:
   /// The history note for the run that has ended.
   run_note note() const;
 
-  /// Adds the details of a RUNNER's call, such as its due time, to a history
-  /// note.
-  run_note with_call_details(run_note result) const;
+  /// Adds what was known at the start, such as the due time, to a history note.
+  run_note with_run_details(run_note result) const;
 
   void release();
 
@@ -347,6 +362,10 @@ private:
 
   /// `detail` is the last error of the store, if there was one.
   void on_release(const run_facts& answered, std::string detail);
+
+  /// Reports the result and ends the run. Called when the release is over, or
+  /// if there is no release.
+  void settle();
 
   std::string work_id_;
   std::uint32_t index_;
@@ -368,14 +387,12 @@ private:
   std::unique_ptr<single_run> single_;
   /// The ticket of the acquire in flight, with which it can be cancelled.
   std::uint64_t ticket_ = 0;
-  time_point cancel_at_ = time_point::max();
   /// The unit's place in the pool's semaphore, from slot_go to the end of the
   /// work. Null without a semaphore.
   std::shared_ptr<semaphore_place> place_;
   /// The unit's failure count and backoff, if its last run here has failed.
   std::unique_ptr<unit_standing> failed_;
-  /// When the timer that `wake_at` has set fires.
-  time_point timer_at_ = time_point::max();
+  alarms<slot_alarm> alarms_;
 };
 
 } // namespace leasehold::internal

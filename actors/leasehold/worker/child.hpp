@@ -27,9 +27,10 @@ add_worker_child(const assignment& job, bool is_gated,
 ///
 /// The child begins no handler once the lease may be lost or the grace period
 /// has ended, and it ends with the worker. After a success, it first handles
-/// the messages that were sent to it. The release of the lease waits for the
-/// child. If you pass `job` on to the child, it may store checkpoints, spawn
-/// children and `finish` the run.
+/// the messages that were sent to it. The log and the history say if it then
+/// still has work. The release of the lease waits for the child. If you pass
+/// `job` on to the child, it may store checkpoints, spawn children and `finish`
+/// the run.
 ///
 /// If `Impl` is `final` or a blocking actor, leasehold cannot hold back its
 /// handlers, and only sends it an exit message: see spawn_worker. The release

@@ -6,7 +6,6 @@
 // message that children pass on needs a round for each hop.
 #include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/caf_extensions/mailbox.hpp"
-#include "leasehold/protocol/invariant.hpp"
 #include "leasehold/worker/family.hpp"
 
 #include <algorithm>
@@ -103,12 +102,9 @@ void worker_family::stop_busy_children(std::unique_lock<std::mutex> guard) {
   auto is_busy = [](const child& x) { return !x.own || x.own->is_busy(); };
   if (!is_draining_ || std::ranges::none_of(children_, is_busy))
     return;
+  dropped_work_ = "a child was asked to stop with a handler running";
   guard.unlock();
-  if (stop_.request_stop())
-    internal::log_line(
-      "the work on " + printable(tok_.work_id())
-      + " has succeeded while a child is still busy, which is now asked to "
-        "stop; wait for that child before you finish, if its work matters");
+  stop_.request_stop();
 }
 
 void worker_family::end_drain() {

@@ -3,7 +3,6 @@
 
 #include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/caf_extensions/mailbox.hpp"
-#include "leasehold/protocol/invariant.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/worker/start.hpp"
 
@@ -38,14 +37,13 @@ worker_family::worker_family(std::stop_source stop) : stop_(std::move(stop)) {
   // nop
 }
 
-void worker_family::set_terms(caf::actor_system& sys, const token& tok,
-                              duration grace) {
+void worker_family::set_terms(caf::actor_system& sys, duration grace) {
   std::lock_guard guard{mtx_};
   // For a singleton, first the SLOT and then the HOST call this. The first call
   // counts.
-  if (std::exchange(sys_, &sys) != nullptr)
+  if (sys_ != nullptr)
     return;
-  tok_ = tok;
+  sys_ = &sys;
   // Even without a grace period, children need time to end.
   grace_ = std::max<duration>(grace, std::chrono::milliseconds{500});
 }
@@ -98,6 +96,9 @@ void worker_family::on_child_end(const child& x) {
   const auto& reason = x.exit_reason;
   if (reason == caf::sec::runtime_error && (!x.own || x.own->may_have_thrown()))
     child_may_have_thrown_ = true;
+  if (x.own && x.own->unfinished() != nullptr && !x.has_finished)
+    dropped_work_
+      = std::string{"a child was stopped with "} + x.own->unfinished();
   if (!is_draining_)
     return;
   auto has_dropped_mail = x.own && x.own->has_dropped_mail();
@@ -112,15 +113,11 @@ void worker_family::on_child_end(const child& x) {
   if (has_failed)
     drain_failure_
       = "a child failed while it handled its last messages: " + detail;
-  auto is_ignored = x.failure && !has_failed;
+  else if (x.failure)
+    dropped_work_ = "a child failed after the result: " + printable(detail);
   guard.unlock();
   if (has_failed)
     end_children(caf::exit_reason::user_shutdown);
-  else if (is_ignored)
-    internal::log_line("a child of the work on " + printable(tok_.work_id())
-                       + " has failed (" + printable(detail)
-                       + "), but the success that came first counts; wait for "
-                         "that child before you finish, if its work matters");
 }
 
 void worker_family::remove(std::list<child>::iterator pos) {
@@ -218,7 +215,10 @@ bool worker_family::takes_result(const caf::actor_addr& caller,
       claims_.push_back({caller, internal::did_not_fail(result.code)});
     return false;
   }
-  if (std::exchange(is_decided_, true) || workers_claim() != nullptr) {
+  pos->has_finished = true;
+  auto is_first = !is_decided_ && workers_claim() == nullptr;
+  is_decided_ = true;
+  if (!is_first) {
     if (is_draining_ && !pos->failure && !internal::did_not_fail(result.code))
       pos->failure = std::move(result.detail);
     return true;
@@ -275,6 +275,11 @@ worker_family::run_summary worker_family::take_summary() {
   if (auto own = std::exchange(result_, nullptr))
     result.result_of_child = std::move(*own);
   return result;
+}
+
+std::string worker_family::dropped_work() {
+  std::lock_guard guard{mtx_};
+  return dropped_work_;
 }
 
 void worker_family::end_workers(const caf::error& reason) {

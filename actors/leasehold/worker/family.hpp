@@ -35,9 +35,9 @@ public:
   /// `stop` fires the stop token of the run.
   explicit worker_family(std::stop_source stop);
 
-  /// Sets the run's token and the time `grace` that the children have to end
-  /// after a success. Call it before the work starts.
-  void set_terms(caf::actor_system& sys, const token& tok, duration grace);
+  /// Sets the time `grace` that the children have to end after a success. Call
+  /// it before the work starts.
+  void set_terms(caf::actor_system& sys, duration grace);
 
   /// Tells the family which actor is the worker. The run ends with that actor.
   void set_worker(const caf::actor& worker);
@@ -87,6 +87,10 @@ public:
   /// the result of a child.
   run_summary take_summary();
 
+  /// Says what a child could not complete, although that does not fail the run.
+  /// Empty if there is nothing.
+  std::string dropped_work();
+
 private:
   struct child {
     std::shared_ptr<gate> own;
@@ -99,6 +103,8 @@ private:
     /// The failure that the child has reported during the drain.
     std::optional<std::string> failure = {};
     caf::error exit_reason = {};
+    /// The child has called `finish`.
+    bool has_finished = false;
   };
 
   /// A call of `finish` by an actor that is not a child, normally the worker.
@@ -151,7 +157,6 @@ private:
   std::stop_source stop_;
   /// Null if no SLOT or HOST has started the run. Then nothing is drained.
   caf::actor_system* sys_ = nullptr;
-  token tok_;
   duration grace_{0};
   caf::actor_addr worker_;
   std::forward_list<std::weak_ptr<gate>> worker_gates_;
@@ -164,6 +169,7 @@ private:
   std::vector<claim> claims_;
   std::unique_ptr<work_result> result_;
   std::string drain_failure_;
+  std::string dropped_work_;
   /// When `watch_handlers` has last set its timer.
   std::optional<caf::actor_clock::time_point> watched_at_;
   /// No child can finish the run any more.

@@ -6,6 +6,7 @@
 #include "leasehold/worker/family.hpp"
 
 #include <atomic>
+#include <bit>
 #include <exception>
 #include <utility>
 
@@ -38,7 +39,7 @@ caf::actor start_work(const worker_factory& make, caf::actor_system& sys,
                       std::optional<work_result>& result) {
   auto control = job.control;
   auto tok = job.tok;
-  control->family().set_terms(sys, job.tok, grace);
+  control->family().set_terms(sys, grace);
   // When the lease is lost, its HOLD actor ends with an error. End the children
   // and fire the stop token right on the thread that ends the HOLD. A down
   // message to the actor that started the work would not do, because a busy
@@ -94,6 +95,23 @@ run_facts end_work(work_control& control, const caf::actor& worker,
   if (facts.is_cut_short && did_not_fail(facts.work))
     result->detail = std::move(family.drain_failure);
   return facts;
+}
+
+bool report_dropped_work(work_control& control, std::string_view work_id,
+                         run_note& note, std::atomic<std::uint64_t>& runs) {
+  auto what = control.family().dropped_work();
+  if (what.empty())
+    return false;
+  note.detail = note.detail.empty() ? what : what + "; " + note.detail;
+  auto count = ++runs;
+  if (std::has_single_bit(count))
+    log_line("the work on " + printable(work_id) + " has succeeded, but " + what
+             + "; wait for that child before you finish, if its work matters"
+             + (count == 1
+                  ? ""
+                  : " (" + std::to_string(count)
+                      + " such runs so far; their histories say which)"));
+  return true;
 }
 
 void log_stray_result(std::string_view subject, const work_result& result) {

@@ -6,6 +6,7 @@
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/work.hpp"
 
+#include <atomic>
 #include <optional>
 
 namespace leasehold::internal {
@@ -24,6 +25,12 @@ caf::actor start_work(const worker_factory& make, caf::actor_system& sys,
 run_facts end_work(work_control& control, const caf::actor& worker,
                    const caf::error& exit_reason,
                    std::optional<work_result>& result);
+
+/// Call it after a success. If a child has not completed its work, it says so
+/// in `note` and in the log, and returns true. `runs` counts such runs, and the
+/// log gets a line each time that their number has doubled.
+bool report_dropped_work(work_control& control, std::string_view work_id,
+                         run_note& note, std::atomic<std::uint64_t>& runs);
 
 /// Logs that a result is ignored because its sender is not the worker.
 void log_stray_result(std::string_view subject, const work_result& result);

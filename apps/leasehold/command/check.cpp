@@ -51,6 +51,15 @@ std::int64_t timely_success_us(const fleet::unit_report& x) {
   return result;
 }
 
+/// Whether a unit has a record only because of grants without work, such as dry
+/// runs, and no member lists it.
+bool is_only_probed(const fleet::unit_report& x,
+                    const fleet::unit_judge& judge) {
+  return x.runs.empty() && x.condition == fleet::unit_condition::idle
+         && x.record && !is_declarable(x.record->previous_exit)
+         && !judge.named().contains(x.work_id);
+}
+
 /// The exit codes that Nagios defines for plugins.
 enum plugin_code : std::uint8_t { plugin_ok, plugin_warning, plugin_critical };
 
@@ -352,10 +361,13 @@ void check_named(const backend::store_source& source,
                  : list_work_or_entity(*session, query, false);
     require_ok(source, got);
     all.now_us = got.now_us;
+    std::optional<fleet::unit_report> unit;
     if (!got.rows.empty())
-      result.take(judge.judge(std::move(got.rows.front()), got.now_us), all);
+      unit = judge.judge(std::move(got.rows.front()), got.now_us);
     else if (judge.named().contains(work_id))
-      result.take(judge.judge_absent(work_id), all);
+      unit = judge.judge_absent(work_id);
+    if (unit && !is_only_probed(*unit, judge))
+      result.take(*unit, all);
     else
       result.add(plugin_critical, work_id,
                  "has never run, or its record was deleted");
@@ -382,8 +394,11 @@ void check_all(const backend::store_source& source, const std::string& prefix,
       if (!judge.is_work(x, true))
         continue;
       absent.before(x.work_id, miss);
+      auto unit = judge.judge(std::move(x), page.now_us);
+      if (is_only_probed(unit, judge))
+        continue;
       has_work = true;
-      if (auto unit = judge.judge(std::move(x), page.now_us); !unit.is_lock)
+      if (!unit.is_lock)
         result.take(unit, all);
     }
     return true;

@@ -70,7 +70,8 @@ BOOST_AUTO_TEST_CASE(a_wait_ends_at_its_timeout) {
 BOOST_AUTO_TEST_CASE(afresh_clears_the_state_unless_the_terms_end_before_it) {
   auto terms = with(&leasehold_terms::afresh, 1);
   for (auto bytes : {offsetof(leasehold_terms, afresh),
-                     offsetof(leasehold_terms, time_limit), sizeof terms}) {
+                     offsetof(leasehold_terms, time_limit),
+                     offsetof(leasehold_terms, dry_run), sizeof terms}) {
     terms.size = bytes;
     BOOST_TEST(ok(leasehold_checkpoint(job, "1", 1)));
     BOOST_TEST(ok(release()));

@@ -1,0 +1,286 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The end of a run loses no checkpoint, and hides neither a hang nor the work
+// that a child has left.
+#include "leasehold/caf_extensions/inbox.hpp"
+#include "leasehold/protocol/invariant.hpp"
+#include "leasehold/run_history.hpp"
+#include "leasehold/test_kit.hpp"
+
+#include "support/printing.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+namespace endings_test {
+
+using namespace leasehold;
+using namespace std::chrono_literals;
+
+using plain = caf::event_based_actor;
+
+std::vector<std::string> log_lines;
+
+/// The README's worker, which ends with `last`.
+caf::behavior do_steps(plain* self, const assignment& job,
+                       const work_result& last, std::string* steps) {
+  for (auto n = std::stoi(job.found.state.value_or("0")); n < 6;)
+    post(self, ++n).send(caf::actor{self});
+  return {[=](int step) {
+    *steps += std::to_string(step);
+    if (step == 6)
+      return finish(self, job, last);
+    checkpoint(self, job, std::to_string(step)).await([](confirmation) {});
+  }};
+}
+
+/// A worker that ends with `last` when it is asked to stop.
+caf::behavior end_at_stop(plain* self, const assignment& job,
+                          const work_result& last) {
+  return exit_aware(
+    self, [=](caf::exit_msg&) { finish(self, job, last); },
+    [](int n) { return n; });
+}
+
+struct fixture {
+  fixture() {
+    log_lines.clear();
+    internal::log_taker = [](const std::string& text) {
+      log_lines.push_back(text);
+      return true;
+    };
+  }
+
+  ~fixture() {
+    internal::log_taker = nullptr;
+  }
+
+  pool_options nightly(const std::string& id, worker_factory work) {
+    pool_options options;
+    options.lease = kit.lease();
+    options.work_ids = {id};
+    options.work = std::move(work);
+    options.timing.rerun = options.timing.backoff = 24h;
+    return options;
+  }
+
+  pool_actor start(const pool_options& options) {
+    auto pool = kit.track(*spawn_pool(kit.sys, options));
+    post_anon(pool, run_pool{});
+    return pool;
+  }
+
+  /// Starts the work of `pooled` in a pool, a runner or a leader.
+  void start_in(const std::string& way, const pool_options& pooled) {
+    auto like_pool = [&pooled](auto options) {
+      options.lease = pooled.lease;
+      options.work = pooled.work;
+      options.progress_within = pooled.progress_within;
+      options.policy.explains_losses = true;
+      return options;
+    };
+    auto& id = pooled.work_ids.front();
+    auto running = like_pool(runner_options{});
+    running.time_limit = pooled.failures.time_limit;
+    if (way.starts_with("pool"))
+      start(pooled);
+    else if (way.starts_with("runner"))
+      post_anon(kit.track(*spawn_runner(kit.sys, running)), run_work{id});
+    else
+      post_anon(kit.track(*spawn_leader(kit.sys, like_pool(leader_options{}))),
+                elect{id});
+  }
+
+  /// Starts work on the unit `way`, with the limit that its name says.
+  void start_limited(const std::string& way, worker_factory work) {
+    auto options = nightly(way, std::move(work));
+    (way.ends_with("time") ? options.failures.time_limit
+                           : options.progress_within)
+      = 5s;
+    start_in(way, options);
+  }
+
+  run_record last_run(const std::string& id) {
+    list_request request;
+    request.query = {.work_id = id, .with_details = true, .with_history = true};
+    auto got = kit.ask<backend::listing>(kit.store(), request).value();
+    return runs_of(got.rows.at(0), got.now_us).at(0);
+  }
+
+  /// A worker that sends a row to a child, and ends. The child does what the
+  /// work ID says.
+  worker_factory hand_to_child() {
+    auto slow = kit.track(kit.sys.spawn([](plain* self) {
+      auto kept = std::make_shared<std::vector<caf::response_promise>>();
+      return caf::behavior{
+        [=](int) { return kept->emplace_back(self->make_response_promise()); }};
+    }));
+    auto child = [slow](plain* me, const assignment& job) {
+      return caf::behavior{[=, id = job.tok.work_id()](int row) {
+        if (id.ends_with("loops"))
+          post(me, row).send(caf::actor{me});
+        if (id.ends_with("echoes"))
+          post_anon(caf::actor{me}, row);
+        if (id.ends_with("asks"))
+          post(me, row).request(slow, 1h).then([](int) {});
+        if (id.ends_with("fails"))
+          finish(me, job, failed("disk full"));
+        if (id.ends_with("awaits"))
+          checkpoint(me, job, "row").await([](confirmation) {});
+      }};
+    };
+    return worker_from([child](plain* self, const assignment& job) {
+      post(self, 1).send(
+        spawn_worker_child<caf::linked>(self, job, child, job));
+      finish(self, job, succeeded("done"));
+    });
+  }
+
+  const std::vector<std::string> limited_ways{"pool time", "pool progress",
+                                              "runner time", "runner progress",
+                                              "leader progress"};
+  test_kit<> kit;
+};
+
+BOOST_FIXTURE_TEST_SUITE(endings_suite, fixture)
+
+// contract 135
+BOOST_AUTO_TEST_CASE(a_deploy_at_any_step_repeats_one_step_at_most) {
+  for (const auto& last : {completed(""), succeeded("")}) {
+    for (std::size_t done = 0; done <= 6; ++done) {
+      std::string steps;
+      auto id = to_string(last.exit) + std::to_string(done);
+      auto options = nightly(id, worker_from(do_steps, last, &steps));
+      auto old_pool = start(options);
+      kit.run_until([&] { return kit.record(id) && steps.size() >= done; });
+      post_anon(old_pool, stop_pool{});
+      kit.advance(20s);
+      auto new_pool = start(options);
+      kit.advance(1min);
+      post_anon(new_pool, stop_pool{});
+      auto may_repeat = last.exit == exit_mode::none;
+      BOOST_TEST((steps == "123456" || (may_repeat && steps == "1234566")),
+                 id << ": " << steps);
+      BOOST_TEST(!kit.state(id));
+    }
+  }
+}
+
+// contract 135
+BOOST_AUTO_TEST_CASE(
+  a_success_past_a_limit_stores_its_state_unless_it_is_empty) {
+  for (const auto& way : limited_ways) {
+    for (std::string last : {"", "6"}) {
+      auto id = std::string{way}.insert(way.find(' '), last);
+      kit.set_state(id, "5");
+      auto result = succeeded(last);
+      result.note.detail = "40 rows";
+      start_limited(id, worker_from(end_at_stop, result));
+      kit.advance(20s);
+      BOOST_TEST(to_string(last_run(id).ending) == "failed", id);
+      BOOST_TEST(last_run(id).note.detail.ends_with("; 40 rows"), id);
+      BOOST_TEST(kit.state(id).value_or("") == (last.empty() ? "5" : "6"), id);
+    }
+  }
+}
+
+// contract 135, 146
+BOOST_AUTO_TEST_CASE(a_stopped_runner_clears_the_checkpoint_of_its_success) {
+  kit.set_state("w", "5");
+  const auto& run = kit.start("w", worker_from(end_at_stop, succeeded("")));
+  BOOST_TEST(kit.stop(run));
+  BOOST_TEST((!run.error && run.exit == exit_mode::finished));
+  BOOST_TEST(!kit.state("w"));
+}
+
+// contract 135
+BOOST_AUTO_TEST_CASE(a_stopped_singleton_stores_even_an_empty_state) {
+  kit.set_state("w", "5");
+  auto pool
+    = start(nightly("w", reachable(worker_from(end_at_stop, succeeded("")))));
+  kit.advance(10s);
+  post_anon(pool, stop_pool{});
+  kit.advance(20s);
+  BOOST_TEST(!kit.state("w"));
+}
+
+// contract 453
+BOOST_AUTO_TEST_CASE(log_and_history_say_what_a_child_has_left) {
+  auto work = hand_to_child();
+  for (const auto& [id, left] : std::map<std::string, std::string>{
+         {"loops", "a child was stopped with a message left"},
+         {"echoes", "a child was stopped with a message left"},
+         {"asks", "a child was stopped with a request open"},
+         {"fails", "a child failed after the result: \"disk full\""},
+         {"awaits", ""},
+         {"writes", ""}}) {
+    BOOST_TEST_INFO_SCOPE(id);
+    log_lines.clear();
+    const auto& run = kit.start(id, work);
+    BOOST_TEST((kit.await(run, 1ms) && !run.error));
+    auto region
+      = kit.track(*spawn_entities(kit.sys, {id, kit.lease(), work, 1}));
+    post_anon(entity(region, id), 0);
+    kit.advance(1min);
+    auto of_entity
+      = std::string{"leasehold.entity/"}.append(id + ':').append(id);
+    for (const auto& unit : {id, of_entity}) {
+      BOOST_TEST(to_string(last_run(unit).ending) == "succeeded");
+      BOOST_TEST(last_run(unit).note.detail == left);
+    }
+    BOOST_TEST(log_lines.size() == (left.empty() ? 0u : 2u));
+    for (auto& line : log_lines)
+      BOOST_TEST(line.find(left) != line.npos, line);
+  }
+}
+
+// contract 453
+BOOST_AUTO_TEST_CASE(the_log_sums_up_the_runs_whose_children_have_work_left) {
+  auto options = nightly("0 loops", hand_to_child());
+  for (int i = 1; i < 100; ++i)
+    options.work_ids.push_back(std::to_string(i) + " loops");
+  start(options);
+  kit.advance(1min);
+  BOOST_TEST_REQUIRE(log_lines.size() == 7u);
+  BOOST_TEST(log_lines.back().find("(64 such runs") != std::string::npos);
+  for (auto& id : options.work_ids)
+    BOOST_TEST(last_run(id).note.detail.ends_with("a message left"));
+}
+
+// contract 454
+BOOST_AUTO_TEST_CASE(work_that_cannot_end_has_failed_for_its_limit) {
+  for (const auto& way : limited_ways) {
+    BOOST_TEST_INFO_SCOPE(way);
+    // An inbox serves as a stuck worker, because no message ends it.
+    auto stuck = internal::inbox::make(kit.sys, [](auto&&...) {});
+    start_limited(
+      way, [stuck](auto&&...) { return caf::actor_cast<caf::actor>(stuck); });
+    auto check_history = [&] {
+      kit.advance(2min);
+      auto run = last_run(way);
+      BOOST_TEST(to_string(run.ending) == "failed");
+      BOOST_TEST(run.note.detail.starts_with(
+                   way.ends_with("time")
+                     ? "it did not end within its time limit of 5s"
+                     : "no checkpoint within 5s"),
+                 run.note.detail);
+    };
+    check_history();
+    internal::inbox::close(stuck);
+    check_history();
+  }
+}
+
+BOOST_AUTO_TEST_CASE(the_exit_reason_of_a_worker_that_throws_reads_as_that) {
+  std::string said;
+  kit.await(kit.start("w", worker_from([&](plain* self, const assignment&) {
+                        self->attach_functor(
+                          [&](const caf::error& why) { said = render(why); });
+                        throw std::runtime_error{"disk full"};
+                      })));
+  BOOST_TEST(said.find("thrown an exception") != said.npos, said);
+  BOOST_TEST(said.find("disk full") != said.npos, said);
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace endings_test
