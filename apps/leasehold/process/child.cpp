@@ -307,6 +307,11 @@ void child::answer(child_request request, child_events::answer_function reply) {
   } else if (request.op == checkpoint_op::fail) {
     // The exit code must change here, before reports and metrics see it.
     has_reported_failure_ = true;
+  } else if (request.op == checkpoint_op::complete
+             || request.op == checkpoint_op::incomplete) {
+    is_complete_ = request.op == checkpoint_op::complete;
+  } else if (request.op == checkpoint_op::retract) {
+    is_complete_.reset();
   } else if (events_.on_request) {
     events_.on_request(std::move(request), std::move(reply));
     return;
@@ -531,9 +536,14 @@ void child::finish() {
 }
 
 void child::report_exit() {
-  if (has_reported_failure_ && result_.how == child_exit::kind::exited
-      && result_.code == 0)
-    result_.code = 1;
+  if (result_.how == child_exit::kind::exited && result_.code == 0) {
+    // After a stop, incomplete work has not failed.
+    if (has_reported_failure_
+        || (is_complete_ == false && !result_.stop_requested))
+      result_.code = 1;
+    else
+      result_.is_complete = is_complete_;
+  }
   if (!left_over_.empty() && context_.options.on_left_over) {
     std::vector<std::string> names;
     for (auto& [pid, name] : left_over_)

@@ -146,6 +146,8 @@ private:
   bool is_stopping_ = false;
   /// The command has asked that its exit code 0 count as 1.
   bool has_reported_failure_ = false;
+  /// What the command has last said of its work, if anything.
+  std::optional<bool> is_complete_;
   std::string stop_reason_;
   /// The guard has said that nothing is left.
   bool is_over_ = false;

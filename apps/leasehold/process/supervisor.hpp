@@ -115,6 +115,8 @@ struct child_exit {
   std::string detail;
   /// See `capture_limit`; longer than that if it is not complete. May be null.
   std::shared_ptr<std::string> output;
+  /// Set if it has exited with 0, and has said whether its work is complete.
+  std::optional<bool> is_complete = {};
 };
 
 /// What a shell would report: the code, 128 + signal, 127 for a program that

@@ -607,7 +607,8 @@ work_result result_of(const process::child_exit& how,
   if (how.is_uncertain)
     return {ec::work_threw, "some of its processes may still be running", {}};
   if (how.how == kind::exited
-      && internal::is_one_of(how.code, rules.completed_codes))
+      && how.is_complete.value_or(
+        internal::is_one_of(how.code, rules.completed_codes)))
     return completed();
   if (how.how == kind::exited && how.code == 0)
     return succeeded();

@@ -99,6 +99,7 @@ class Clients:
         self._folder = working_directory()
         self._by_process: dict[int, Client] = {}
         self._turns: dict[int, _thread.LockType] = {}
+        self._for_tests: dict[str, Clients] = {}
         self._failure: tuple[float, str, str] | None = None
 
     def __reduce__(self) -> str:
@@ -109,6 +110,12 @@ class Clients:
         """Returns clients with the same options for another URL. They point to
         this object's strings, so it must outlive them."""
         return Clients(url, c.Options.from_buffer_copy(self._options))
+
+    def for_test(self, url: str) -> "Clients":
+        """The clients that stand in for these in a child process of a test."""
+        clients = self.on_other_store(url)
+        clients._options.schema = b"apply"
+        return self._for_tests.setdefault(url, clients)
 
     def own(self) -> Client | None:
         return self._by_process.get(os.getpid())

@@ -3,16 +3,34 @@
 behaviour."""
 
 import atexit
+import os
+from contextlib import suppress
 from typing import Any, Callable
+
+#: In the child processes of tests, the first variable has the store of the
+#: test that has started the child. A child may outlive that test, as the fork
+#: server of multiprocessing does. So the second names a file with the store of
+#: the test that is running.
+TEST_STORE = "LEASEHOLD_TESTING_STORE"
+TEST_STORE_FILE = "LEASEHOLD_TESTING_FILE"
+
+
+def store_of_parents_test() -> str:
+    """The URL of that store; empty outside of tests."""
+    url = ""
+    if path := os.environ.get(TEST_STORE_FILE):
+        with suppress(OSError), open(path, encoding="utf-8") as file:
+            url = file.read()
+    return url or os.environ.get(TEST_STORE, "")
 
 
 class Hooks:
-    """The default hooks, which are active outside of tests and change
-    nothing."""
+    """The default hooks, which are active unless this process runs a test."""
 
     def clients_for(self, own: Any) -> Any:
         """The clients that a Leases object uses."""
-        return own
+        url = store_of_parents_test()
+        return own.for_test(url) if url else own
 
     def answer_for_pool(self, request: dict[str, str]) -> Any:
         """The reply to `current_job`; or None, to ask the real pool."""
@@ -29,6 +47,7 @@ class Hooks:
                 "run `leasehold schema apply`")
 
     def at_end_of_script(self, function: Callable[[], None]) -> None:
+        atexit.unregister(function)
         atexit.register(function)
 
     def on_end(self, job: Any) -> None:

@@ -43,13 +43,15 @@ class BaseJob:
         self.work_id = grant.work_id
         self.holder = grant.holder
         self.prior = grant.prior
+        #: After the block: whether a stop has cut its work short.
+        self.was_stopped = False
         self._request, self._run, self._grant = request, run, grant
         self._state = State(run, grant, request.address)
         self._last_commit = LastCommit(request, run, grant, self._state)
         # Why the run has failed, if its block raises nothing.
         self._failure: str | None = None
         self._loss: tuple[str, str] | None = None
-        self._exit = FINISHED
+        self._exit, self._is_complete = FINISHED, False
         if request.is_dry_run and request.is_afresh and self.prior.completed:
             self._state.pretend(b"")
         log(DEBUG, "%r was acquired with token %d; prior exit: %s",
@@ -82,9 +84,10 @@ class BaseJob:
     @property
     def stop_reason(self) -> str | None:
         """Why the work should end, such as "handover" or "lost"; or None. Once
-        the block has read a reason, it ends as abandoned, not as finished."""
+        the block has read a reason, it ends as stopped, unless it calls
+        `complete` or `retire`."""
         reason = self._status()[1]
-        if reason and self._exit == FINISHED:
+        if reason and self._exit == FINISHED and not self._is_complete:
             self._exit = ABANDONED
         return reason
 
@@ -98,6 +101,14 @@ class BaseJob:
         self._status()
         if self._loss:
             raise error(*self._loss)
+
+    def complete(self) -> None:
+        """Says that the work is done, so that the block ends as a success even
+        after a stop request. It does not make up for a passed time limit."""
+        self.check()
+        self._is_complete = True
+        if self._exit == ABANDONED:
+            self._exit = FINISHED
 
     def retire(self) -> None:
         """Records, when the block ends, that the unit is done for good."""
@@ -187,6 +198,8 @@ class BaseJob:
 
     def _check_end(self, patience: Patience) -> None:
         self.check()
+        if self._is_complete and self._status()[1] == "timeout":
+            self._is_complete = False
         if self._last_commit.check(patience, self._may_call_routine(),
                                    self._exit == ABANDONED):
             self._fail("its checkpoint was rolled back")
@@ -218,8 +231,13 @@ class BaseJob:
                 self._state.read_briefly()
         self._loss = ENDED
         log(DEBUG, "the block of %r has ended", self.work_id)
+        is_normal = cause is None or is_exit_of_script(self._request, cause)
+        self.was_stopped = self._exit == ABANDONED and not self._failure
         if self._request.is_dry_run:
             self._end_dry_run()
+        else:
+            self._run.end_block(None if is_normal else cause, self.was_stopped,
+                                self._is_complete)
         if cause is None:
             return self._run.release(self._exit, self._failure, patience)
         if not isinstance(cause, Exception) or (
@@ -233,6 +251,8 @@ class BaseJob:
         is_green_timeout = type(cause).__name__ == "Timeout"
         has_failed = isinstance(cause, Exception) or is_green_timeout or (
             isinstance(cause, SystemExit) and cause.code)
+        if not is_normal:
+            self.was_stopped = not has_failed
         with suppress(Error):
             # The user's transaction may have noticed the loss first, so give
             # the library a moment to notice it too.
@@ -243,9 +263,7 @@ class BaseJob:
 
     def _end_dry_run(self) -> None:
         self._run.deny_success("stop")
-        if not self._request.is_pooled:
-            self._exit = RETIRED if self.prior.exit == "retired" else ABANDONED
-        elif self._exit == RETIRED:
+        if self._exit == RETIRED:
             self._exit = FINISHED
 
 

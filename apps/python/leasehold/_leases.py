@@ -3,9 +3,9 @@
 
 import os
 from contextlib import suppress
-from ctypes import CDLL, byref, create_string_buffer, sizeof
+from ctypes import byref, sizeof
 from functools import partial
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from . import _green as green
 from . import _hooks as hooks
@@ -13,15 +13,12 @@ from . import _library as c
 from ._client import Clients
 from ._hold import Hold
 from ._request import OwnRequest
-from ._run import call_former_handler
 
 if TYPE_CHECKING:
     from datetime import timedelta
 
 # A literal, because the module `signal` takes long to import.
 SIGTERM = 15
-# This is larger than `struct sigaction` on any system.
-SIGACTION_BYTES = 512
 
 
 class Holder(NamedTuple):
@@ -75,7 +72,7 @@ class Leases:
         With `afresh`, a success clears the checkpoint. A block that passes its
         `time_limit` is asked to stop, loses its lease after `grace`, and
         raises TimedOut. A `dry_run` rolls its transactions back on purpose: it
-        stores no plain checkpoint either, and counts as stopped.
+        stores no plain checkpoint either, and does not count as a run.
         """
         terms = c.Terms(
             sizeof(c.Terms), bool(wait if timeout is None else timeout),
@@ -109,23 +106,19 @@ class Leases:
         """Makes the signal `number` call `stop`, unless that was called
         before, and then the signal's previous handler. Does nothing outside
         the main thread, for example when a test client runs the program.
+        A forked child gets the previous handler back.
         """
-        import signal
-        former = signal.getsignal(number)
+        from signal import getsignal
 
-        def on_signal(number: int, frame: Any) -> None:
+        from ._signals import Handler
+        getsignal(number)  # This raises for a number that is no signal.
+
+        def stop_once() -> None:
             if not self._clients.is_stopped:
                 self.stop()
-            call_former_handler(former, number, frame)
 
-        # Web servers set SA_RESTART for the signal, which `signal.signal`
-        # would clear. So save the action and restore it.
-        libc, action = CDLL(None), create_string_buffer(SIGACTION_BYTES)
-        libc.sigaction(int(number), None, action)
         with suppress(ValueError):
-            signal.signal(number, on_signal)
-            if callable(former):
-                libc.sigaction(int(number), action, None)
+            Handler(number, stop_once)
 
     def shutdown(self, timeout: "float | timedelta | None" = 5) -> None:
         """Calls `stop`, waits up to `timeout` for the blocks of other threads

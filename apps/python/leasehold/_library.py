@@ -31,7 +31,8 @@ class Terms(Structure):
     _fields_ = [("size", c_size_t), ("wait", c_int), ("places", c_uint32),
                 ("timeout", c_double), ("poll", c_double),
                 ("at_most_every", c_double), ("afresh", c_int64),
-                ("time_limit", c_double), ("grace", c_double)]
+                ("time_limit", c_double), ("grace", c_double),
+                ("dry_run", c_int64)]
 
 
 class Grant(Structure):

@@ -112,6 +112,10 @@ class OwnRun:
     def deny_success(self, ending: str) -> None:
         """Does nothing: `release` itself records how the run has ended."""
 
+    def end_block(self, cause: BaseException | None, is_stopped: bool,
+                  is_complete: bool) -> None:
+        """Does nothing, for the same reason."""
+
     def release(self, mode: int, failure: str | None,
                 patience: Patience) -> None:
         self._is_released = True

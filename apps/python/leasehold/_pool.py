@@ -7,7 +7,7 @@ import os
 import signal
 import socket
 import struct
-import threading
+import sys
 import time
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
@@ -17,8 +17,10 @@ from . import _hooks as hooks
 from ._errors import Error, LeaseLost, Unavailable, error
 from ._green import is_readable
 from ._hold import Hold
+from ._log import WARNING, log
 from ._run import (ABANDONED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED, Grant,
-                   Patience, Prior, Request, call_former_handler, wait_for)
+                   Patience, Prior, Request, wait_for)
+from ._signals import Handler
 
 # How long to wait for the pool to recreate a socket that a cleaner of /tmp has
 # removed.
@@ -27,25 +29,8 @@ OUTAGE_EXIT_CODE = 69
 RESEND_SECONDS = 30
 INTAKE_SECONDS = 0.1
 
-# The signal handlers that ours have replaced, by signal. A forked child, such
-# as one of multiprocessing, gets them back. These signals are blocked during
-# the fork, since Python would drop any that arrive then.
-replaced: dict[int, Any] = {}
-forking = threading.local()
-
-
-def before_fork() -> None:
-    forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, replaced)
-
-
-def after_fork(handlers: dict[int, Any]) -> None:
-    while handlers:
-        signal.signal(*handlers.popitem())
-    signal.pthread_sigmask(signal.SIG_SETMASK, forking.mask)
-
-
-os.register_at_fork(before=before_fork, after_in_parent=lambda: after_fork({}),
-                    after_in_child=lambda: after_fork(replaced))
+#: For each process: the exception that has left its last block, if one has.
+last_exception: dict[int, str] = {}
 
 
 def current_job(*, retired_exit: int | None = None,
@@ -79,11 +64,8 @@ class PoolRequest(Request):
         run = PoolRun(variable("SOCKET"))
         with ExitStack() as undo:
             for number in self._signals:
-                former = signal.getsignal(number)
-                signal.signal(number, partial(run.on_signal, former))
-                undo.callback(signal.signal, number, former)
-                if replaced.setdefault(number, former) is former:
-                    undo.callback(partial(replaced.pop, number, None))
+                handler = Handler(number, partial(run.on_signal, number))
+                undo.callback(handler.remove)
             yield run
         if run.exit == RETIRED:
             raise SystemExit(self._retired_exit or (
@@ -97,6 +79,17 @@ class PoolRequest(Request):
 
 def variable(name: str) -> Any:
     return os.environ.get(f"LEASEHOLD_{name}", "")
+
+
+def warn_of_caught_exception() -> None:
+    name = last_exception.pop(os.getpid(), None)
+    # Python sets `last_value` when it prints an exception that nobody caught.
+    if name and not hasattr(sys, "last_value"):
+        log(WARNING, "the last block of %r has raised %s, which the script "
+            "has caught; %s", variable("WORK_ID"), name,
+            "exit code 0 counts as 1, so that the checkpoint stays"
+            if variable("AFRESH")
+            else "exit with another code than 0 if the run has failed")
 
 
 def is_foreign(link: socket.socket) -> bool:
@@ -165,10 +158,9 @@ class PoolRun:
             if os.getpid() == self._process:
                 os.write(self._pipes[event][1], b"!")
 
-    def on_signal(self, former: Any, number: int, frame: object) -> None:
+    def on_signal(self, number: int) -> None:
         self.signal = number
         self.request_stop()
-        call_former_handler(former, number, frame)
 
     def request_stop(self) -> None:
         self._announce(ON_STOP)
@@ -252,10 +244,30 @@ class PoolRun:
         """Does nothing. The pool releases the lease after the script has
         ended, when none of its transactions can be open."""
 
-    def deny_success(self, ending: str) -> None:
-        # A pool older than version 0.4.0 refuses this request.
+    def _tell(self, word: str) -> None:
+        # An older pool refuses the words that it does not know.
         with suppress(Error):
-            self._ask(None, op=ending)
+            self._ask(None, op=word)
+
+    def deny_success(self, ending: str) -> None:
+        self._tell(ending)
+
+    def end_block(self, cause: BaseException | None, is_stopped: bool,
+                  is_complete: bool) -> None:
+        if os.getpid() != self._process:
+            return
+        # This frees a descriptor, in case the block has used up all others.
+        for descriptor in self._pipes.pop(ON_ANSWER, ()):
+            os.close(descriptor)
+        last_exception.clear()
+        if cause is not None and not self.is_stopped_by_pool and (
+                not isinstance(cause, (LeaseLost, SystemExit))):
+            last_exception[self._process] = type(cause).__name__
+            hooks.active.at_end_of_script(warn_of_caught_exception)
+        if cause is not None or is_stopped and not self.is_stopped_by_pool:
+            self._tell("incomplete" if variable("AFRESH") else "retract")
+        else:
+            self._tell("complete" if is_complete else "retract")
 
     def release(self, mode: int, failure: str | None,
                 patience: Patience) -> None:

@@ -1,12 +1,17 @@
 # SPDX-License-Identifier: Apache-2.0
 """Sends all holders to the store of a test, and causes losses and stops."""
 
+import atexit
 import binascii
 import os
+import shutil
+import tempfile
 import threading
 from contextlib import contextmanager, suppress
 from ctypes import sizeof
 from dataclasses import dataclass
+from functools import cache
+from pathlib import Path
 from typing import Any, Callable, Iterator
 
 from . import _hooks as hooks
@@ -29,6 +34,32 @@ def refusing_kind(url: str) -> str:
     return next((x for start, x in KINDS.items() if url.startswith(start)), "")
 
 
+@cache
+def folder_of(process: int) -> str:
+    """A folder that lasts until this process exits, whatever its forks do."""
+    folder = tempfile.mkdtemp()
+
+    @atexit.register
+    def remove() -> None:
+        if os.getpid() == process:
+            shutil.rmtree(folder, ignore_errors=True)
+
+    return folder
+
+
+def send_children_to(url: str) -> None:
+    """Sets what `hooks.store_of_parents_test` returns in child processes."""
+    path = f"{folder_of(os.getpid())}/url"
+    Path(f"{path}.new").write_text(url, "utf-8")
+    os.replace(f"{path}.new", path)
+    os.environ.update({hooks.TEST_STORE: url, hooks.TEST_STORE_FILE: path})
+
+
+# Even a child that starts before the first test must find the file.
+if hooks.TEST_STORE_FILE not in os.environ:
+    send_children_to("")
+
+
 class Pool:
     """A stand-in for a pool. It answers the requests of the checkpoint socket
     from a job that this process holds."""
@@ -38,6 +69,8 @@ class Pool:
         # Which of the requests "fail" and "stop" the script has sent. After
         # either, its exit code 0 does not count as a success.
         self.endings: set[str] = set()
+        # The last of the requests "complete", "incomplete" and "retract".
+        self.last_word = "retract"
         self.exit_handlers: list[Callable[[], None]] = []
 
     def answer(self, request: dict[str, str]) -> dict[str, Any]:
@@ -48,6 +81,8 @@ class Pool:
             reply["state_base64"] = binascii.b2a_base64(run.read(None))
         elif request["op"] in ("fail", "stop"):
             self.endings.add(request["op"])
+        elif request["op"] != "window":
+            self.last_word = request["op"]
         else:
             left, reason = self.job._status()
             reply.update(window_left_seconds=left, stop_reason=reason,
@@ -85,6 +120,8 @@ class Redirect(hooks.Hooks):
 
     def __enter__(self) -> "Redirect":
         self._former, hooks.active = hooks.active, self
+        self._former_url = hooks.store_of_parents_test()
+        send_children_to(self._url)
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -95,6 +132,7 @@ class Redirect(hooks.Hooks):
             self._operator.close()
         finally:
             hooks.active = self._former
+            send_children_to(self._former_url)
 
     def create_table(self) -> None:
         self._operator.open()
@@ -136,6 +174,9 @@ class Redirect(hooks.Hooks):
             self._pool = former
 
     def clients_for(self, own: Clients) -> Clients:
+        # A forked child may outlive this test.
+        if (url := hooks.store_of_parents_test()) and url != self._url:
+            return own.for_test(url)
         with self._lock:
             if own not in self._stand_ins:
                 self.create_table()
@@ -148,8 +189,9 @@ class Redirect(hooks.Hooks):
         return self._pool and self._pool.answer(request)
 
     def advice_on_database(self) -> str:
-        return ("in a test, connect to lease_store.path, or use the fixture "
-                "django_lease_store for Django's connection")
+        return ("in a test, connect to lease_store.path, or on a server to "
+                "lease_store.url; for Django's connection, use the fixture "
+                "django_lease_store")
 
     def at_end_of_script(self, function: Callable[[], None]) -> None:
         if self._pool:

@@ -30,10 +30,10 @@ class OwnRequest(Request):
         self._work = c.text("work_id", work_id)
         self.address, self.has_time_limit = clients.url, bool(terms.time_limit)
         self.is_afresh, self.is_dry_run = bool(terms.afresh), is_dry_run
-        # With `afresh`, even the start of a run may clear the state, which a
-        # dry run must not do.
-        if is_dry_run:
-            terms.afresh = False
+        terms.dry_run = is_dry_run
+        if not is_dry_run:
+            # A library before version 0.5 refuses terms that have this field.
+            terms.size = c.Terms.dry_run.offset
 
     def is_prepared(self) -> bool:
         return self._clients.own() is not None

@@ -2,7 +2,7 @@
 """What a job needs of its lease, whether the library holds it or a pool."""
 
 import os
-from typing import Any, Callable, ContextManager, Literal, NamedTuple, Protocol
+from typing import Callable, ContextManager, Literal, NamedTuple, Protocol
 
 from ._green import is_readable
 
@@ -76,6 +76,11 @@ class Run(Protocol):
     def deny_success(self, ending: Literal["fail", "stop"]) -> None:
         """Tells a pool how to record the run if the script exits with 0."""
 
+    def end_block(self, cause: BaseException | None, is_stopped: bool,
+                  is_complete: bool) -> None:
+        """Tells a pool how a block has ended, which the script's exit code
+        may hide. The last block counts."""
+
     def release(self, mode: int, failure: str | None,
                 patience: Patience) -> None: ...
 
@@ -108,11 +113,3 @@ def wait_for(run: Run, event: int, seconds: float = float("inf")) -> None:
             seconds -= LONGEST_POLL_SECONDS
     finally:
         os.close(descriptor)
-
-
-def call_former_handler(former: Any, number: int, frame: object) -> None:
-    """Passes on a signal that has asked the work to stop. Python's default
-    handler is left out, since its KeyboardInterrupt would cut the work off."""
-    import signal
-    if callable(former) and former is not signal.default_int_handler:
-        former(number, frame)

@@ -30,14 +30,21 @@ def _leasehold_environment() -> Iterator[None]:
         yield
 
 
+@pytest.fixture
+def lease_store_url() -> str | None:
+    """Override this fixture to test on a server. It must return the URL of a
+    store without leases."""
+    return None
+
+
 @pytest.fixture(autouse=True)
-def lease_store(request: Any) -> Iterator[Store]:
+def lease_store(request: Any, lease_store_url: str | None) -> Iterator[Store]:
     """The `leasehold.testing.Store` that this test uses."""
     connection = None
     if "django_lease_store" in request.fixturenames:
         request.getfixturevalue("transactional_db")
         connection = sys.modules["django.db"].connection
-    with Store(django=connection) as store:
+    with Store(django=connection, url=lease_store_url) as store:
         yield store
 
 

@@ -18,6 +18,8 @@ from ._run import ABANDONED
 
 __all__ = ["Store"]
 
+DEFAULT_TABLE = "leasehold_leases"
+
 #: A socket path that does not exist. Its name is advice to the user, who sees
 #: it in the error of a child process that tries to connect.
 NO_SOCKET = "/nowhere/start-a-child-process-with-leasehold-run"
@@ -27,21 +29,28 @@ class Store:
     """An empty store for one test: `with Store() as store:`.
 
     In that block, everything that `leasehold.open` returns uses this store,
-    whatever its URL, and even if it was opened earlier. It is the SQLite file
-    `path`, or the test database of Django's connection `django`. Pass `table`
-    if your code names the table of the leases.
+    whatever its URL, and even if it was opened earlier. So do child processes.
+
+    It is the SQLite file `path`, the test database of Django's connection
+    `django`, or the store at `url`, which you must empty yourself. Pass
+    `table` if your code names the table of the leases.
     """
 
     url: str  #: also in LEASEHOLD_STORE, for child processes
     path: Path  #: for the connections that you pass to `checkpoint_in`
 
-    def __init__(self, *, django: Any = None,
-                 table: str = "leasehold_leases") -> None:
-        self._django, self._table = django, table
+    def __init__(self, *, django: Any = None, url: str | None = None,
+                 table: str = DEFAULT_TABLE) -> None:
+        if url is not None and (not url or django is not None):
+            raise error("invalid_argument", "url= is empty, or comes with "
+                        "django=; name one store for the test, or none")
+        self._django, self._url, self._table = django, url, table
 
     def __enter__(self) -> "Store":
         with ExitStack() as undo:
-            if self._django is None:
+            if self._url:
+                url = self._url + ("&" if "?" in self._url else "?")
+            elif self._django is None:
                 self.path = Path(undo.enter_context(
                     tempfile.TemporaryDirectory()), "leases.db")
                 # With tokens from the clock, no lease of a real store has the
@@ -50,11 +59,14 @@ class Store:
             else:
                 url = url_of_test_database(self._django)
             self.url = f"{url}table={quote(self._table)}"
+            if self._url and self._table == DEFAULT_TABLE:
+                self.url = self._url
             self._redirect = undo.enter_context(Redirect(self.url))
             undo.enter_context(variables(STORE=self.url, SOCKET=None))
             undo.callback(restore_handler, signal.getsignal(signal.SIGTERM))
-            if self._django is not None:
+            if self._url or self._django is not None:
                 self._redirect.create_table()
+            if self._django is not None:
                 clear_table(self._django, self._table)
             self._undo = undo.pop_all()
         return self
@@ -115,8 +127,11 @@ class Store:
                     return job.retire()
             for handler in pool.exit_handlers:
                 handler()
-            if "fail" in pool.endings:
+            if "fail" in pool.endings or (
+                    pool.last_word == "incomplete" and not job.stop_requested):
                 raise SystemExit(1)
+            if pool.last_word == "complete" and not pool.endings:
+                return job.complete()
             if job.stop_requested or "stop" in pool.endings:
                 job._exit = ABANDONED
 

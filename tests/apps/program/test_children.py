@@ -296,7 +296,7 @@ class Checkpoints(worlds.ProgramTest):
             self.assertTrue(0 < window["window_left_seconds"] <= 8)
             wrong = ask(b'{"op":"steal"}')
             self.assertEqual((wrong["ok"], wrong["exit_code"]), (False, 64))
-            self.assertIn("put, get, window, fail and stop",
+            self.assertIn("put, get, window, fail, stop",
                           wrong["message"])
             self.assertFalse(ask(b"nonsense")["ok"])
         self.assertEqual(pool.stop(), 0)

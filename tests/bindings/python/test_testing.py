@@ -28,6 +28,35 @@ def child():
         [sys.executable, "-c", "import leasehold; leasehold.open()"])
 """
 
+CHILDREN = """
+import leasehold, multiprocessing, os, pytest, subprocess, sys
+
+leases = leasehold.open(os.environ["DATABASE_URL"])
+
+def count():
+    with leases.hold("w") as job:
+        job.checkpoint((job.state or 0) + 1)
+        return job.state
+
+@pytest.fixture(scope="module")
+def pool():
+    with multiprocessing.get_context("fork").Pool(1) as x:
+        yield x
+
+@pytest.mark.parametrize("way", "fork spawn forkserver exec pool".split() * 2)
+def test_a_child(way, pool):
+    if way == "pool":
+        pool.apply(count)
+    elif way == "exec":
+        subprocess.run(
+            [sys.executable, "-c", "import test_it as x; x.count()"])
+    else:
+        child = multiprocessing.get_context(way).Process(target=count)
+        child.start()
+        child.join()
+    assert count() == 2
+"""
+
 
 class Stores(unittest.TestCase):
     def setUp(self):
@@ -165,6 +194,33 @@ class PytestTest(HolderTest):
 class Pytest(PytestTest):
     def test_the_guides_tests_pass_and_an_import_opens_no_real_store(self):
         self.assertIn("4 passed", self.pytest(TESTS + OUTSIDE_OF_TESTS))
+
+    def test_the_guides_test_of_a_deploy_needs_a_job_that_stops(self):
+        with self.assertRaisesRegex(AssertionError, "1 failed, 3 passed"):
+            self.pytest(TESTS.replace("job.stop_requested", "False"))
+
+    def test_each_kind_of_child_reaches_the_store_of_the_current_test(self):
+        self.assertIn("10 passed", self.pytest(
+            CHILDREN, DATABASE_URL=f"sqlite://{self.world.path('real.db')}"))
+
+
+class OwnStore(PytestTest):
+    def test_a_fixture_names_the_store(self):
+        self.assertIn("1 passed", self.pytest(f"""if True:
+            import leasehold, pytest
+
+            @pytest.fixture
+            def lease_store_url():
+                return {self.world.url!r}
+
+            def test_it(lease_store):
+                lease_store.lose("w", after=1)
+                with (pytest.raises(leasehold.LeaseLost),
+                      leasehold.open().hold("w") as job):
+                    for n in 1, 2:
+                        job.checkpoint(n)
+            """))
+        self.assertEqual(self.successor().state, 1)
 
 
 class Django(PytestTest):

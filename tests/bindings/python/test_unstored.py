@@ -83,7 +83,7 @@ class Unstored(HolderTest):
             job.checkpoint_in(db, 3)
             db.close()
             job.retire()
-        self.assertEqual(self.last_run()["ending"], "stopped")
+        self.assertNotEqual(self.last_run()["token"], job.token)
         with self.leases.hold("w", **terms) as job:
             self.assertEqual(job.state, 1)
 

@@ -18,8 +18,8 @@ namespace leasehold::process {
 namespace {
 
 /// In the order of checkpoint_op.
-constexpr std::array<std::string_view, 5> op_names{"put", "get", "window",
-                                                   "fail", "stop"};
+constexpr std::array<std::string_view, 8> op_names{
+  "put", "get", "window", "fail", "stop", "complete", "incomplete", "retract"};
 
 using json = nlohmann::ordered_json;
 
@@ -212,9 +212,9 @@ parsed_request parse_request(std::string_view line,
     return parse_put(members, max_state_bytes);
   const auto* name = std::ranges::find(op_names, *members.op);
   if (name == op_names.end())
-    return refused(
-      exits::usage,
-      "unknown op; the valid ops are put, get, window, fail and stop");
+    return refused(exits::usage,
+                   "unknown op; the valid ops are put, get, window, fail, "
+                   "stop, complete, incomplete and retract");
   if (members.state || members.state_base64 || members.progress)
     return refused(exits::usage, "only put takes a state or progress");
   auto op = static_cast<checkpoint_op>(name - op_names.begin());

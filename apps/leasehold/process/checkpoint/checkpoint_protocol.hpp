@@ -21,7 +21,7 @@
 ///     {"op":"window"}      {"ok":true,"window_left_seconds":12.5,
 ///                           "max_state_bytes":16777216,
 ///                           "stop_requested":false}
-///     {"op":"fail"}, {"op":"stop"}        {"ok":true,"stop_requested":false}
+///     any other op                        {"ok":true,"stop_requested":false}
 ///     anything that fails  {"ok":false,"error":"fenced","exit_code":79,
 ///                           "message":"..."}
 ///
@@ -31,7 +31,16 @@
 /// and may be called from any thread.
 namespace leasehold::process {
 
-enum class checkpoint_op : std::uint8_t { put, get, window, fail, stop };
+enum class checkpoint_op : std::uint8_t {
+  put,
+  get,
+  window,
+  fail,
+  stop,
+  complete,
+  incomplete,
+  retract
+};
 
 struct child_request {
   checkpoint_op op = checkpoint_op::get;
