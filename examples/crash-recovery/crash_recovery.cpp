@@ -34,7 +34,7 @@ void send_invoices(const char* url, const std::string& name, bool crashes) {
       if (auto stored = job.checkpoint(std::to_string(done)); !stored.ok())
         return failed(render(stored.why()));
     }
-    return succeeded(""); // clears the checkpoint: the next run starts anew
+    return completed(""); // clears the checkpoint: the next run starts anew
   };
   leases.run("invoices", work, {.wait = true}).value();
 }

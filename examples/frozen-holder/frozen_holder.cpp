@@ -27,7 +27,7 @@ caf::behavior do_steps(caf::event_based_actor* self, const assignment& job) {
   return {[=](int step) {
     std::cout << job.tok.holder_id() << ": step " << step << '\n';
     if (step == 6)
-      return finish(self, job, succeeded("")); // "" clears the checkpoint
+      return finish(self, job, completed("")); // "" clears the checkpoint
     checkpoint(self, job, std::to_string(step)).await([](confirmation) {});
   }};
 }

@@ -50,7 +50,7 @@ int main(int argc, char** argv) try {
         job.wait_for(1h);        // waits for more input, or for a stop
       }
     }
-    return succeeded(""); // clears the checkpoint: the next run starts anew
+    return completed(""); // clears the checkpoint: the next run starts anew
   };
 
   auto first = leases.run("ledger", add_up, {.stop = shutdown.get_token()});
