@@ -24,7 +24,7 @@ namespace etcd = test::etcd;
 namespace {
 
 struct subject : test::etcd_table {
-  static constexpr bool exact_time = false;
+  [[maybe_unused]] static constexpr bool exact_time = false;
 
   store_ptr open() const {
     return source().open();

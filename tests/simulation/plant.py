@@ -256,8 +256,8 @@ BUGS = {
         "if (!BUG && is_success &&"),
     "denied_success_clears": (
         "actors/leasehold/protocol/run_end.cpp",
-        "if (x.clears_state &&",
-        "if (!BUG && x.clears_state &&"),
+        "if (x.clears_state && is_success_denied(",
+        "if (!BUG && x.clears_state && is_success_denied("),
     "drain_is_silent": (
         "actors/leasehold/worker/start.cpp",
         "if (what.empty())",
