@@ -133,17 +133,18 @@ void event_loop::run_round() {
   run_due();
   for (auto i = 0; i < n; ++i) {
     auto& event = events[static_cast<std::size_t>(i)];
-    if (event.data.u64 == inbox_key) {
+    // The struct is packed, so no reference may bind to this field.
+    auto key = event.data.u64;
+    if (key == inbox_key) {
       // Thousands may come at once, and each may take a moment.
       for (auto& task : inbox_->take()) {
         task();
         run_due();
       }
-    } else if (event.data.u64 == alarm_key) {
+    } else if (key == alarm_key) {
       clear_counter(alarm_.get());
       alarm_at_ = window_time::max();
-    } else if (auto at = handlers_.find(event.data.u64);
-               at != handlers_.end()) {
+    } else if (auto at = handlers_.find(key); at != handlers_.end()) {
       // A copy: the handler may destroy its own watch.
       auto handle = at->second;
       (*handle)(event.events);
