@@ -46,7 +46,9 @@ endfunction()
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 if(TARGET leasehold)
   add_node_test(main test_nodes.py CLASSES Serving)
-  add_node_test(program test_nodes.py)
+  # It bounds a node's memory, and the address sanitizer would keep 256 MiB of
+  # freed blocks.
+  add_node_test(program test_nodes.py env ASAN_OPTIONS=quarantine_size_mb=8)
   add_node_test(certificates test_certificates.py)
   add_node_test(load test_load.py
     CLASSES NarrowLink Queued Balanced Stalled Watched)
