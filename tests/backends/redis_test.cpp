@@ -159,6 +159,15 @@ void* operator new(std::size_t size) {
   throw std::bad_alloc{};
 }
 
+// A sanitizer's own version of this form would not call the one above.
+void* operator new(std::size_t size, const std::nothrow_t&) noexcept {
+  try {
+    return operator new(size);
+  } catch (const std::bad_alloc&) {
+    return nullptr;
+  }
+}
+
 void operator delete(void* ptr) noexcept {
   std::free(ptr);
 }

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <chrono>
 #include <ctime>
 
 namespace leasehold::test {
@@ -24,3 +25,14 @@ extern "C" [[gnu::weak]] int clock_gettime(clockid_t which,
     now->tv_sec += leasehold::test::wall_clock_ahead;
   return result;
 }
+
+#if defined(__clang__) && defined(__GLIBCXX__)
+// The sanitizers of clang have a clock_gettime that comes even before that one.
+[[gnu::weak]] std::chrono::system_clock::time_point
+std::chrono::system_clock::now() noexcept {
+  timespec real{};
+  ::syscall(SYS_clock_gettime, CLOCK_REALTIME, &real);
+  return time_point{seconds{real.tv_sec + leasehold::test::wall_clock_ahead}
+                    + nanoseconds{real.tv_nsec}};
+}
+#endif
