@@ -54,6 +54,8 @@ if(TARGET leasehold)
     CLASSES NarrowLink Queued Balanced Stalled Watched)
   add_node_test(load.long test_load.py
     CLASSES NarrowLinkBench MediumNarrowLinkBench Starved StarvedBench)
+  # It measures speed, so no other load may run beside it.
+  set_tests_properties(network.load.long PROPERTIES RUN_SERIAL ON)
   add_node_test(guide test_guide.py "${private_network}")
   add_node_test(names test_names.py "${private_network}")
 endif()
