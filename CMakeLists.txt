@@ -58,10 +58,15 @@ endif()
 # Only our own targets link it, so it also marks them for protocol/type_ids.hpp.
 target_compile_definitions(leasehold_warnings INTERFACE LEASEHOLD_IN_SAME_BUILD)
 if(LEASEHOLD_SANITIZE)
+  set(ignored "${PROJECT_SOURCE_DIR}/cmake/sanitizer-ignore.txt")
+  if(CMAKE_GENERATOR MATCHES Ninja)
+    # With the path of this clone, no other would share the compiler's results.
+    file(RELATIVE_PATH ignored "${CMAKE_BINARY_DIR}" "${ignored}")
+  endif()
   # Headers of CAF 0.17 form references from null pointers; nothing is read.
   add_compile_options(-fsanitize=${LEASEHOLD_SANITIZE} -fno-sanitize=null
     -fno-sanitize-recover=all -fno-omit-frame-pointer
-    "$<$<COMPILE_LANG_AND_ID:CXX,Clang>:-fsanitize-ignorelist=${PROJECT_SOURCE_DIR}/cmake/sanitizer-ignore.txt>")
+    "$<$<COMPILE_LANG_AND_ID:CXX,Clang>:-fsanitize-ignorelist=${ignored}>")
   add_link_options(-fsanitize=${LEASEHOLD_SANITIZE})
   set(LEASEHOLD_SHARED_TOO OFF)
 endif()
