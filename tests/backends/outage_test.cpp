@@ -254,6 +254,23 @@ BOOST_AUTO_TEST_CASE(an_attempt_that_fell_into_a_hole_holds_nothing_up) {
   BOOST_TEST((steady_clock::now() - start < longest_stall));
 }
 
+// contract 460
+BOOST_AUTO_TEST_CASE(a_login_that_the_server_has_answered_outlasts_its_call) {
+  auto from = source(2s);
+  auto st = from.open();
+  auto tok = take("job");
+  proxy.swallow_after_answer();
+  BOOST_TEST(from.check_schema().code == ec::unavailable);
+  BOOST_TEST(st->list({}).code == ec::unavailable);
+  // SOCI hides its socket, and all sessions on etcd share one login.
+  if (from.kind() != "soci" && from.kind() != "etcd") {
+    std::this_thread::sleep_for(3s);
+    BOOST_TEST(proxy.open() >= 2u);
+  }
+  proxy.heal();
+  heals(*st, tok);
+}
+
 BOOST_AUTO_TEST_CASE(refused_connections_end_at_once_and_heal_after_a_pause) {
   auto st = source().open();
   auto tok = take("job");

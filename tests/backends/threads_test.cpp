@@ -69,6 +69,53 @@ BOOST_AUTO_TEST_CASE(a_refusal_arrives_whole_while_newer_attempts_wait) {
   BOOST_TEST(why.detail == "no");
 }
 
+// contract 460
+BOOST_AUTO_TEST_CASE(an_answered_login_outlasts_calls_and_has_few_rivals) {
+  auto logins = std::make_shared<std::atomic<int>>(0);
+  auto is_slow = std::make_shared<std::atomic<bool>>(true);
+  auto open = [=](const opening& how) {
+    // An answer in the future stands for a server that keeps sending.
+    how.answered_at = limit_clock::now() + 1h;
+    ++*logins;
+    is_slow->wait(true);
+    return std::make_unique<int>();
+  };
+  session_opener<int> opener{open, 100ms, 100ms};
+  std::unique_ptr<int> session;
+  auto call = [&](auto limit) {
+    return opener
+      .connect(session, limit_clock::now() + limit, ok_reply<server_reply>)
+      .ok();
+  };
+  while (*logins == 0)
+    call(1ms);
+  BOOST_TEST(!call(1s));
+  *is_slow = false;
+  is_slow->notify_all();
+  BOOST_TEST(call(60s));
+  BOOST_TEST(*logins < 5);
+}
+
+// contract 460
+BOOST_AUTO_TEST_CASE(silent_attempts_give_way_and_end_with_the_first_success) {
+  constexpr int silent = 20;
+  auto ended = std::make_shared<std::latch>(silent);
+  auto open = [ended](const opening& how) {
+    const login_watch watch{how.answered_at, how.stop};
+    if (how.others < silent) {
+      login_watch::await(-1, POLLIN, limit_clock::now() + 1h);
+      ended->count_down();
+    }
+    return std::make_unique<int>(how.others);
+  };
+  session_opener<int> opener{open, 60s, 1ms};
+  std::unique_ptr<int> winner;
+  auto why
+    = opener.connect(winner, limit_clock::now() + 60s, ok_reply<server_reply>);
+  BOOST_TEST_REQUIRE((why.ok() && *winner >= silent));
+  ended->wait();
+}
+
 BOOST_AUTO_TEST_CASE(a_thread_that_listens_blocks_all_signals) {
   std::promise<int> seen;
   auto result = seen.get_future();

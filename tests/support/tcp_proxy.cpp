@@ -210,6 +210,8 @@ struct connection {
   /// The next byte from the server is the answer that gets lost.
   bool lose_next = false;
 
+  bool is_answered = false;
+
   /// The client is cut as soon as what is queued for the server is sent.
   bool cut = false;
 
@@ -264,7 +266,7 @@ public:
       faults_ = {};
       requests_.clear();
       replace_.clear();
-      silent_ = false;
+      silent_ = swallows_after_answer_ = false;
       for (auto& conn : connections_)
         conn.bytes_left = {};
       if (!listener_)
@@ -306,6 +308,7 @@ public:
 
   std::mutex mtx_;
   bool silent_ = false;
+  bool swallows_after_answer_ = false;
   bool stopped_ = false;
   std::array<direction_faults, 2> faults_;
   std::vector<request_fault> requests_;
@@ -450,7 +453,10 @@ private:
       return;
     if (direction == flow::to_client)
       from_server_ += bytes.size();
-    if (is_silent(direction)) {
+    conn.is_answered |= direction == flow::to_client;
+    if (is_silent(direction)
+        || (swallows_after_answer_ && conn.is_answered
+            && direction == flow::to_server)) {
       swallowed_ += bytes.size();
       return;
     }
@@ -557,6 +563,10 @@ void tcp_proxy::swallow(flow direction) {
 
 void tcp_proxy::delay(flow direction, std::chrono::milliseconds time) {
   impl_->change([&] { impl_->faults_[index(direction)].delay = time; });
+}
+
+void tcp_proxy::swallow_after_answer() {
+  impl_->change([this] { impl_->swallows_after_answer_ = true; });
 }
 
 void tcp_proxy::hold(flow direction) {

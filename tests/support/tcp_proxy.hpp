@@ -50,6 +50,9 @@ public:
   /// go.
   void hold(flow direction);
 
+  /// Passes on nothing more from a client once its server has sent bytes.
+  void swallow_after_answer();
+
   /// Cuts a connection when `count` more bytes went through it this way.
   void cut_after(flow direction, std::size_t count);
 

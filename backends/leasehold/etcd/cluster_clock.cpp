@@ -2,6 +2,7 @@
 #include "leasehold/etcd/cluster_clock.hpp"
 
 #include "leasehold/clock.hpp"
+#include "leasehold/session/login_watch.hpp"
 #include "leasehold/session/server_io.hpp"
 
 #include <cstdlib>
@@ -23,7 +24,7 @@ std::optional<std::string> ask_version(server_socket& member,
   member.send("GET /version HTTP/1.1\r\nHost: etcd\r\n\r\n", end);
   std::string reply;
   while (reply.find("\r\n\r\n") == reply.npos && reply.size() < enough)
-    if (!member.receive(reply, end))
+    if (!member.receive(reply, login_watch::extended(end)))
       return std::nullopt;
   return reply;
 

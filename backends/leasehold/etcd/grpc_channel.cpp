@@ -2,6 +2,7 @@
 #include "leasehold/etcd/grpc_channel.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/session/login_watch.hpp"
 
 #include <arpa/inet.h>
 #include <nghttp2/nghttp2.h>
@@ -170,6 +171,9 @@ bool grpc_channel::exchange(socket_deadline end, int stop) {
   const std::uint8_t* frame = nullptr;
   while (auto size = checked(nghttp2_session_mem_send(session, &frame)))
     bytes += as_text(frame, static_cast<std::size_t>(size));
+  // Only a request that can be stopped may wait longer for a slow login.
+  if (stop >= 0)
+    end = login_watch::extended(end);
   socket_.send(bytes, end);
   if (nghttp2_session_want_read(session) == 0)
     throw std::runtime_error{"the server does not answer in gRPC"};

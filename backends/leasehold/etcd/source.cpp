@@ -45,9 +45,10 @@ void take_parameters(url_reader& in, table& to) {
 /// schema. Connecting checks the login and its permission. It also remembers
 /// the highest token among the first records, so that this process's next grant
 /// raises the token counter if that is lower.
-failure check_cluster(const std::shared_ptr<table>& on) {
+failure check_cluster(const std::shared_ptr<table>& on,
+                      backend::store& session) {
   constexpr std::size_t sample_records = 64;
-  auto found = make_store(on)->list({.limit = sample_records});
+  auto found = session.list({.limit = sample_records});
   for (auto& x : found.rows)
     if (x.number < implausible_token)
       on->options.issued.note(x.number);
@@ -57,7 +58,8 @@ failure check_cluster(const std::shared_ptr<table>& on) {
 source_parts configure(const std::string& url,
                        const backend::store_options& options) {
   auto on = table_of(url, options);
-  auto check = [on] { return check_cluster(on); };
+  auto check = check_with_kept_login([on] { return make_store(on); },
+                                     std::bind_front(check_cluster, on));
   return {.display = on->options.display,
           .table = on->options.table.plain(),
           .open = [on] { return make_store(on); },

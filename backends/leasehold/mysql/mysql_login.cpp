@@ -119,6 +119,8 @@ void set_tls(MYSQL* conn, const mysql_connection_options& options) {
 /// thread's current login. `on_login_wait` makes libmariadb use it.
 thread_local descriptor chosen_socket;
 
+thread_local const MYSQL* current_login = nullptr;
+
 /// libmariadb can neither adopt a socket, nor verify another host name than the
 /// one that it connects to. So our socket replaces libmariadb's own at the
 /// first wait, before any byte is exchanged.
@@ -128,11 +130,11 @@ int on_login_wait(my_socket fd, my_bool is_read, int limit_ms) {
     if (::dup3(ours.get(), fd, O_CLOEXEC) < 0)
       return -1;
   }
+  // libmariadb may have read the server's greeting without a wait.
+  if (current_login->server_version != nullptr)
+    login_watch::note_answer();
   auto end = limit_clock::now() + std::chrono::milliseconds{limit_ms};
-  return wait_for_socket(fd, is_read != 0 ? POLLIN : POLLOUT, end)
-             == readiness::ready
-           ? 1
-           : 0;
+  return login_watch::await(fd, is_read != 0 ? POLLIN : POLLOUT, end) ? 1 : 0;
 }
 
 mysql_login log_in_at(const std::string& host,
@@ -151,9 +153,10 @@ mysql_login log_in_at(const std::string& host,
   set_verification(conn, options);
   if (options.encrypted)
     set_tls(conn, options);
-  if (chosen_socket)
-    ::mysql_options(conn, MARIADB_OPT_IO_WAIT,
-                    reinterpret_cast<void*>(&on_login_wait));
+  login_watch::forget_answers();
+  current_login = conn;
+  ::mysql_options(conn, MARIADB_OPT_IO_WAIT,
+                  reinterpret_cast<void*>(&on_login_wait));
   const auto* password
     = options.has_password ? who.password.c_str() : or_null(who.password);
   if (mysql_real_connect(conn, or_null(host), or_null(who.user), password,
@@ -190,8 +193,8 @@ mysql_login log_in_at(socket_address address,
 
 /// Returns the addresses to try in order, or none if libmariadb is to choose.
 /// libmariadb would stay with the first address that accepts a connection, even
-/// if that server is frozen. So if `others` earlier attempts are still running,
-/// the list starts at another address.
+/// if that server is frozen. So after `others` earlier attempts, the list
+/// starts at another address.
 std::vector<socket_address>
 addresses_to_try(const mysql_connection_options& options, int others) {
   if (others == 0
@@ -222,6 +225,10 @@ mysql_login log_in_as(const credentials& who,
   if (options.checks_name && got.refused == CR_SSL_CONNECTION_ERROR)
     got.problem += "; the server needs a certificate for " + options.host
                    + " that is signed by ssl-ca " + options.tls.ca;
+  // `says_server_is_full` cannot rely on the server's text, which may be in any
+  // language.
+  if (got.refused == 1040)
+    got.problem += "; see the server's max_connections";
   throw std::runtime_error{without_secret(got.problem, who.password)};
 }
 
@@ -233,6 +240,7 @@ void mysql_login::closer::operator()(st_mysql* ptr) const noexcept {
 
 mysql_login log_in_to_mysql(const mysql_connection_options& options,
                             const opening& how) {
+  const login_watch watch{how.answered_at, how.stop};
   return options.login->log_in(
     [&](const credentials& who) { return log_in_as(who, options, how.others); },
     [](mysql_login& got) { return got.handle ? nullptr : &got.problem; });

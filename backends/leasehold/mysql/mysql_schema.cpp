@@ -227,8 +227,8 @@ mysql_reply check_version(mysql_connection& connection,
   return result;
 }
 
-failure check_mysql_schema(const mysql_options& options) {
-  mysql_connection connection{options.connection};
+failure check_mysql_schema(const mysql_options& options,
+                           mysql_connection& connection) {
   auto end = limit_clock::now() + options.connection.timeout;
   return schema_check{connection, options, end}.run().result();
 }

@@ -95,7 +95,11 @@ source_parts configure_mysql(const std::string& text,
   return {options.display,
           options.table.plain(),
           [options] { return make_mysql_store(options); },
-          [options] { return check_mysql_schema(options); },
+          check_with_kept_login(
+            [to = options.connection] {
+              return std::make_unique<mysql_connection>(to);
+            },
+            std::bind_front(check_mysql_schema, options)),
           [options] { return apply_mysql_schema(options); },
           schema_statements(dialect::mysql, options.table),
           connection.login,

@@ -26,7 +26,8 @@ mysql_reply check_version(mysql_connection& connection,
 
 /// Compares the database with the schema. It also fails if the token counter is
 /// behind the tokens in the rows.
-failure check_mysql_schema(const mysql_options& options);
+failure check_mysql_schema(const mysql_options& options,
+                           mysql_connection& connection);
 
 /// Creates or upgrades the tables, and advances a token counter that is behind
 /// the tokens in the rows.

@@ -57,7 +57,8 @@ postgres_connection::postgres_connection(connection_options options)
           },
           [](auto& made) { return made->login_refusal(); });
       },
-      options_.timeout, session::attempt_delay(options_)) {
+      options_.timeout, session::attempt_delay(options_),
+      session::count_servers(options_)) {
   // nop
 }
 

@@ -42,7 +42,12 @@ statement_fault explain_fault(const reply& res, const postgres_options& options,
                               bool is_write) {
   if (res.state == reply::status::lost)
     return {{res.sent && is_write ? ec::unknown_outcome : ec::unavailable,
-             ec::none, "PostgreSQL: " + res.message}};
+             ec::none,
+             "PostgreSQL: " + res.message
+               + (mentions(res, " 53300: ")
+                    ? "; if that lasts, raise max_connections or the role's "
+                      "connection limit"
+                    : "")}};
   if (res.sqlstate == "23514" && mentions(res, "leasehold_sealed_"))
     return {{ec::store_failed, ec::none, sealed_text}};
   auto fault = classify_sqlstate(res.sqlstate);

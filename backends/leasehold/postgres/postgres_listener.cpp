@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/postgres/postgres_store.hpp"
 #include "leasehold/session/store_threads.hpp"
+#include "leasehold/support/full_store.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <cstdint>
@@ -24,8 +25,13 @@ std::string channel_of(std::string_view name) {
 bool listen_on(postgres_connection& connection, const postgres_options& options,
                const backend::on_freed& tell, listener_stop stop) {
   auto end = [&] { return limit_clock::now() + options.connection.timeout; };
-  if (!connection.connect(end()).ok())
+  if (auto got = connection.connect(end()); !got.ok()) {
+    // A refusal costs the server a whole login, and others need the next free
+    // connection more. Waiters poll meanwhile.
+    if (says_server_is_full(got.message))
+      stop.is_requested(max_listener_silence / std::chrono::milliseconds{1});
     return false;
+  }
   if (connection.is_pooled()) {
     // A connection pooler, such as PgBouncer, delivers no notifications. So the
     // listener idles until it is stopped, and waiters have to poll.

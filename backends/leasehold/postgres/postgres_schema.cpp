@@ -38,11 +38,12 @@ std::string join_statements(const std::vector<std::string>& all) {
   return result;
 }
 
-/// A connection that checks and applies the schema within one timeout.
+/// Checks and applies the schema within one timeout.
 class schema_session {
 public:
-  explicit schema_session(const postgres_options& options)
-    : options_(options), connection_(options.connection),
+  schema_session(const postgres_options& options,
+                 postgres_connection& connection)
+    : options_(options), connection_(connection),
       sql_(schema_sql(dialect::postgres, options.table)),
       end_(limit_clock::now() + options.connection.timeout) {
     // nop
@@ -279,7 +280,7 @@ private:
   }
 
   const postgres_options& options_;
-  postgres_connection connection_;
+  postgres_connection& connection_;
   const sql_text sql_;
   const limit_clock::time_point end_;
 };
@@ -294,13 +295,22 @@ postgres_schema_statements(const postgres_options& options) {
   return schema_statements(dialect::postgres, options.table, extras);
 }
 
-failure check_postgres_schema(const postgres_options& options, bool is_brief) {
-  return schema_session{options}.check(options.clock_tokens, is_brief).result();
+std::function<failure()> postgres_schema_check(const postgres_options& options,
+                                               bool is_brief) {
+  return check_with_kept_login(
+    [to = options.connection] {
+      return std::make_unique<postgres_connection>(to);
+    },
+    [options, is_brief](postgres_connection& connection) {
+      schema_session session{options, connection};
+      return session.check(options.clock_tokens, is_brief).result();
+    });
 }
 
 failure apply_postgres_schema(postgres_options options) {
   options.connection.timeout = apply_timeout(options.connection.timeout);
-  schema_session session{options};
+  postgres_connection connection{options.connection};
+  schema_session session{options, connection};
   auto sql = schema_sql(dialect::postgres, options.table);
   // The function for tokens=clock is created in a second step, so that adding
   // only that function neither locks nor alters the table.

@@ -92,9 +92,8 @@ bool has_final_dot(const std::string& host) {
   return host.ends_with('.');
 }
 
-/// Starts to connect. `others` is the number of attempts that are still in
-/// progress. The list of servers is rotated by that number, so that this
-/// attempt begins with a different server.
+/// Starts to connect. The list of servers is rotated by `others`, the number
+/// of earlier attempts, so that this attempt begins with a different server.
 PGconn* start_connecting(const std::string& uri, int others) {
   auto all = servers_of(uri);
   // A final dot is removed from host names, because libpq would expect it in
@@ -166,12 +165,17 @@ postgres_connection::session::session(const connection_options& options,
   PQsetNoticeReceiver(conn(), read_notice, &is_unreplicated_);
   // Verbose messages include the SQLSTATE, which `refusal_in` needs.
   PQsetErrorVerbosity(conn(), PQERRORS_VERBOSE);
-  auto end = limit_clock::now()
-             + std::max<duration>(options.timeout, std::chrono::seconds{2});
+  const login_watch watch{how.answered_at, how.stop};
+  auto limit = std::max<duration>(options.timeout, std::chrono::seconds{2});
   auto state = PQstatus(conn()) == CONNECTION_BAD ? PGRES_POLLING_FAILED
                                                   : PGRES_POLLING_WRITING;
   while (state != PGRES_POLLING_OK && state != PGRES_POLLING_FAILED) {
-    await(state == PGRES_POLLING_READING ? POLLIN : POLLOUT, end, how.stop);
+    if (PQstatus(conn()) == CONNECTION_STARTED)
+      login_watch::forget_answers();
+    if (!login_watch::await(PQsocket(conn()),
+                            state == PGRES_POLLING_READING ? POLLIN : POLLOUT,
+                            limit_clock::now() + limit))
+      throw std::runtime_error{login_too_late};
     state = PQconnectPoll(conn());
   }
   if (state == PGRES_POLLING_FAILED) {
@@ -186,20 +190,14 @@ postgres_connection::session::session(const connection_options& options,
   PQsetnonblocking(conn(), 1);
 }
 
-void postgres_connection::session::await(short events,
-                                         limit_clock::time_point end,
-                                         const std::stop_token& stop) const {
-  constexpr int tick = 20;
-  pollfd fd{PQsocket(conn()), events, 0};
-  do {
-    if (stop.stop_requested() || limit_clock::now() >= end)
-      throw std::runtime_error{"no connection within the time limit"};
-  } while (::poll(&fd, 1, tick) <= 0);
+int postgres_connection::session::count_servers(
+  const connection_options& options) {
+  return static_cast<int>(servers_of(options.uri).size());
 }
 
 duration
 postgres_connection::session::attempt_delay(const connection_options& options) {
-  auto count = static_cast<duration::rep>(servers_of(options.uri).size());
+  auto count = count_servers(options);
   return count < 2 ? default_attempt_delay
                    : std::min<duration>(options.timeout / (count + 1),
                                         default_attempt_delay);

@@ -4,7 +4,6 @@
 #include "leasehold/postgres/postgres_connection.hpp"
 
 #include <memory>
-#include <stop_token>
 
 namespace leasehold::internal {
 
@@ -15,6 +14,8 @@ public:
   /// because no other attempt would help: see `why_refused`.
   session(const connection_options& options, const credentials& who,
           const opening& how);
+
+  static int count_servers(const connection_options& options);
 
   /// How long a connection attempt runs before a second one starts in parallel.
   /// It is short enough to try each of several servers within the timeout.
@@ -41,9 +42,6 @@ public:
   }
 
 private:
-  void await(short events, limit_clock::time_point end,
-             const std::stop_token& stop) const;
-
   std::unique_ptr<PGconn, decltype(&PQfinish)> conn_;
   refusal refusal_;
   bool is_unreplicated_ = false;

@@ -138,12 +138,12 @@ source_parts configure_postgres(const std::string& text,
   return {options.display,
           options.table.plain(),
           [options] { return make_postgres_store(options); },
-          [options] { return check_postgres_schema(options); },
+          postgres_schema_check(options),
           [options] { return apply_postgres_schema(options); },
           postgres_schema_statements(options),
           connection.login,
           nullptr,
-          [options] { return check_postgres_schema(options, true); },
+          postgres_schema_check(options, true),
           [options] { return make_postgres_transfer(options); }};
 }
 

@@ -35,10 +35,10 @@ std::vector<std::string> channels_of(const table_name& table);
 std::vector<std::string>
 postgres_schema_statements(const postgres_options& options);
 
-/// Compares the database with the schema. With `is_brief`, it reads only a
-/// sample of a large table.
-failure check_postgres_schema(const postgres_options& options,
-                              bool is_brief = false);
+/// Returns a function that compares the database with the schema. With
+/// `is_brief`, it reads only a sample of a large table.
+std::function<failure()> postgres_schema_check(const postgres_options& options,
+                                               bool is_brief = false);
 
 failure apply_postgres_schema(postgres_options options);
 

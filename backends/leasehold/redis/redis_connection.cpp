@@ -44,6 +44,10 @@ redis_connection::redis_connection(redis_group_ptr group,
     importer_(std::move(importer)),
     opener_(
       [of = group_, wanted = scripts_, only = importer_](const opening& how) {
+        // A search among several servers must not wait for a slow one.
+        std::optional<login_watch> watch;
+        if (!of->has_discovery_nodes() && of->settings.seeds.size() == 1)
+          watch.emplace(how.answered_at, how.stop);
         try {
           return std::make_unique<redis_session>(of, wanted, only, how.stop);
         } catch (const redis_connect_error& e) {

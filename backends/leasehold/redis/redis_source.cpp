@@ -14,10 +14,10 @@ namespace {
 
 /// Serves as both `schema check` and `schema apply`, since Redis has no tables.
 /// Connecting checks the server's settings.
-failure check_server(const redis_options& options) {
+failure check_server(backend::store& session) {
   list_query any;
   any.limit = 1;
-  auto found = make_redis_store(options)->list(any);
+  auto found = session.list(any);
   return {found.code, found.also, std::move(found.detail)};
 }
 
@@ -131,7 +131,8 @@ void describe_keys(const redis_options& options,
 }
 
 source_parts redis_leases(const redis_options& options) {
-  auto check = [options] { return check_server(options); };
+  auto check = check_with_kept_login(std::bind_front(make_redis_store, options),
+                                     check_server);
   return {.display = options.display,
           .table = options.table.plain(),
           .open = [options] { return make_redis_store(options); },

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/redis/redis_wire.hpp"
 
+#include "leasehold/session/login_watch.hpp"
+
 #include <algorithm>
 #include <array>
 #include <charconv>
@@ -115,7 +117,7 @@ redis_answer redis_wire::receive(limit_clock::time_point end, int stop) {
   try {
     while (redisReaderGetReply(reader_.get(), &found) == REDIS_OK
            && found == nullptr)
-      feed(end, stop);
+      feed(login_watch::extended(end), stop);
   } catch (const std::runtime_error& e) {
     return loss_by(e, true);
   }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/duration.hpp"
+#include "leasehold/session/login_watch.hpp"
 #include "leasehold/session/session_error.hpp"
 #include "leasehold/session/store_threads.hpp"
 
@@ -10,6 +11,7 @@
 #include <condition_variable>
 #include <exception>
 #include <functional>
+#include <list>
 #include <memory>
 #include <mutex>
 #include <stop_token>
@@ -22,12 +24,15 @@ namespace leasehold::internal {
 
 /// What an attempt to make a session is told.
 struct opening {
-  /// How many earlier attempts still wait for an answer. Of several servers
+  /// How many attempts have begun since none was under way. Of several servers
   /// another one may do better.
   int others = 0;
 
   /// Nobody wants the session any more.
   std::stop_token stop;
+
+  /// When the server last sent bytes, if a `login_watch` reports that.
+  std::atomic<limit_clock::time_point>& answered_at;
 };
 
 /// How long an attempt is the only one, where there is one server.
@@ -37,17 +42,21 @@ inline constexpr std::chrono::seconds default_attempt_delay{1};
 /// interrupted, nor can what some libraries do. An attempt that gets no answer
 /// may have fallen into a hole in the network that is closed again, so after a
 /// while another one is made beside it, and the first that succeeds counts.
-/// After an attempt that was refused there is a pause. Not thread-safe.
+/// An attempt that the server has answered is only slow, and more logins would
+/// slow it down further, so each such attempt doubles that delay. After an
+/// attempt that was refused there is a pause. Not thread-safe.
 template <class Session>
 class session_opener {
 public:
   /// `open` returns a session, or throws a std::exception if there is none. It
   /// runs on other threads, several at once, maybe for longer than the opener
-  /// lives, and may take an `opening`. `limit` is that of the calls.
+  /// lives, and may take an `opening`. `limit` is that of the calls. Each of
+  /// the `servers` gets an attempt, however the others answer.
   template <class Open>
   session_opener(Open open, duration limit,
-                 duration attempt_delay = default_attempt_delay)
-    : limit_(limit), attempt_delay_(attempt_delay) {
+                 duration attempt_delay = default_attempt_delay,
+                 int servers = 1)
+    : limit_(limit), attempt_delay_(attempt_delay), servers_(servers) {
     if constexpr (std::is_invocable_v<Open, const opening&>) {
       open_ = std::move(open);
       heeds_stop_ = true;
@@ -61,15 +70,15 @@ public:
 
   /// Waits for attempts that are under way, but not for ever.
   ~session_opener() {
-    state_->stop.request_stop();
     std::unique_lock guard{state_->mtx};
-    state_->is_wanted = false;
+    for (auto& x : state_->running)
+      x.stop.request_stop();
     // Those that take longer have fallen into a hole, and wait for nothing.
     auto until = heeds_stop_
                    ? limit_clock::now() + default_attempt_delay
                    : begun_ + std::min<duration>(limit_, default_attempt_delay);
     state_->changed.wait_until(guard, until,
-                               [this] { return state_->running == 0; });
+                               [this] { return state_->running.empty(); });
   }
 
   /// Puts a session into `to` that `start`, which returns a reply, made ready
@@ -97,18 +106,26 @@ private:
   static constexpr duration first_pause = std::chrono::milliseconds{100};
   static constexpr duration longest_pause = std::chrono::seconds{1};
 
-  static constexpr int most_attempts = 8;
+  static constexpr std::size_t most_attempts = 8;
 
   using open_function = std::function<std::unique_ptr<Session>(const opening&)>;
 
-  struct shared {
+  struct login {
+    /// After a stop, the result of the attempt does not count.
     std::stop_source stop;
+    std::atomic<limit_clock::time_point> answered_at{};
+
+    bool is_wanted() const {
+      return !stop.stop_requested();
+    }
+  };
+
+  struct shared {
     std::mutex mtx;
     std::condition_variable changed;
-    int running = 0;
+    /// Oldest first.
+    std::list<login> running;
     int newest = 0;
-    /// Else a session that comes late is closed.
-    bool is_wanted = false;
     std::unique_ptr<Session> session;
     /// The newest attempt has failed, or an older one for a lasting reason.
     bool is_refused = false;
@@ -122,7 +139,11 @@ private:
   /// Whether an earlier call left an attempt, or what came of it.
   bool is_under_way() const {
     std::lock_guard guard{state_->mtx};
-    return state_->running > 0 || state_->session;
+    return has_wanted_attempt() || state_->session;
+  }
+
+  bool has_wanted_attempt() const {
+    return std::ranges::any_of(state_->running, &login::is_wanted);
   }
 
   template <class Start>
@@ -146,12 +167,10 @@ private:
   /// Returns a session, or nothing and why.
   std::unique_ptr<Session> open(limit_clock::time_point end, failure& problem) {
     std::unique_lock guard{state_->mtx};
-    state_->is_wanted = true;
     // Of an attempt that an earlier call began: the server may be back.
     state_->is_refused = false;
     for (;;) {
       if (state_->session) {
-        state_->is_wanted = false;
         next_ = {};
         return std::exchange(state_->session, nullptr);
       }
@@ -163,20 +182,42 @@ private:
         return nullptr;
       }
       if (now >= end) {
-        problem = outage("no connection within the time limit");
+        problem = outage(login_too_late);
         return nullptr;
       }
-      if (now >= next_ && state_->running < most_attempts) {
+      auto next = std::max(next_, end_of_patience());
+      if (now >= next && state_->running.size() < most_attempts) {
         if (!start_attempt()) {
           problem = last_problem_;
           return nullptr;
         }
         begun_ = now;
-        next_ = now + attempt_delay_;
+        next = next_ = now + attempt_delay_;
+      } else if (now >= next) {
+        // The very first attempt stays, or a server or name lookup that takes
+        // longer than all attempts last would never be reached.
+        std::next(state_->running.begin())->stop.request_stop();
+        next = end;
       }
-      state_->changed.wait_until(
-        guard, state_->running < most_attempts ? std::min(next_, end) : end);
+      // An attempt may meanwhile move on to a server that does not answer.
+      state_->changed.wait_until(guard,
+                                 std::min({next, now + attempt_delay_, end}));
     }
+  }
+
+  /// Until then, the attempts that the server has answered get no rival.
+  limit_clock::time_point end_of_patience() const {
+    limit_clock::time_point last{};
+    auto delay = attempt_delay_;
+    for (auto& x : state_->running)
+      if (auto at = x.answered_at.load();
+          x.is_wanted() && at != limit_clock::time_point{}) {
+        last = std::max(last, at);
+        delay *= 2;
+      }
+    if (turns_ < servers_ || delay == attempt_delay_)
+      return {};
+    return std::min(last + delay, begun_ + longest_login_silence);
   }
 
   void rest(failure problem) {
@@ -187,11 +228,15 @@ private:
 
   bool start_attempt() {
     last_problem_ = {};
+    if (!has_wanted_attempt())
+      turns_ = 0;
+    // The entry joins the others only once its thread exists.
+    std::list<login> added(1);
     try {
-      start_thread(attempt, state_, open_, ++state_->newest,
-                   opening{state_->running, state_->stop.get_token()})
+      start_thread(attempt, state_, open_, ++state_->newest, turns_++,
+                   added.begin())
         .detach();
-      ++state_->running;
+      state_->running.splice(state_->running.end(), added);
       return true;
     } catch (const std::system_error&) {
       rest(outage("cannot start a thread to connect"));
@@ -200,31 +245,32 @@ private:
   }
 
   static void attempt(std::shared_ptr<shared> state, open_function open,
-                      int number, const opening& how) {
+                      int number, int turn,
+                      typename std::list<login>::iterator own) {
     std::unique_ptr<Session> made;
     failure problem;
     try {
-      made = open(how);
+      made = open({turn, own->stop.get_token(), own->answered_at});
     } catch (const session_error& e) {
       problem = {e.code, e.also, e.what()};
     } catch (const std::exception& e) {
       problem = outage(e.what());
     }
-    {
-      std::lock_guard guard{state->mtx};
-      if (made && state->is_wanted && !state->session) {
-        state->session = std::move(made);
-      } else if (!made
-                 && (number == state->newest
-                     || problem.code != ec::unavailable)) {
-        state->is_refused = true;
-        state->problem = std::move(problem);
-      }
-      state->changed.notify_all();
+    std::unique_lock guard{state->mtx};
+    if (!own->is_wanted()) {
+      guard.unlock();
+      made.reset();
+      guard.lock();
+    } else if (made) {
+      state->session = std::move(made);
+      for (auto& x : state->running)
+        if (&x != &*own)
+          x.stop.request_stop();
+    } else if (number == state->newest || problem.code != ec::unavailable) {
+      state->is_refused = true;
+      state->problem = std::move(problem);
     }
-    made.reset();
-    std::lock_guard guard{state->mtx};
-    --state->running;
+    state->running.erase(own);
     state->changed.notify_all();
   }
 
@@ -232,7 +278,11 @@ private:
   bool heeds_stop_ = false;
   const duration limit_;
   const duration attempt_delay_;
+  const int servers_;
   const std::shared_ptr<shared> state_ = std::make_shared<shared>();
+
+  /// The `opening::others` of the next attempt.
+  int turns_ = 0;
 
   /// When the newest attempt was made.
   limit_clock::time_point begun_{};

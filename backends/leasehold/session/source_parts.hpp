@@ -2,10 +2,13 @@
 #pragma once
 
 #include "leasehold/session/login.hpp"
+#include "leasehold/session/login_watch.hpp"
 #include "leasehold/session/store_call.hpp"
 #include "leasehold/session/table_transfer.hpp"
 
 #include <functional>
+#include <memory>
+#include <mutex>
 #include <string>
 #include <vector>
 
@@ -54,5 +57,31 @@ struct source_parts {
                            : "";
   }
 };
+
+/// Returns a function that calls `check` with a connection from `make`. It
+/// keeps that connection after a timeout, so that a slow login serves the next
+/// call.
+template <class Make, class Check>
+std::function<failure()> check_with_kept_login(Make make, Check check) {
+  struct shelf {
+    std::mutex mtx;
+    std::invoke_result_t<Make> kept;
+
+    auto exchange(std::invoke_result_t<Make> x) {
+      std::lock_guard guard{mtx};
+      return std::exchange(kept, std::move(x));
+    }
+  };
+
+  return [make, check, last = std::make_shared<shelf>()] {
+    auto own = last->exchange(nullptr);
+    if (!own)
+      own = make();
+    failure result = check(*own);
+    if (result.detail.find(login_too_late) != std::string::npos)
+      last->exchange(std::move(own));
+    return result;
+  };
+}
 
 } // namespace leasehold::internal

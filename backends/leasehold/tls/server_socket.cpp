@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/tls/server_socket.hpp"
 
+#include "leasehold/session/login_watch.hpp"
 #include "leasehold/session/server_io.hpp"
 
 #include <netinet/in.h>
@@ -28,12 +29,14 @@ server_socket::server_socket(const socket_address& to,
                              std::optional<tls_session> tls,
                              socket_deadline end, int stop)
   : tls_(std::move(tls)) {
+  login_watch::forget_answers();
   fd_ = connect_to(to, end, stop);
   if (!fd_)
     throw_errno();
   int on = 1;
   ::setsockopt(fd_.get(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
   while (tls_) {
+    end = login_watch::extended(end);
     std::string handshake;
     tls_->drain(handshake);
     write(handshake, end);
@@ -91,6 +94,7 @@ bool server_socket::read_some() {
     throw_errno();
   if (size < 0)
     return false;
+  login_watch::note_answer();
   std::string_view bytes{buffer.data(), static_cast<std::size_t>(size)};
   try {
     if (tls_)
