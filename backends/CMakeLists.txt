@@ -23,7 +23,8 @@ leasehold_add_component(backends
     leasehold/token.hpp
   PRIVATE_HEADERS leasehold/support/enum_names.hpp
   OLD_PATHS internal/enum_names=support/enum_names
-  SOURCES ${core_sources})
+  SOURCES ${core_sources}
+  PRIVATE Threads::Threads)
 set_source_files_properties(${core_sources} PROPERTIES UNITY_GROUP core_all)
 leasehold_unit_flags(leasehold_backends "${LEASEHOLD_HOT_FLAGS}" core)
 

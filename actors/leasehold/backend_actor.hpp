@@ -17,7 +17,8 @@ backend_actor spawn_backend(caf::actor_system& sys, backend::store_ptr store);
 
 /// Spawns a ROUTER over `sessions` BACKENDs for ordinary work, one that only
 /// renews, so that no other statement can delay a renewal, and one for lists
-/// and sweeps. For a store that serializes all writers anyway a single BACKEND
+/// and sweeps. A BACKEND whose session has no connection borrows one that
+/// works. For a store that serializes all writers anyway a single BACKEND
 /// (spawn_backend) is better.
 backend_actor spawn_backends(caf::actor_system& sys,
                              const session_factory& factory,

@@ -45,8 +45,8 @@ enum class run_ending : std::uint8_t {
   reset,
   /// The time of the next scheduled run was set: for a new unit, for a changed
   /// schedule, or after the store's clock went back. Without a detail, this
-  /// mark
-  /// is hidden, and may stand for any grant without work, such as a dry run.
+  /// mark is hidden, and may stand for any grant without work, such as a dry
+  /// run.
   scheduled,
   /// The unit was removed from the units that its pool runs.
   removed,

@@ -18,7 +18,7 @@ function(add_ordinary_test name)
     LABELS "ordinary;realtime" TIMEOUT 1200 SKIP_RETURN_CODE 77)
 endfunction()
 
-set(loads narrow-link node-full busy-scheduler)
+set(loads narrow-link node-full server-full crowd-starts busy-scheduler)
 set(some_ways --ways pool-actor singleton program-run)
 add_ordinary_test(postgres --without ${loads})
 add_ordinary_test(load --events ${loads} ${some_ways})

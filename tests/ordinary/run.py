@@ -41,6 +41,8 @@ def can_happen(event, store):
     connections, and only a replicated store can switch its primary."""
     if store in stage.GROUPS or event.outage == "store_switched":
         return store in stage.GROUPS and event.outage == "store_switched"
+    if event.outage == "server_filled":
+        return store == "postgres"
     return store != "sqlite" or not (
         event.outage in ("store_stopped", "user_rotated")
         or event.outage in ("connections_dropped", "link_narrowed")

@@ -228,6 +228,26 @@ class Stage(worlds.World):
             pass
 
     @contextlib.contextmanager
+    def server_filled(self):
+        """Makes PostgreSQL refuse all new connections. That lasts beyond the
+        holders' first windows, since it must be no outage for them."""
+        end = worlds.now() + TTL * 3 / 4
+        accounts.Postgres().ask("alter user lease connection limit 0")
+        try:
+            yield
+            sleep_until(end)
+        finally:
+            accounts.Postgres().ask("alter user lease connection limit -1")
+
+    @contextlib.contextmanager
+    def crowd_started(self):
+        crowd = [self.start("crowd", str(i), [worlds.PROGRAM, "lock",
+                                              f"crowd-{i % 20}", "--", "true"])
+                 for i in range(100)]
+        yield
+        assert [x.wait(3 * TTL) for x in crowd] == [0] * len(crowd)
+
+    @contextlib.contextmanager
     def link_narrowed(self):
         LINK.rate = 100_000
         yield

@@ -96,6 +96,8 @@ EVENTS = (
     Event("narrow-link", "outage", "link_narrowed", meets_renewal=True),
     Event("node-full", "outage", "node_filled", through_node=True,
           meets_renewal=True),
+    Event("server-full", "outage", "server_filled", meets_renewal=True),
+    Event("crowd-starts", "outage", "crowd_started", meets_renewal=True),
     Event("busy-scheduler", "outage", "schedulers_blocked",
           meets_renewal=True),
     Event("stop", "stop"),

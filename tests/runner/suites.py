@@ -50,7 +50,7 @@ LONG = sum(PARTS.values(), ())
 ALSO_ON_OTHER_CAF = (*PARTS["linking"], r"released\.\w+\.programs")
 
 THREADS = (r"(actors_threads|monitor|network|peers|process)\..*_suite",
-           r"sql\.store_threads_suite")
+           r"sql\.(store_threads|shared_sessions)_suite")
 
 #: What the address sanitizer runs in --long, besides the unit tests: the code
 #: that reads the bytes of files, peers and servers.

@@ -6,6 +6,7 @@
 #include "leasehold/backend/flow_limit.hpp"
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/backend/router.hpp"
+#include "leasehold/backend/shared_sessions.hpp"
 #include "leasehold/backend/store_requests.hpp"
 #include "leasehold/caf_extensions/placement.hpp"
 #include "leasehold/protocol/run_end.hpp"
@@ -344,12 +345,16 @@ backend_actor spawn_backends(caf::actor_system& sys,
                              const session_factory& factory,
                              std::size_t sessions) {
   using namespace internal;
-  std::vector<backend_actor> workers;
-  for (std::size_t i = 0; i < std::max<std::size_t>(sessions, 1); ++i)
-    workers.push_back(spawn_backend(sys, factory()));
-  return spawn_placed<router>(sys, senders_thread, std::move(workers),
-                              spawn_backend(sys, factory()),
-                              spawn_backend(sys, factory()));
+  // The last two are for lists and sweeps, and for renewals.
+  auto count = std::max<std::size_t>(sessions, 1) + 2;
+  std::vector<backend::store_ptr> stores(count);
+  std::ranges::generate(stores, std::cref(factory));
+  std::vector<backend_actor> all;
+  for (auto& x : share_sessions(std::move(stores)))
+    all.push_back(spawn_backend(sys, std::move(x)));
+  auto bulk = all.end() - 2;
+  return spawn_placed<router>(
+    sys, senders_thread, std::vector(all.begin(), bulk), all.back(), *bulk);
 }
 
 backend_actor spawn_backend(caf::actor_system& sys, backend::store_ptr store,

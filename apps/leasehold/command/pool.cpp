@@ -101,8 +101,8 @@ int run_service(const globals& flags,
   std::string clock_problem;
   auto ready = run_interruptibly([&] {
     auto result = prepare_within(
-      restart_allowance(source, longest_ttl(settings)), flags.quiet,
-      [&] { return source.prepare_schema(policy); });
+      max_duration, restart_allowance(source, longest_ttl(settings)),
+      flags.quiet, [&] { return source.prepare_schema(policy); });
     // Only ask a store that has just responded.
     if (result.ok() && policy != backend::schema_policy::off)
       clock_problem = clock_warning(source);

@@ -315,9 +315,9 @@ backend::failure prepare_in_time(const backend::store_source& source,
   using std::chrono::steady_clock;
   auto begin = steady_clock::now();
   auto limit = settings.wait.value_or(max_duration);
-  if (!has_wait_option)
-    limit = std::min(limit, restart_allowance(source, settings.ttl));
-  auto ready = prepare_within(limit, settings.quiet,
+  auto allowance
+    = has_wait_option ? limit : restart_allowance(source, settings.ttl);
+  auto ready = prepare_within(limit, allowance, settings.quiet,
                               [&] { return prepare(source, policy); });
   settings.waited
     = std::chrono::duration_cast<duration>(steady_clock::now() - begin);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/store/first_contact.hpp"
 
+#include "leasehold/random.hpp"
+#include "leasehold/support/full_store.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <algorithm>
@@ -22,19 +24,29 @@ duration restart_allowance(const backend::store_source& source, duration ttl) {
 }
 
 backend::failure
-prepare_within(duration limit, bool is_quiet,
+prepare_within(duration limit, duration allowance, bool is_quiet,
                const std::function<backend::failure()>& prepare) {
   auto begin = std::chrono::steady_clock::now();
+  duration longest_pause = 1s;
   for (auto is_told = is_quiet;; is_told = true) {
     auto ready = prepare();
-    auto left = limit
+    duration pause = 1s;
+    if (internal::says_server_is_full(ready.detail)) {
+      allowance = limit;
+      // Each refusal costs the server a login, and a crowd must not return at
+      // the same moment.
+      longest_pause = std::min<duration>(2 * longest_pause, 8s);
+      pause = std::chrono::ceil<duration>(longest_pause
+                                          * system_random()->fraction());
+    }
+    auto left = std::min(limit, allowance)
                 - std::chrono::duration_cast<duration>(
                   std::chrono::steady_clock::now() - begin);
     if (!is_outage(ready.code) || left <= 0s)
       return ready;
     if (!is_told)
       print_diagnostic("waiting: " + explain_outage(ready.detail));
-    std::this_thread::sleep_for(std::min<duration>(left, 1s));
+    std::this_thread::sleep_for(std::min(left, pause));
   }
 }
 

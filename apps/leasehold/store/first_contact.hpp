@@ -16,10 +16,11 @@ std::string explain_outage(const std::string& detail);
 /// After that, a wrong URL is more likely than a restart.
 duration restart_allowance(const backend::store_source& source, duration ttl);
 
-/// Repeats `prepare` during an outage, for up to `limit`. Prints one message
-/// about the wait, unless `is_quiet`.
+/// Repeats `prepare` during an outage, for up to `limit`. It gives up after
+/// `allowance` already, unless a full server has shown that the URL is right.
+/// Prints one message about the wait, unless `is_quiet`.
 backend::failure
-prepare_within(duration limit, bool is_quiet,
+prepare_within(duration limit, duration allowance, bool is_quiet,
                const std::function<backend::failure()>& prepare);
 
 } // namespace leasehold::app

@@ -180,17 +180,19 @@ std::string waiter_work_id(std::string_view name, std::uint64_t random) {
   return std::string{name}.append(waiter_tag) + internal::hex_digits(random);
 }
 
-bool is_waiter(const backend::row& record) {
-  std::string_view id = record.work_id;
+bool is_waiter_id(std::string_view id) noexcept {
   if (id.size() <= waiter_suffix_bytes)
     return false;
   id.remove_prefix(id.size() - waiter_suffix_bytes);
-  // A waiter is the record of a holder that waits for a place of a semaphore.
-  // It is acquired once, stores nothing, and is never released.
   return id.starts_with(waiter_tag)
          && id.find_first_not_of("0123456789abcdef", waiter_tag.size())
-              == std::string_view::npos
-         && record.exit == exit_mode::none
+              == std::string_view::npos;
+}
+
+bool is_waiter(const backend::row& record) {
+  // A waiter is the record of a holder that waits for a place of a semaphore.
+  // It is acquired once, stores nothing, and is never released.
+  return is_waiter_id(record.work_id) && record.exit == exit_mode::none
          && record.previous_exit == exit_mode::none && !record.state_bytes
          && duration{record.expires_us - record.updated_us} < 2 * waiter_ttl;
 }

@@ -115,6 +115,8 @@ bool is_note_of_place(const run_note& note) noexcept;
 
 std::string waiter_work_id(std::string_view name, std::uint64_t random);
 
+bool is_waiter_id(std::string_view id) noexcept;
+
 bool is_waiter(const backend::row& record);
 
 /// Whether the record is the library's own bookkeeping, such as a pool member,

@@ -47,6 +47,9 @@ class Postgres(Account):
     def set_password(self, password):
         self.ask(f"alter user {self.name} password '{password}'")
 
+    def limit_connections(self, count):
+        self.ask(f"alter user {self.name} connection limit {count}")
+
     def cut(self):
         self.ask("select pg_terminate_backend(pid) from pg_stat_activity "
                  f"where usename = '{self.name}'")
@@ -68,6 +71,9 @@ class Mysql(Account):
 
     def set_password(self, password):
         self.ask(f"alter user {self.name} identified by '{password}'")
+
+    def limit_connections(self, count):
+        self.ask(f"alter user {self.name} with max_user_connections {count}")
 
     def cut(self):
         for number in self.ask("select id from information_schema.processlist "
