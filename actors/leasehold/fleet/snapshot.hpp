@@ -3,6 +3,7 @@
 
 #include "leasehold/fleet/view.hpp"
 
+#include <memory>
 #include <vector>
 
 namespace leasehold::fleet {
@@ -15,7 +16,7 @@ inline constexpr moment not_planned = moment::max();
 
 /// One read of the fleet's records, which the pools and runners of a process
 /// share. It may have failed.
-struct snapshot {
+struct snapshot : std::enable_shared_from_this<snapshot> {
   /// The number of this snapshot, counted from 1. The read of each snapshot
   /// begins after that of the previous one has ended.
   std::uint64_t serial = 0;

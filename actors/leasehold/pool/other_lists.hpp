@@ -33,7 +33,8 @@ struct other_list {
 };
 
 /// Keeps track of the other members' lists of units, where they differ from
-/// this member's list.
+/// this member's list. It keeps the snapshot and no copy of the lists, because
+/// a process may have hundreds of pools.
 class other_lists {
 public:
   struct news {
@@ -51,15 +52,20 @@ public:
 
   using key = std::pair<std::string, std::uint64_t>;
 
-  const std::map<key, other_list>& all() const {
-    return lists_;
-  }
+  using lists = std::map<key, other_list>;
+
+  /// Collects the lists of the last poll, or `only` some of them.
+  lists collect(const std::set<key>* only = nullptr) const;
 
 private:
-  std::map<key, other_list> lists_;
-  /// How many removals of units each member has recorded, by the fencing token
-  /// of its member record.
-  std::map<std::int64_t, std::uint32_t> removals_;
+  bool is_other(const member& x) const;
+
+  std::shared_ptr<const snapshot> last_ = std::make_shared<snapshot>();
+  std::string own_record_;
+  key own_key_;
+  /// Of the members with the same units, only one publishes the roster (their
+  /// work IDs). These rosters are kept while that job passes to another member.
+  std::map<key, std::string> kept_rosters_;
 };
 
 } // namespace leasehold::fleet

@@ -165,11 +165,14 @@ void removals::note_losses(const std::vector<other_list>& gone) {
 
 void removals::queue_unclaimed(bool have_lists_changed) {
   auto now = io_.now();
+  std::optional<other_lists::lists> lists;
   for (auto pos = dropped_.begin(); pos != dropped_.end();) {
     auto& [work_id, x] = *pos;
     if (!x.claimed || have_lists_changed) {
       x.claimed = claim::none;
-      for (const auto& other : others_.all())
+      if (!lists)
+        lists = others_.collect();
+      for (const auto& other : *lists)
         x.claimed = std::max(*x.claimed, claim_of(other.second, work_id, x));
     }
     auto age = now - x.since;
