@@ -117,7 +117,9 @@ public:
     if (line.empty())
       return;
     std::lock_guard guard{mtx_};
-    auto note = is_problem ? admit(x) : "";
+    // A stall makes all leases safe again at once.
+    auto is_limited = is_problem || x.kind == event_kind::window_safe;
+    auto note = is_limited ? admit(x) : "";
     if (!note)
       return;
     if (!x.work_id.empty())

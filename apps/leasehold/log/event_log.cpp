@@ -42,6 +42,7 @@ void event_log::read(const event_view& x) {
   // Acquires, checkpoints and renewals come by the thousand, so their fields
   // are built only for lines that are shown.
   auto is_verbose = log_.shows(log_level::debug);
+  write_window(x);
   switch (x.kind) {
     case kind::acquire:
       return write_refusal(x);
@@ -72,17 +73,6 @@ void event_log::read(const event_view& x) {
                     code_field(x, "error"),
                     detail_field(x)});
       return;
-    case kind::window_low:
-      return log_.write(log_level::warning, "window_low",
-                        {pool_,
-                         work_field(x),
-                         {"left", approximate(x.window_left)},
-                         {"attempts", std::to_string(x.attempt)},
-                         detail_field(x, "last_error")});
-    case kind::window_safe:
-      return log_.write(
-        log_level::info, "window_safe",
-        {pool_, work_field(x), {"left", approximate(x.window_left)}});
     case kind::lost:
       return log_.write(log_level::warning, "lost",
                         {pool_,
@@ -178,6 +168,27 @@ void event_log::read(const event_view& x) {
     default:
       return;
   }
+}
+
+void event_log::write_window(const event_view& x) {
+  auto count = outages_.windows.read(x);
+  if (x.kind == event_kind::window_low)
+    log_.write(count.is_named ? log_level::warning : log_level::debug,
+               "window_low",
+               {pool_,
+                work_field(x),
+                {"left", approximate(x.window_left)},
+                {"attempts", std::to_string(x.attempt)},
+                detail_field(x, "last_error"),
+                {"leases", std::to_string(count.low)}});
+  else if (x.kind == event_kind::window_safe)
+    log_.write(count.is_named ? log_level::info : log_level::debug,
+               "window_safe",
+               {pool_, work_field(x), {"left", approximate(x.window_left)}});
+  if (count.needs_sum)
+    log_.write(log_level::info, "windows_settled",
+               {{"low", std::to_string(count.low)},
+                {"renewed", std::to_string(count.safe)}});
 }
 
 void event_log::note_lost_run(const token& tok) {

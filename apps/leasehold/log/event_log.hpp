@@ -20,8 +20,7 @@ namespace leasehold::app {
 class event_log {
 public:
   /// @param pool The `pool` field of lines about leases and slots.
-  event_log(logger& log, const outage_log& outages, std::string pool,
-            duration ttl)
+  event_log(logger& log, outage_log& outages, std::string pool, duration ttl)
     : log_(log), outages_(outages), pool_{"pool", std::move(pool)}, ttl_(ttl),
       failures_(log, pool_, "backoff") {
     // nop
@@ -41,6 +40,9 @@ public:
   void note_lost_run(const token& tok);
 
 private:
+  /// Writes `window_low` and `window_safe`, and sums up a crowd of them.
+  void write_window(const event_view& x);
+
   void write_refusal(const event_view& x);
 
   /// Returns the log level for the end of a run. A run that has not failed also
@@ -56,7 +58,7 @@ private:
   bool take_lost_run(const token& tok);
 
   logger& log_;
-  const outage_log& outages_;
+  outage_log& outages_;
   const log_field pool_;
   const duration ttl_;
   repeat_filter failures_;

@@ -3,6 +3,7 @@
 
 #include "leasehold/event_stream.hpp"
 #include "leasehold/log/log.hpp"
+#include "leasehold/log/low_windows.hpp"
 
 #include <atomic>
 #include <chrono>
@@ -35,6 +36,8 @@ public:
   bool down() const noexcept {
     return down_;
   }
+
+  low_windows windows;
 
 private:
   void note_success();

@@ -117,6 +117,18 @@ class Outage(worlds.ProgramTest):
         self.end_silence()
         self.outlive(pool, down, begin, end)
 
+    def test_the_log_sums_up_the_low_windows_of_one_stall(self):
+        pool = self.world.pool(self.world.config(
+            command=["sleep", "999"], work=map(str, range(20)), ttl="8s",
+            renew="200ms"))
+        pool.await_event("acquired", count=20)
+        self.silence()
+        pool.await_event("lost", count=20)
+        self.end_silence()
+        pool.await_event("windows_settled", low="20")
+        self.assertEqual([x["leases"] for x in pool.having("window_low")][-9:],
+                         [*"12345678", "16"])
+
     def test_a_long_silence_ends_the_work_in_time(self):
         ttl = 4.0
         pool = self.start("stubborn", ttl="4s", renew="1s")
