@@ -323,6 +323,15 @@ struct drop_hold {
   drop what;
 };
 
+/// LEASE to RENEWAL: renew a lease while its large state waits to be read or
+/// written, even if it is unmanaged, stopped or not yet granted to its caller.
+struct state_wait {
+  /// The ID of the lease's HOLD, or an unused ID if there is none yet.
+  caf::actor_id hold = 0;
+  /// Has no HOLD, and is not managed. Absent when the wait is over.
+  std::optional<keep> what{};
+};
+
 } // namespace internal
 
 /// Keeps all leases of one LEASE alive, and ends the HOLDs of those that are

@@ -139,6 +139,30 @@ BOOST_AUTO_TEST_CASE(renewals_that_are_due_together_wait_their_turn) {
   script->filter = nullptr;
 }
 
+// contract 461
+BOOST_AUTO_TEST_CASE(a_renewal_that_is_tried_again_does_not_go_to_the_back) {
+  acquire(a, "oldest");
+  advance(100ms);
+  send_acquires(4 * few);
+  collect();
+  slow_down(500us);
+  script->seen.clear();
+  script->filter = [first = script->calls + 1, this,
+                    slow = script->filter](backend::operation& op) {
+    auto got = slow(op);
+    if (script->calls == first && op.work_id == "oldest")
+      got.code = ec::unavailable;
+    return got;
+  };
+  advance(45s);
+  script->filter = nullptr;
+  auto& ops = script->seen;
+  BOOST_TEST_REQUIRE(ops.size() == 4 * few + 2);
+  auto retry = std::ranges::find(ops.begin() + 1, ops.end(), "oldest",
+                                 &backend::operation::work_id);
+  BOOST_TEST(static_cast<std::size_t>(retry - ops.begin()) < 3 * few);
+}
+
 BOOST_AUTO_TEST_CASE(a_checkpoint_does_not_wait_for_the_acquires_before_it) {
   auto got = acquire(a, "held");
   slow_down(500us);
@@ -281,6 +305,42 @@ BOOST_AUTO_TEST_CASE(a_last_state_keeps_its_lease_while_it_waits) {
   script->filter = nullptr;
   BOOST_TEST(answers[ec::none] == 80u);
   BOOST_TEST(lapsed == 0);
+}
+
+// contract 112, 423
+BOOST_AUTO_TEST_CASE(a_waiting_state_has_one_renewer_for_at_most_one_ttl) {
+  enum { managed, unmanaged, stopped, stopped_later, holder_ends };
+
+  for (auto kind : {managed, unmanaged, stopped, stopped_later, holder_ends}) {
+    BOOST_TEST_INFO_SCOPE("kind " << static_cast<int>(kind));
+    post(self, acquire_request{.work_id = "w", .managed = kind != unmanaged})
+      .send(a);
+    collect();
+    auto tok = grants.back().tok;
+    script->seen.clear();
+    script->filter = [](backend::operation& op) {
+      backend::outcome got;
+      got.code = op.state ? ec::unavailable : ec::none;
+      return got;
+    };
+    auto repeats = internal::make_repeats();
+    repeats->ends_run = kind == stopped || kind == holder_ends;
+    if (repeats->ends_run)
+      post_anon(a, stop_request{tok});
+    post(self, checkpoint_request{tok, large.substr(0, 100'000), repeats})
+      .send(a);
+    advance(10s);
+    if (kind == stopped_later)
+      post_anon(a, stop_request{tok});
+    if (kind == holder_ends)
+      caf::anon_send_exit(a, caf::exit_reason::user_shutdown);
+    advance(45s);
+    BOOST_TEST(script->count(op_kind::renew) == 1u);
+    if (kind == managed)
+      post_anon(a, stop_request{tok});
+    advance(90s);
+    BOOST_TEST(row_of("w")->expires_us < store_now());
+  }
 }
 
 // contract 424

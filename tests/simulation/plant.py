@@ -41,8 +41,8 @@ BUGS = {
         " options_.observer->on_lost(x.held.tok, report);"),
     "stalled_request_blocks": (
         "actors/leasehold/renewal/renewal.cpp",
-        "alarms_.set(id, x.in_flight ? next",
-        "alarms_.set(id, x.in_flight ? (BUG ? time_point::max() : next)"),
+        "alarms_.set(id, std::min(",
+        "alarms_.set(id, BUG && x.in_flight ? time_point::max() : std::min("),
     "retired_runs_again": (
         "actors/leasehold/pool/work_list.cpp",
         "auto has_crashed = !unit.state.has_ended();",

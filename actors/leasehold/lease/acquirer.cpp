@@ -201,8 +201,8 @@ void acquirer::fetch_state(std::uint64_t id, const std::string& work_id,
     if (!x.cancelled) {
       auto tok = token_access::make(work_id, options_.holder_id, got.number,
                                     got.expires_us);
-      x.fetch = states_.fetch(tok, x.terms->ttl, std::move(got), sent,
-                              std::move(then));
+      x.fetch
+        = states_.fetch(tok, x.terms, std::move(got), sent, std::move(then));
       return;
     }
   }

@@ -31,7 +31,8 @@ public:
                                         options.ttl, options.holder_id,
                                         options.contact, options.peers}},
       options_(std::move(options)), outbox_(this, std::move(store), options_),
-      states_(this, outbox_, options_.store_timeout),
+      state_waits_(this, renewal_),
+      states_(this, outbox_, state_waits_, options_),
       releases_(this, options_, shares<release_gauge>::shared),
       repeater_(this, outbox_, releases_, options_),
       acquirer_(this, outbox_, repeater_, states_, options_,
@@ -206,11 +207,12 @@ private:
 
   lease_options options_;
   outbox outbox_;
+  renewal_impl renewal_;
+  state_waits state_waits_;
   state_fetcher states_;
   pending_releases releases_;
   repeater repeater_;
   acquirer acquirer_;
-  renewal_impl renewal_;
   watches watches_;
   /// The held leases by work ID. Each key points into the token of its entry.
   std::unordered_map<std::string_view, held> held_;

@@ -76,7 +76,6 @@ lease::behavior_type lease::make_behavior() {
       acquirer_.on_wake();
       outbox_.on_wake();
       repeater_.on_wake();
-      states_.on_wake();
       releases_.on_wake();
     },
     [this](const freed& x) {
@@ -98,6 +97,7 @@ void lease::on_exit() {
   held_.clear();
   caf::anon_send_exit(renewal_, caf::exit_reason::user_shutdown);
   contenders_.clear();
+  state_waits_.clear();
   states_.clear();
   acquirer_.close();
   releases_.close();
@@ -186,16 +186,16 @@ void lease::wind_down(const caf::error& reason) {
   exit_reason_ = reason;
   watch_store();
   for (auto& [work_id, entry] : held_) {
-    if (entry.hold)
+    if (entry.hold) {
+      send_drop(entry);
       send_exit(std::exchange(entry.hold, nullptr), reason);
+    }
     for (auto& reply : std::exchange(entry.after_down, {}))
       reply();
   }
   auto is_dropped = [this](auto& x) { return !releases_.contains(x); };
   std::erase_if(held_, [&](auto& x) { return is_dropped(x.second.window); });
   repeater_.give_up(is_dropped);
-  watches_.remove(this, renewal_.address());
-  send_exit(renewal_, caf::exit_reason::user_shutdown);
   for (auto& each : contenders_)
     send_exit(each.second, caf::exit_reason::user_shutdown);
   acquirer_.close();
@@ -228,6 +228,7 @@ void lease::give_up(const pending_releases::selection& these) {
   repeater_.give_up([&](auto& window) { return all.contains(window); });
   for (auto& window : these)
     releases_.remove(window);
+  releases_.on_wake();
 }
 
 void lease::prune() {
@@ -270,6 +271,7 @@ void lease::replace_renewal() {
   for (auto& [work_id, entry] : held_)
     if (entry.hold && !entry.stopped)
       send_keep(entry);
+  state_waits_.repeat();
 }
 
 release_waiter releases_of(const lease_actor& whom) {

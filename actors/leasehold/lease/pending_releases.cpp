@@ -20,7 +20,9 @@ constexpr duration silent_wait = 1s;
 void pending_releases::add(const lease_window_ptr& window,
                            const std::string& work_id, repeats_ptr repeats) {
   auto now = self_->clock().now();
-  all_.try_emplace(window, entry{work_id, std::move(repeats), now});
+  if (!contains(window))
+    all_.emplace(window, entry{by_work_id_.emplace(work_id, window),
+                               std::move(repeats), now});
   gauge_.count = all_.size();
   if (options_.on_release_wait && callers_alarm_.size() == 0) {
     callers_alarm_.set(0, now + silent_wait);
@@ -29,12 +31,15 @@ void pending_releases::add(const lease_window_ptr& window,
 }
 
 void pending_releases::remove(const lease_window_ptr& window) {
-  all_.erase(window);
+  auto node = all_.extract(window);
+  if (!node)
+    return;
+  by_work_id_.erase(node.mapped().unit);
   has_told_of_delay_ = has_told_of_delay_ && !all_.empty();
   gauge_.count = all_.size();
-  if (std::ranges::any_of(waiters_,
-                          [&](auto& x) { return x.open.back() == window; }))
-    review_in(0s);
+  for (auto id : node.mapped().waiters)
+    if (waiters_.contains(id))
+      review_in(id, 0s);
 }
 
 void pending_releases::note_delay(const lease_window_ptr& window) {
@@ -50,7 +55,7 @@ void pending_releases::note_delay(const lease_window_ptr& window) {
       && self_->clock().now() - x.began >= longest_release_wait
       && !std::exchange(has_told_of_delay_, true))
     log_line("the store has not confirmed the release of "
-             + printable(x.work_id)
+             + printable(x.unit->first)
              + " for a minute; the lease actor goes on trying for up to "
              + approximate(std::chrono::ceil<duration>(window->until_end())));
 }
@@ -58,14 +63,12 @@ void pending_releases::note_delay(const lease_window_ptr& window) {
 pending_releases::selection
 pending_releases::select(const await_releases& which) const {
   selection result;
-  for (auto& [window, x] : all_)
-    if (!which.covers || which.covers(x.work_id))
-      result.push_back(window);
-  // Sort by work ID. The map's order depends on addresses, and a simulation
-  // must be reproducible.
-  std::ranges::sort(result, {}, [this](auto& x) -> const std::string& {
-    return all_.at(x).work_id;
-  });
+  auto [pos, end] = which.work_id.empty()
+                      ? std::pair{by_work_id_.begin(), by_work_id_.end()}
+                      : by_work_id_.equal_range(which.work_id);
+  for (; pos != end; ++pos)
+    if (!which.covers || which.covers(pos->first))
+      result.push_back(pos->second);
   return result;
 }
 
@@ -74,8 +77,8 @@ void pending_releases::await(selection these, std::function<void()> then) {
   for (auto& window : these)
     if (auto& since = all_.at(window).awaited_since; !since)
       since = now;
-  waiters_.push_back({std::move(these), std::move(then), now});
-  review();
+  waiters_[++last_waiter_] = {std::move(these), std::move(then), now};
+  review(last_waiter_);
 }
 
 void pending_releases::announce_awaited() {
@@ -102,32 +105,25 @@ void pending_releases::on_wake() {
   if (callers_alarm_.pop_due(self_->clock().now()))
     announce_awaited();
   callers_alarm_.arm(self_, lease_impl{self_});
-  if (alarm_.pop_due(self_->clock().now()))
-    review();
+  while (auto id = alarm_.pop_due(self_->clock().now()))
+    review(*id);
   alarm_.arm(self_, lease_impl{self_});
 }
 
-void pending_releases::review() {
-  auto pause = silent_wait;
-  for (auto pos = waiters_.begin(); pos != waiters_.end();) {
-    auto& open = pos->open;
-    while (!open.empty() && time_left(open.back()) <= 0s)
-      open.pop_back();
-    if (open.empty()) {
-      pos->then();
-      pos = waiters_.erase(pos);
-      continue;
-    }
-    if (self_->clock().now() - (pos++)->since >= silent_wait)
-      announce(open.back());
-    pause = std::min(pause, time_left(open.back()));
-  }
-  if (!waiters_.empty())
-    review_in(pause);
+void pending_releases::review(waiter_id id) {
+  auto& [open, then, since] = waiters_.at(id);
+  while (!open.empty() && time_left(open.back()) <= 0s)
+    open.pop_back();
+  if (open.empty())
+    return waiters_.extract(id).mapped().then();
+  if (self_->clock().now() - since >= silent_wait)
+    announce(open.back());
+  all_.at(open.back()).waiters.insert(id);
+  review_in(id, std::min(silent_wait, time_left(open.back())));
 }
 
-void pending_releases::review_in(duration pause) {
-  alarm_.set(0, self_->clock().now() + pause);
+void pending_releases::review_in(waiter_id id, duration pause) {
+  alarm_.set(id, self_->clock().now() + pause);
   alarm_.arm(self_, lease_impl{self_});
 }
 
@@ -141,7 +137,7 @@ void pending_releases::announce(const lease_window_ptr& example) {
   }
   auto text = "waiting up to " + approximate(longest)
               + " for the store to confirm the release of "
-              + printable(all_.at(example).work_id);
+              + printable(all_.at(example).unit->first);
   if (all_.size() > 1)
     text += " and " + std::to_string(all_.size() - 1) + " more";
   if (options_.on_release_wait)
@@ -152,8 +148,10 @@ void pending_releases::announce(const lease_window_ptr& example) {
 
 void pending_releases::close() {
   all_.clear();
+  by_work_id_.clear();
+  alarm_.clear();
   gauge_.count = 0;
-  for (auto& x : std::exchange(waiters_, {}))
+  for (auto& [id, x] : std::exchange(waiters_, {}))
     x.then();
 }
 

@@ -5,8 +5,9 @@
 
 #include <atomic>
 #include <functional>
-#include <list>
+#include <map>
 #include <optional>
+#include <set>
 #include <unordered_map>
 #include <vector>
 
@@ -68,8 +69,11 @@ public:
 private:
   using time_point = caf::actor_clock::time_point;
 
+  using index = std::multimap<std::string, lease_window_ptr>;
+  using waiter_id = std::uint64_t;
+
   struct entry {
-    std::string work_id;
+    index::iterator unit;
     /// Controls the retries of the release. Null if the request had none, as
     /// with a release that is not part of a run.
     repeats_ptr repeats;
@@ -78,6 +82,8 @@ private:
     /// so that consecutive waits do not add up.
     std::optional<time_point> awaited_since{};
     bool is_announced = false;
+    /// The waiters that have got as far as this release.
+    std::set<waiter_id> waiters{};
   };
 
   struct waiter {
@@ -93,9 +99,9 @@ private:
   /// least `silent_wait`.
   void announce_awaited();
 
-  void review();
+  void review(waiter_id id);
 
-  void review_in(duration pause);
+  void review_in(waiter_id id, duration pause);
 
   /// Tells `on_release_wait`, or else the log, which releases are being waited
   /// for, unless `example` has been announced already.
@@ -105,9 +111,11 @@ private:
   const lease_options& options_;
   release_gauge& gauge_;
   std::unordered_map<lease_window_ptr, entry> all_;
-  std::list<waiter> waiters_;
+  index by_work_id_;
+  std::map<waiter_id, waiter> waiters_;
+  waiter_id last_waiter_ = 0;
   bool has_told_of_delay_ = false;
-  alarms<int> alarm_;
+  alarms<waiter_id> alarm_;
   alarms<int> callers_alarm_;
 };
 

@@ -27,8 +27,7 @@ bool ends_lease(const backend::operation& op) {
 
 repeater::repeater(lease_impl::base* self, outbox& out,
                    pending_releases& releases, const lease_options& options)
-  : self_(self), outbox_(out), releases_(releases), options_(options),
-    renewals_(self, out) {
+  : self_(self), outbox_(out), releases_(releases), options_(options) {
   // nop
 }
 
@@ -44,18 +43,8 @@ void repeater::submit(backend::operation op, lease_window_ptr window,
   }
   if (ends_lease(op) || repeats->ends_run)
     releases_.add(window, op.work_id, repeats);
-  auto& x = calls_[id] = {std::move(op),   std::move(window),
-                          terms,           std::move(repeats),
-                          std::move(then), self_->clock().now() + terms->ttl};
-  if (has_large_state(x.op))
-    renewals_.add(
-      id,
-      {token_access::make(x.op.work_id, x.op.holder_id, x.op.number, 0),
-       terms->ttl, x.window,
-       [this, id](auto&, const send_time& sent) {
-         prolong(calls_.at(id), sent);
-       }},
-      std::chrono::duration_cast<duration>(x.window->left() / 3));
+  auto& x = calls_[id] = {std::move(op), std::move(window), terms,
+                          std::move(repeats), std::move(then)};
   if (follows_checkpoints(x) && may_repeat(x))
     pause(id);
   else
@@ -76,18 +65,6 @@ bool repeater::follows_checkpoints(const call& x) const {
   auto pos = writes_.find(x.window);
   return x.repeats && ends_lease(x.op) && pos != writes_.end()
          && !pos->second.checkpoints.empty();
-}
-
-void repeater::prolong(call& x, const send_time& sent) {
-  x.window->extend(sent.window + x.terms->window());
-  if (x.failure)
-    return;
-  // The time that a checkpoint waits in the outbox must not use up the time for
-  // its retries, or for those of its release.
-  auto end = calls_.find(writes_.at(x.window).end);
-  for (auto* each : {&x, end != calls_.end() ? &end->second : &x})
-    if (each->until > sent.actor)
-      each->until = sent.actor + x.terms->ttl;
 }
 
 void repeater::send(serial id) {
@@ -142,6 +119,7 @@ void repeater::on_outcome(serial id, backend::outcome& got,
       resume(paused_.size());
     return;
   }
+  x.until = std::min<time_point>(x.until, sent.actor + x.terms->ttl);
   // If an earlier attempt is in doubt, `unavailable` would wrongly promise that
   // nothing was stored.
   if (x.is_in_doubt)
@@ -194,7 +172,6 @@ void repeater::finish(serial id, backend::outcome got, const attempt& how) {
     releases_.remove(x.window);
   if (x.failure && ends_lease(x.op))
     failed_ends_.erase(x.op.work_id);
-  renewals_.remove(id);
   calls_.erase(id);
   if (how.was_sent && got.ok() && paused_.empty())
     rounds_ = 0;
@@ -222,7 +199,6 @@ void repeater::on_wake() {
   if (round_.pop_due(self_->clock().now()))
     resume(calls_per_round);
   plan_round();
-  renewals_.on_wake();
 }
 
 void repeater::resume(std::size_t most) {
@@ -277,7 +253,6 @@ void repeater::close() {
   }
   writes_.clear();
   paused_.clear();
-  renewals_.clear();
   keep_alive_ = nullptr;
 }
 

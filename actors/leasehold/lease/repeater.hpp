@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/lease/interim_renewals.hpp"
 #include "leasehold/lease/pending_releases.hpp"
 
 #include <set>
@@ -14,9 +13,7 @@ namespace leasehold::internal {
 /// unchanged, for as long as the lease is known to be held (its window).
 ///
 /// All calls share one timer. Each time that it fires (a "round"), only a few
-/// calls are retried, and the first answer from the store triggers the rest. A
-/// large state may have to wait for its turn after the renewals of its run have
-/// ended, so the repeater renews its lease meanwhile.
+/// calls are retried, and the first answer from the store triggers the rest.
 class repeater {
 public:
   struct attempt {
@@ -63,8 +60,9 @@ private:
     repeats_ptr repeats;
     on_attempt then;
     /// When the retries end at the latest. The window is not enough as a limit,
-    /// since renewals may keep it open while this call fails each time.
-    time_point until;
+    /// since renewals may keep it open while this call fails each time. It
+    /// counts from when the first attempt has left the outbox.
+    time_point until = time_point::max();
     /// Null before the first failure.
     std::unique_ptr<backend::outcome> failure{};
     /// An attempt may have taken effect.
@@ -83,10 +81,6 @@ private:
   bool follows_checkpoints(const call& x) const;
 
   void send(serial id);
-
-  /// Called after a renewal of the lease for which the checkpoint `x` is
-  /// waiting. Extends the lease's window, and the time for retries.
-  void prolong(call& x, const send_time& sent);
 
   /// Reads the history to learn why a repeated release was fenced. Either the
   /// lease was lost, or the first attempt took effect and a successor has
@@ -127,7 +121,6 @@ private:
   bool has_backlog_ = false;
   int rounds_ = 0;
   alarms<int> round_;
-  interim_renewals renewals_;
   /// Keeps the LEASE alive while calls are paused, because timers refer to it
   /// only weakly.
   caf::strong_actor_ptr keep_alive_;

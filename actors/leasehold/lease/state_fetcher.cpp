@@ -9,21 +9,29 @@
 namespace leasehold::internal {
 
 state_fetcher::state_fetcher(lease_impl::base* self, outbox& out,
-                             duration store_timeout)
-  : self_(self), outbox_(out), flow_(flow_limit::for_states(store_timeout)),
-    renewals_(self, out) {
+                             state_waits& waits, const lease_options& options)
+  : self_(self), outbox_(out), waits_(waits), clock_(*options.clock),
+    flow_(flow_limit::for_states(options.store_timeout)) {
   // nop
 }
 
-state_fetcher::serial state_fetcher::fetch(const token& tok, duration ttl,
+state_fetcher::serial state_fetcher::fetch(const token& tok,
+                                           const lease_terms_ptr& terms,
                                            backend::outcome got,
                                            const send_time& sent,
                                            outbox::on_outcome then) {
-  auto id = ++last_serial_;
+  auto id = self_->system().next_actor_id();
   auto load = flow_limit::load_of(
     std::min<std::uint64_t>(got.take_deferred_size(), UINT32_MAX));
-  keep_renewed(id, entries_[id]
-                   = {tok, ttl, std::move(got), sent, std::move(then), load});
+  auto& x = entries_[id] = {tok, std::move(got), sent, std::move(then), load};
+  if (terms) {
+    // A repeated request may be answered with the grant of an earlier attempt,
+    // which has less than a ttl left.
+    x.granted = std::min(terms->ttl, duration{x.got.expires_us - x.got.now_us})
+                - terms->margin;
+    x.window = std::make_shared<lease_window>(clock_, sent.window + x.granted);
+    waits_.begin(id, tok, x.window, terms);
+  }
   unread_.insert(id);
   send_reads();
   return id;
@@ -31,9 +39,20 @@ state_fetcher::serial state_fetcher::fetch(const token& tok, duration ttl,
 
 void state_fetcher::conclude(serial id) {
   unread_.erase(id);
-  renewals_.remove(id);
-  if (auto node = entries_.extract(id))
-    node.mapped().then(node.mapped().got, node.mapped().sent);
+  auto node = entries_.extract(id);
+  if (!node)
+    return;
+  waits_.end(id);
+  auto& x = node.mapped();
+  if (x.window) {
+    // The grant counts as so much younger as the renewals have added.
+    auto added = x.window->end() - (x.sent.window + x.granted);
+    auto added_us = std::chrono::floor<duration>(added).count();
+    x.sent.window += added;
+    x.got.now_us += added_us;
+    x.got.expires_us += added_us;
+  }
+  x.then(x.got, x.sent);
 }
 
 void state_fetcher::send_reads() {
@@ -67,7 +86,7 @@ void state_fetcher::on_read(serial id, backend::outcome& read) {
     x.got.previous = std::move(read.previous);
     conclude(id);
   } else if (!is_outage(read.code)) {
-    renewals_.remove(id);
+    waits_.end(id);
     fail(std::move(entries_.extract(pos).mapped()), read);
   } else if (!std::exchange(x.has_failed, true)) {
     unread_.insert(id);
@@ -79,48 +98,26 @@ void state_fetcher::on_read(serial id, backend::outcome& read) {
 }
 
 void state_fetcher::fail(entry x, const backend::outcome& read) {
-  x.got = x.ttl == duration::zero()
-            ? read
-            : failed_with<backend::outcome>(
-              ec::unknown_outcome,
-              "the lease was granted, but its state could not be read: "
-                + read.detail);
+  x.got = !x.window ? read
+                    : failed_with<backend::outcome>(
+                      ec::unknown_outcome,
+                      "the lease was granted, but its state could not be read: "
+                        + read.detail);
   x.then(x.got, x.sent);
 }
 
 void state_fetcher::fail_all(const backend::outcome& read) {
   auto all = std::move(entries_);
   clear();
-  for (auto& [id, x] : all)
+  for (auto& [id, x] : all) {
+    waits_.end(id);
     fail(std::move(x), read);
+  }
 }
 
 void state_fetcher::clear() {
   entries_.clear();
   unread_.clear();
-  renewals_.clear();
-}
-
-void state_fetcher::keep_renewed(serial id, const entry& x) {
-  if (x.ttl == duration::zero())
-    return;
-  auto on_renewed = [this, id](backend::outcome& got, const send_time& sent) {
-    auto& renewed = entries_.at(id);
-    renewed.got.now_us = got.now_us;
-    renewed.got.expires_us = got.expires_us;
-    renewed.sent = sent;
-  };
-  // A repeated request may be answered with the grant of an earlier attempt,
-  // which has less than a ttl left.
-  auto left = std::min(x.ttl, duration{x.got.expires_us - x.got.now_us})
-              - std::chrono::duration_cast<duration>(self_->clock().now()
-                                                     - x.sent.actor);
-  renewals_.add(id, {x.tok, x.ttl, nullptr, on_renewed},
-                std::max(left - x.ttl * 2 / 3, x.ttl / 30));
-}
-
-void state_fetcher::on_wake() {
-  renewals_.on_wake();
 }
 
 } // namespace leasehold::internal

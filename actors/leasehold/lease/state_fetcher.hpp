@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/lease/interim_renewals.hpp"
+#include "leasehold/lease/state_waits.hpp"
 
 #include <cstdint>
 #include <map>
@@ -15,23 +15,22 @@ namespace leasehold::internal {
 /// has been read.
 class state_fetcher {
 public:
-  using serial = std::uint64_t;
+  using serial = caf::actor_id;
 
-  /// `out` must outlive this object.
-  state_fetcher(lease_impl::base* self, outbox& out, duration store_timeout);
+  /// All arguments must outlive this object.
+  state_fetcher(lease_impl::base* self, outbox& out, state_waits& waits,
+                const lease_options& options);
 
   /// Reads the state that `got` lacks, and calls `then` with the complete
-  /// outcome or a failure. `ttl` is the lease's ttl for a grant, and zero for a
-  /// read.
+  /// outcome or a failure. `terms` are those of a grant, and null for a read.
   /// @pre `got.lacks_state()`
-  serial fetch(const token& tok, duration ttl, backend::outcome got,
-               const send_time& sent, outbox::on_outcome then);
+  serial fetch(const token& tok, const lease_terms_ptr& terms,
+               backend::outcome got, const send_time& sent,
+               outbox::on_outcome then);
 
   /// Ends a fetch that is still open: its callback gets the outcome as it is
   /// now, with or without the state.
   void conclude(serial id);
-
-  void on_wake();
 
   /// Drops all fetches without calling back. The LEASE calls it in `on_exit`.
   void clear();
@@ -39,13 +38,15 @@ public:
 private:
   struct entry {
     token tok;
-    duration ttl;
-    /// Each renewal during the wait updates `sent` and the times in `got`.
     backend::outcome got;
     send_time sent;
     outbox::on_outcome then;
     std::size_t load = 0;
     bool has_failed = false;
+    /// The window that RENEWAL extends during the wait; null for a read.
+    lease_window_ptr window{};
+    /// The length of that window at the grant.
+    duration granted{0};
   };
 
   void send_reads();
@@ -56,16 +57,14 @@ private:
 
   void fail_all(const backend::outcome& read);
 
-  void keep_renewed(serial id, const entry& x);
-
   lease_impl::base* self_;
   outbox& outbox_;
+  state_waits& waits_;
+  const window_clock& clock_;
   flow_limit flow_;
   std::map<serial, entry> entries_;
   /// The entries that have no read in flight.
   std::set<serial> unread_;
-  serial last_serial_ = 0;
-  interim_renewals renewals_;
 };
 
 } // namespace leasehold::internal

@@ -109,9 +109,16 @@ caf::result<confirmation> lease::checkpoint(checkpoint_request& request) {
     if (auto bad = check(op, options_.max_state_bytes); !bad.ok())
       return to_error(bad);
   auto promise = make_promise(entry);
+  caf::actor_id waiting = 0;
+  if (entry != nullptr && request.repeats && has_large_state(op)) {
+    waiting = entry->hold_id;
+    state_waits_.begin(waiting, entry->tok, entry->window, entry->terms);
+  }
   submit(entry, std::move(op), std::move(request.repeats),
-         [this, promise, size, digest, tok = request.tok](backend::outcome& got,
-                                                          const attempt& how) {
+         [this, promise, size, digest, waiting,
+          tok = request.tok](backend::outcome& got, const attempt& how) {
+           if (waiting != 0 && how.is_last)
+             state_waits_.end(waiting);
            if (digest != 0 && got.ok())
              record_checkpoint(tok, digest);
            if (how.was_sent)
@@ -241,6 +248,10 @@ caf::result<confirmation> lease::forget(forget_request& request) {
 caf::result<prior> lease::annotate(const token& tok, run_note note) {
   auto promise = make_response_promise<prior>();
   if (auto* entry = find(tok)) {
+    // A note that says why the lease lapses is worth more than that of a loss.
+    if (note.ending == run_ending::lost && entry->note
+        && entry->note->ending != run_ending::running)
+      note = *entry->note;
     if (!note.standing && entry->note
         && (entry->note->standing || entry->note->is_afresh))
       note = with_start(std::move(note), *entry->note);
@@ -282,7 +293,7 @@ caf::result<prior> lease::read(read_request& request) {
                                              const attempt& how) mutable {
            if (!got.lacks_state())
              return conclude(got, how);
-           states_.fetch(tok, {}, got, how.sent,
+           states_.fetch(tok, nullptr, got, how.sent,
                          [conclude](auto& whole, auto& sent) mutable {
                            conclude(whole, attempt{sent});
                          });

@@ -421,8 +421,7 @@ LEASEHOLD_INSPECT(slot_yields, field("number", x.number))
 LEASEHOLD_INSPECT(run_once, field("call", x.call))
 LEASEHOLD_INSPECT(run_report, field("tok", x.tok), field("code", x.code),
                   field("also", x.also), field("detail", x.detail),
-                  field("recorded", x.recorded), field("lost", x.lost),
-                  field("is_in_history", x.is_in_history))
+                  field("recorded", x.recorded), field("lost", x.lost))
 LEASEHOLD_INSPECT(find_host, field("work_id", x.work_id),
                   field("holder_id", x.holder_id), field("number", x.number))
 LEASEHOLD_INSPECT(host_found, field("work_id", x.work_id),

@@ -144,6 +144,8 @@ struct await_releases {
   std::function<bool(const std::string&)> covers{};
   /// Stop retrying the selected releases, and end all waits for them.
   bool gives_up = false;
+  /// If not empty, only the releases of this unit are selected.
+  std::string work_id{};
 };
 
 /// How a single run ended.
@@ -161,9 +163,6 @@ struct run_report {
 
   /// fenced or lease_window_exhausted if the lease was lost, else none.
   ec lost = ec::none;
-
-  /// The history already says why the lease lapses, and that entry must stay.
-  bool is_in_history = false;
 };
 
 /// The report of a run that failed without a token to report.

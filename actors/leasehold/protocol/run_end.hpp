@@ -75,7 +75,7 @@ struct run_facts {
   ec lost = ec::none;
   /// The second code of that loss.
   ec lost_also = ec::none;
-  /// See run_report::is_in_history.
+  /// The history already says why the lease lapses, and that entry must stay.
   bool is_in_history = false;
 
   // -- the rules of this run --------------------------------------------------

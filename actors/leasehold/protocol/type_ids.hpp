@@ -13,6 +13,7 @@
 LEASEHOLD_LOCAL_MESSAGE(leasehold::lock_grant)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::grant)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::keep)
+LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::state_wait)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::await_releases)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::look_request)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::look_reply)
@@ -169,6 +170,7 @@ CAF_BEGIN_TYPE_ID_BLOCK(leasehold, LEASEHOLD_FIRST_TYPE_ID)
   CAF_ADD_TYPE_ID(leasehold, (leasehold::replace_work_ids))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::replaced_work_ids))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::work_list_actor))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::state_wait))
 CAF_END_TYPE_ID_BLOCK(leasehold)
 
 // The documentation reserves 250 type IDs for leasehold.

@@ -38,7 +38,7 @@ void overruns::clear() {
 }
 
 bool overruns::add(const keep& ended, time_point now) {
-  if (!hold::is_busy(ended.hold))
+  if (!ended.hold || !hold::is_busy(ended.hold))
     return false;
   // The window is the time for which the holder can be sure of its lease, and
   // ends `margin` before the lease expires. The work's stop token may fire only

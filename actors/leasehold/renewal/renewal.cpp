@@ -43,10 +43,8 @@ renewal::behavior_type renewal::make_behavior() {
   return exit_aware(
     this, [this](caf::exit_msg& msg) { wind_down(std::move(msg.reason)); },
     [this](keep& what) {
-      start(what);
-      if (!busy_lease_)
-        busy_lease_ = caf::actor_cast<caf::strong_actor_ptr>(lease_);
-      alarms_.arm(this, renewal_impl{this});
+      auto id = what.hold.id();
+      start(id, what);
     },
     [this](const drop& what) {
       std::vector<lease_id> ids;
@@ -57,6 +55,7 @@ renewal::behavior_type renewal::make_behavior() {
         forget(id, what);
     },
     [this](const drop_hold& x) { forget(x.hold, x.what); },
+    [this](state_wait& x) { on_state_wait(x); },
     [this](const wake&) { look(); });
 }
 
@@ -83,8 +82,7 @@ void renewal::on_exit() {
   ending_self_ = nullptr;
 }
 
-void renewal::start(keep& what) {
-  auto id = what.hold.id();
+void renewal::start(lease_id id, keep& what) {
   if (auto pos = entries_.find(id);
       pos != entries_.end() && pos->second.held.window != what.window)
     give_up(id, "no lease takes the place of another");
@@ -94,11 +92,29 @@ void renewal::start(keep& what) {
     seen_window_ = options_.clock->now();
     alarms_.set(clocks, now + pulse());
   }
-  entry x;
+  auto& x = entries_[id];
   x.held = std::move(what);
-  x.due = x.held.managed ? now + first_wait(x.held) : time_point::max();
-  auto& stored = entries_[id] = std::move(x);
-  arm(id, stored);
+  x.due = now + first_wait(x.held);
+  arm(id, x);
+  alarms_.arm(this, renewal_impl{this});
+  if (!busy_lease_)
+    busy_lease_ = caf::actor_cast<caf::strong_actor_ptr>(lease_);
+}
+
+void renewal::on_state_wait(state_wait& news) {
+  if (news.what && !entries_.contains(news.hold))
+    start(news.hold, *news.what);
+  auto pos = entries_.find(news.hold);
+  if (pos == entries_.end())
+    return;
+  auto& x = pos->second;
+  if (!x.is_renewed())
+    x.due = clock().now() + first_wait(x.held);
+  x.has_waiting_state = news.what.has_value();
+  if (!x.has_waiting_state && !x.held.hold)
+    return forget(news.hold, {});
+  arm(news.hold, x);
+  alarms_.arm(this, renewal_impl{this});
 }
 
 duration renewal::first_wait(const keep& what) const {
@@ -141,8 +157,7 @@ void renewal::notice_suspend() {
   if (slept < pulse() / 4)
     return;
   for (auto& [id, x] : entries_) {
-    if (x.held.managed)
-      x.due -= slept;
+    x.due -= slept;
     arm(id, x);
   }
 }
@@ -172,16 +187,19 @@ void renewal::look() {
     }
     warn_if_low(x);
     woken.push_back(*id);
-    if (!x.in_flight && x.due <= now && !std::exchange(must_send, true))
+    if (!must_send && x.next_attempt() <= now) {
+      must_send = true;
       soon += std::min(quantum_, quantum_of(x.held.terms->renew));
+    }
   }
   // What is due soon goes along with what is due, but does not go early for
   // the sake of a warning.
   if (must_send) {
     for (auto id : woken)
-      if (auto& x = entries_.at(id);
-          x.due <= soon && !std::exchange(x.in_flight, true))
-        due_.push_back(id);
+      if (auto& x = entries_.at(id); x.next_attempt() <= soon) {
+        x.in_flight = true;
+        due_.emplace(x.held.window->end(), id);
+      }
     send_due();
   }
   for (auto id : woken)
@@ -200,8 +218,8 @@ void renewal::send_due() {
   std::vector<lease_id> ids;
   std::vector<backend::operation> ops;
   ops.reserve(std::min(due_.size(), flow_limit::most));
-  for (; !due_.empty() && flow_.admits(ops.size()); due_.pop_front()) {
-    auto pos = entries_.find(due_.front());
+  for (; !due_.empty() && flow_.admits(ops.size()); due_.pop()) {
+    auto pos = entries_.find(due_.top().second);
     // It may have been released or lost while it waited.
     if (pos == entries_.end()
         || pos->second.held.window->why_lost() != ec::none)
@@ -239,7 +257,8 @@ void renewal::settle(lease_id id, window_time sent, time_point began,
   result_info info{got.code, got.also, got.detail,
                    duration_cast<duration>(now - began)};
   auto left = duration_cast<duration>(x.held.window->left());
-  options_.observer->on_renew(x.held.tok, x.attempt, left, info);
+  if (x.held.managed)
+    options_.observer->on_renew(x.held.tok, x.attempt, left, info);
   if (got.ok()) {
     auto until = sent + x.held.terms->window();
     if (!x.held.window->extend(until)) {
@@ -251,6 +270,9 @@ void renewal::settle(lease_id id, window_time sent, time_point began,
     if (auto bad = std::exchange(x.bad, nullptr); bad && bad->warned)
       options_.observer->on_window_safe(
         x.held.tok, duration_cast<duration>(x.held.window->left()));
+  } else if (!x.held.managed && !is_outage(got.code)) {
+    // The call that waits gets the same refusal, and reports it.
+    x.has_waiting_state = false;
   } else if (got.code == ec::fenced) {
     options_.observer->on_fenced(x.held.tok, "Renew");
     note_failure(x, got.code, got.detail);
@@ -279,10 +301,10 @@ void renewal::forget(lease_id id, const drop& what) {
     return; // Found out here, too, or stopped before.
   if (what.cause == ec::none) {
     overruns_.watch(this, renewal_impl{this}, pos->second.held);
-    entries_.erase(pos);
-    alarms_.clear(id);
-    if (entries_.empty())
-      busy_lease_ = nullptr;
+    pos->second.held.hold = nullptr;
+    pos->second.held.managed = false;
+    if (!pos->second.has_waiting_state)
+      end(id, ec::none);
     return;
   }
   if (!pos->second.bad)
@@ -326,7 +348,9 @@ void renewal::note_failure(entry& x, ec code, std::string detail) {
 void renewal::end(lease_id id, ec cause, ec also) {
   auto node = entries_.extract(id);
   alarms_.clear(id);
-  if (node.empty())
+  // The LEASE must not end before the loss is reported.
+  auto lease = entries_.empty() ? std::exchange(busy_lease_, nullptr) : nullptr;
+  if (node.empty() || !node.mapped().held.hold)
     return;
   auto& x = node.mapped();
   x.held.window->lose(cause);
@@ -351,8 +375,6 @@ void renewal::end(lease_id id, ec cause, ec also) {
   overruns_.watch(this, renewal_impl{this}, x.held);
   if (x.held.managed)
     options_.observer->on_lost(x.held.tok, report);
-  if (entries_.empty())
-    busy_lease_ = nullptr;
 }
 
 bool renewal::is_abandoned() const {
@@ -365,8 +387,8 @@ bool renewal::is_abandoned() const {
   auto in_use = [](const auto& item) {
     const keep& x = item.second.held;
     // Handles before monitors: a user may monitor, then drop the handle.
-    return x.window.use_count() > ours || references_to(x.hold) > ours
-           || hold::is_watched(x.hold);
+    return !x.hold || x.window.use_count() > ours
+           || references_to(x.hold) > ours || hold::is_watched(x.hold);
   };
   // Any message from or to the LEASE counts as a reference, so entries_ is up
   // to date if ours is the only one.
@@ -378,7 +400,7 @@ void renewal::arm(lease_id id, const entry& x) {
   auto next = window_end(x);
   if (x.held.managed && !(x.bad && x.bad->warned))
     next -= x.held.terms->warn_below;
-  alarms_.set(id, x.in_flight ? next : std::min(x.due, next));
+  alarms_.set(id, std::min(x.next_attempt(), next));
 }
 
 renewal::time_point renewal::window_end(const entry& x) {

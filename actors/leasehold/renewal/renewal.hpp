@@ -8,8 +8,8 @@
 #include "leasehold/protocol/alarms.hpp"
 #include "leasehold/renewal/overruns.hpp"
 
-#include <deque>
 #include <memory>
+#include <queue>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -18,7 +18,8 @@ namespace leasehold::internal {
 
 using renewal_impl
   = typed_actor<caf::result<void>(keep), caf::result<void>(drop),
-                caf::result<void>(drop_hold), caf::result<void>(wake)>;
+                caf::result<void>(drop_hold), caf::result<void>(state_wait),
+                caf::result<void>(wake)>;
 
 /// Keeps every lease of one LEASE alive with one timer and, for all leases due
 /// at about the same time, one request.
@@ -26,7 +27,7 @@ using renewal_impl
 /// For each lease it watches two points: when to renew next, and where the
 /// window ends. The second does not depend on the first: a request that hangs
 /// cannot hold a window open. Of a lease that is not managed it watches the
-/// window only.
+/// window only, unless a large state of that lease waits.
 ///
 /// On a loss, in this order: the window is marked (readable by every thread at
 /// once), then the HOLD is ended with the cause, which also tells the LEASE.
@@ -59,21 +60,36 @@ private:
   };
 
   struct entry {
+    /// Has no HOLD if the entry exists only for a waiting state.
     keep held;
     /// When the next attempt is due.
     time_point due;
     /// Of the attempt that is due or on its way, from 1.
     int attempt = 1;
     bool in_flight = false;
+    bool has_waiting_state = false;
     /// Null while all is well.
     std::unique_ptr<trouble> bad;
+
+    bool is_renewed() const noexcept {
+      return held.managed || has_waiting_state;
+    }
+
+    time_point next_attempt() const noexcept {
+      return is_renewed() && !in_flight ? due : time_point::max();
+    }
   };
+
+  /// The end of a lease's window when its attempt became due, and the lease.
+  using urgency = std::pair<window_time, lease_id>;
 
   /// Ends, but only after the handlers that are running: their windows still
   /// close.
   void wind_down(caf::error reason);
 
-  void start(keep& what);
+  void start(lease_id id, keep& what);
+
+  void on_state_wait(state_wait& news);
 
   /// The interval before the first renewal. Of a window that is partly over it
   /// takes the same part: a grant that was long on its way, or that is kept
@@ -110,6 +126,7 @@ private:
   /// Gives up the leases that no alarm would bring back to mind.
   void check_alarms();
 
+  /// Removes an entry and, if it has a HOLD, reports the loss.
   void end(lease_id id, ec cause, ec also = ec::none);
 
   /// Sets the alarm of an entry to whatever comes first.
@@ -131,8 +148,9 @@ private:
   /// shorter if the first of them has a shorter interval than the default.
   duration quantum_;
   std::unordered_map<lease_id, entry> entries_;
-  /// The attempts that wait their turn; they count as in flight.
-  std::deque<lease_id> due_;
+  /// The attempts that wait their turn; they count as in flight. The window
+  /// that ends first is on top.
+  std::priority_queue<urgency, std::vector<urgency>, std::greater<>> due_;
   flow_limit flow_;
   /// 0 is the next look at both clocks.
   alarms<lease_id> alarms_;

@@ -17,6 +17,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <memory>
+#include <set>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -158,6 +159,7 @@ private:
       ++last_id_;
     while (calls_.contains(last_id_));
     auto promise = make_response_promise<run_result>();
+    tickets_.emplace(request.ticket, last_id_);
     begin_run(calls_[last_id_] = {last_id_, std::move(request), promise});
     return promise;
   }
@@ -167,9 +169,7 @@ private:
       is_hurried_ = true;
       quit_if_done();
     }
-    for (auto* x : all_calls()) {
-      if (ticket != 0 && ticket != x->request.ticket)
-        continue;
+    for (auto* x : calls_with(ticket)) {
       x->is_stopped = true;
       if (x->actor)
         post(this, slot_stop{how}).send(x->actor);
@@ -188,6 +188,7 @@ private:
       x.promise.deliver(run_result{got.recorded, got.tok.number()});
     else
       x.promise.deliver(fail(got.code, std::move(got.detail), got.also));
+    tickets_.erase({x.request.ticket, x.id});
     calls_.erase(calls_.find(x.id));
     quit_if_done();
   }
@@ -218,13 +219,13 @@ private:
     after_releases(this, options_->lease, {}, [this] { quit(exit_reason_); });
   }
 
-  /// Returns pointers to all calls. Loop over these and not over `calls_`,
-  /// since a call may end and be erased during the loop.
-  std::vector<call*> all_calls() {
+  /// Returns the calls with this ticket, or all calls for 0. Loop over these
+  /// and not over `calls_`, since a call may end and be erased during the loop.
+  std::vector<call*> calls_with(std::uint64_t ticket) {
     std::vector<call*> result;
-    result.reserve(calls_.size());
-    for (auto& [id, x] : calls_)
-      result.push_back(&x);
+    for (auto pos = tickets_.lower_bound({ticket, 0});
+         pos != tickets_.end() && (ticket == 0 || pos->first == ticket); ++pos)
+      result.push_back(&calls_.at(pos->second));
     return result;
   }
 
@@ -437,7 +438,7 @@ private:
   }
 
   void review_all() {
-    for (auto* x : all_calls())
+    for (auto* x : calls_with(0))
       if (x->stage == call_stage::blocked)
         decide(*x);
       else if (x->stage == call_stage::attempting)
@@ -469,7 +470,7 @@ private:
     auto& run = x.report;
     auto lapses = !run.tok.empty() && run.recorded == exit_mode::none
                   && (run.lost != ec::none || run.code == ec::lease_expired);
-    if (!policy_.explains_losses || !lapses || run.is_in_history)
+    if (!policy_.explains_losses || !lapses)
       return explain_fence(x);
     // Record the loss in the unit's history, and wait for the answer. The LEASE
     // records it too, but the process may exit before the LEASE has done so.
@@ -522,6 +523,8 @@ private:
   /// Callbacks may keep a reference to a call, because no call is erased while
   /// it awaits a reply.
   std::unordered_map<std::uint32_t, call> calls_;
+  /// The ticket and the ID of each call.
+  std::set<std::pair<std::uint64_t, std::uint32_t>> tickets_;
   std::uint32_t last_id_ = 0;
   std::size_t polling_calls_ = 0;
   alarms<std::uint32_t> alarms_;

@@ -168,8 +168,7 @@ void slot::settle() {
   tally_ = verdict.tally;
   step(
     unit_events::released{verdict.result, verdict.recorded, verdict.has_obeyed},
-    {tok, verdict.result, verdict.also, detail, verdict.recorded, verdict.lost,
-     ended->is_in_history},
+    {tok, verdict.result, verdict.also, detail, verdict.recorded, verdict.lost},
     due_.at_us != 0 ? std::nullopt : std::optional{options_->pace().rerun});
 }
 

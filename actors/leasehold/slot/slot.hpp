@@ -202,7 +202,7 @@ private:
     ec passed_limit = ec::none;
     /// False if the work was ending already when it passed that limit.
     bool is_stopped_by_limit = false;
-    /// See run_report::is_in_history.
+    /// See run_facts::is_in_history.
     bool is_in_history = false;
     /// The time and the state digest of the last known checkpoint.
     time_point progress_at;

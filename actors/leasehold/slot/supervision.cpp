@@ -136,7 +136,7 @@ void slot::escalate() {
   step(unit_events::grace_over{},
        {run_->held.tok, lost == ec::none ? ec::cancelled : lost, ec::none,
         "the work did not stop within its grace period and was left running",
-        exit_mode::none, lost, run_->is_in_history});
+        exit_mode::none, lost});
 }
 
 void slot::ask_worker(const caf::error& reason, duration grace) {
