@@ -11,12 +11,18 @@
 #include <atomic>
 #include <cstdio>
 #include <cstring>
+#include <list>
+#include <mutex>
 #include <string>
 
 namespace leasehold::c {
 
-/// How often leasehold_stop was called.
-using stop_count = std::atomic<std::uint64_t>;
+/// Lets each leasehold_stop after the first reach the calls that wait.
+struct stop_relay {
+  std::mutex mtx;
+  bool was_stopped = false;
+  std::list<std::function<void()>> on_further_stop;
+};
 
 struct client_state {
   static constexpr std::uintptr_t tag = 1;
@@ -30,7 +36,7 @@ struct client_state {
   std::size_t max_state_bytes;
   lease_observer_ptr log;
   std::stop_source stop{};
-  std::shared_ptr<stop_count> stops = std::make_shared<stop_count>(0);
+  std::shared_ptr<stop_relay> stops = std::make_shared<stop_relay>();
 };
 
 // The text of leasehold_message. It is a plain array, so that reporting an

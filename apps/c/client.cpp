@@ -75,6 +75,7 @@ call_state begin_close(leasehold_client* client) {
   auto x = clients::take(client);
   x->stop.request_stop();
   call_state result{x, open_call::for_close(x->leases)};
+  result.looks_for_signals = true;
   auto entry = std::make_shared<call_state>(result);
   closings::add(entry);
   result.after_step = [entry](auto& got) {
@@ -150,8 +151,12 @@ int leasehold_open(const char* url, const leasehold_options* options,
 int leasehold_stop(leasehold_client* client) {
   return guarded([&] {
     auto x = clients::get(client);
-    ++*x->stops;
     x->stop.request_stop();
+    std::lock_guard guard{x->stops->mtx};
+    if (x->stops->was_stopped)
+      for (auto& tell : x->stops->on_further_stop)
+        tell();
+    x->stops->was_stopped = true;
   });
 }
 

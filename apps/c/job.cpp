@@ -57,7 +57,7 @@ struct job_state {
   std::string table;
   std::string store;
   std::size_t max_state_bytes;
-  std::shared_ptr<stop_count> stops;
+  std::shared_ptr<stop_relay> stops;
   /// One socket for each event of leasehold_watch, indexed by LEASEHOLD_ON_*.
   std::array<event_socket, 4> sockets{
     event_socket{run.decided()}, event_socket{run.stopping()},
@@ -125,14 +125,18 @@ call_state begin_release(leasehold_job* job, int mode, const char* failure) {
   auto outcome = outcome_of(mode, text("failure", failure));
   auto x = jobs::take(job);
   auto call = x->run.finish(std::move(outcome));
-  auto heed_second_stop = [call, stops = x->stops, seen = x->stops->load(),
-                           from = clock::now()
-                                  + open_call::signal_echo](auto&) mutable {
-    auto count = stops->load();
-    if (std::exchange(seen, count) != count && count > 1 && clock::now() > from)
+  auto give_up = [call, from = clock::now() + open_call::signal_echo] {
+    if (clock::now() > from)
       call->give_up();
   };
-  return {x, call, heed_second_stop};
+  std::unique_lock guard{x->stops->mtx};
+  auto& all = x->stops->on_further_stop;
+  auto unlist = [x, pos = all.insert(all.end(), give_up)](void*) {
+    std::lock_guard own{x->stops->mtx};
+    x->stops->on_further_stop.erase(pos);
+  };
+  guard.unlock();
+  return {{x.get(), unlist}, call};
 }
 
 } // namespace

@@ -226,6 +226,10 @@ int leasehold_set_step(double seconds);
  * thread at a time may continue a call. */
 int leasehold_continue(leasehold_call** call);
 
+/** Opens a socket that turns readable once leasehold_continue has the result,
+ * or the call is left. The caller closes it. Since 0.5.0. */
+int leasehold_watch_call(leasehold_call* call, int* descriptor);
+
 /** Ends the retries of a call. Never blocks. An attempt in flight may still
  * take effect; continue the call to wait for that. */
 int leasehold_give_up(leasehold_call* call);

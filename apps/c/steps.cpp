@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "steps.hpp"
 
+#include <condition_variable>
+
 using namespace leasehold::c;
 
 bool call_state::step(duration limit) const {
@@ -23,7 +25,13 @@ int leasehold_continue(leasehold_call** call) {
   std::shared_ptr<call_state> own;
   auto code = guarded([&] {
     own = calls::get(handle);
-    is_over = own->step(own_step);
+    if (!own->looks_for_signals) {
+      std::mutex mtx;
+      std::unique_lock guard{mtx};
+      std::condition_variable_any{}.wait_for(guard, own->end->event.get_token(),
+                                             own_step, [] { return false; });
+    }
+    is_over = own->step(own->looks_for_signals ? own_step : duration::zero());
   });
   if (is_over && own)
     leasehold_leave(handle);
@@ -32,10 +40,17 @@ int leasehold_continue(leasehold_call** call) {
   return code;
 }
 
+int leasehold_watch_call(leasehold_call* call, int* descriptor) {
+  return guarded([&] {
+    output("descriptor", descriptor) = -1;
+    *descriptor = calls::get(call)->end->socket.open();
+  });
+}
+
 int leasehold_give_up(leasehold_call* call) {
   return guarded([&] { calls::get(call)->call->give_up(); });
 }
 
 int leasehold_leave(leasehold_call* call) {
-  return guarded([&] { calls::take(call); });
+  return guarded([&] { calls::take(call)->end->event.request_stop(); });
 }

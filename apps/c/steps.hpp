@@ -6,6 +6,7 @@
 
 #include "leasehold/blocking/open_call.hpp"
 
+#include "event_socket.hpp"
 #include "handles.hpp"
 
 #include <functional>
@@ -16,6 +17,18 @@ using blocking::open_call;
 
 /// How long one step of this thread may wait; see leasehold_set_step.
 inline thread_local duration own_step = open_call::step;
+
+/// Tells those who wait for a call that it has its result, or was left.
+struct call_end {
+  explicit call_end(const std::stop_token& answered)
+    : on_answer(answered, [this] { event.request_stop(); }) {
+    // nop
+  }
+
+  std::stop_source event;
+  event_socket socket{event.get_token()};
+  std::stop_callback<std::function<void()>> on_answer;
+};
 
 struct call_state {
   static constexpr std::uintptr_t tag = 5;
@@ -31,6 +44,10 @@ struct call_state {
   blocking::open_call_ptr call;
   /// Sees the result of each step, and may change it.
   std::function<void(std::optional<open_call::answer>&)> after_step{};
+  /// The wait ends at INT or TERM, and holds back other signals during a step.
+  bool looks_for_signals = false;
+  /// Only a call with a handle has this.
+  std::shared_ptr<call_end> end{};
 };
 
 using calls = handles<leasehold_call, call_state>;
@@ -40,7 +57,9 @@ using calls = handles<leasehold_call, call_state>;
 template <class F, class... Ts>
 int run_blocking(F begin, Ts... xs) {
   return guarded([&] {
-    for (auto x = begin(xs...); !x.step(open_call::step);)
+    auto x = begin(xs...);
+    while (
+      !x.step(x.looks_for_signals ? open_call::step : std::chrono::days{1}))
       ;
   });
 }
@@ -52,8 +71,10 @@ template <class F, class... Ts>
 int in_steps(leasehold_call** call, F begin, Ts... xs) {
   return guarded([&] {
     auto& handle = output("call", call);
-    if (auto x = begin(xs...); !x.step(own_step))
+    if (auto x = begin(xs...); !x.step(own_step)) {
+      x.end = std::make_shared<call_end>(x.call->answered());
       handle = calls::add(std::make_shared<call_state>(std::move(x)));
+    }
   });
 }
 

@@ -149,8 +149,10 @@ public:
   using later = std::shared_future<result<prior>>;
 
   /// Sends a request without a timeout, and returns a future for its answer.
+  /// Triggers `answered` once that future is ready.
   template <class Request>
-  later send(Request request) {
+  later send(Request request,
+             std::stop_source answered = std::stop_source{std::nostopstate}) {
     using namespace leasehold::internal;
     constexpr auto reads = std::is_same_v<Request, read_request>;
     caf_scope scope;
@@ -158,13 +160,14 @@ public:
     auto answer = promise->get_future().share();
     ask_then<std::conditional_t<reads, prior, confirmation>>(
       caf::actor_cast<lease_actor::extend_with<release_waiter>>(lease_),
-      std::move(request), [promise](auto got) {
+      std::move(request), [promise, answered](auto got) mutable {
         if (!got)
           promise->set_value(to_failure(got.error()));
         else if constexpr (reads)
           promise->set_value(std::move(*got));
         else
           promise->set_value(prior{});
+        answered.request_stop();
       });
     return answer;
   }

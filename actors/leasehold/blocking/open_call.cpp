@@ -30,7 +30,8 @@ bool sleep_detects_stop_signal(std::chrono::nanoseconds pause) {
 class releases_call : public open_call {
 public:
   explicit releases_call(host& owner)
-    : owner_(owner), over_(owner.send(leasehold::internal::await_releases{})) {
+    : owner_(owner),
+      over_(owner.send(leasehold::internal::await_releases{}, answered_)) {
     // nop
   }
 
@@ -45,12 +46,17 @@ public:
     return cancelled("a signal has ended the wait for releases");
   }
 
+  std::stop_token answered() const override {
+    return answered_.get_token();
+  }
+
   void give_up() override {
     owner_.send(leasehold::internal::await_releases{.gives_up = true});
   }
 
 private:
   host& owner_;
+  std::stop_source answered_;
   const host::later over_;
   const caf::actor_clock::time_point began_ = owner_.system().clock().now();
 };

@@ -17,8 +17,8 @@ class open_call;
 
 using open_call_ptr = std::shared_ptr<open_call>;
 
-/// A call that the LEASE is working on. The caller waits in short steps, and
-/// can handle its signals in between. Thread-safe.
+/// A call that the LEASE is working on. The caller may wait in steps, to
+/// handle its signals in between. Thread-safe.
 ///
 /// Destroying the object stops the retries of a checkpoint, a read or a
 /// renewal. A release continues without the object.
@@ -52,6 +52,9 @@ public:
   virtual ~open_call() = default;
 
   virtual std::optional<answer> wait_for(duration limit) = 0;
+
+  /// Triggered once `wait_for` would return the answer.
+  virtual std::stop_token answered() const = 0;
 
   /// Stops the retries. The call then ends as soon as the attempt in flight is
   /// answered.

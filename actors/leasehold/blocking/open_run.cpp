@@ -200,7 +200,7 @@ public:
     run.check().value();
     request.tok = run.token();
     request.repeats = repeats_;
-    answer_ = run.impl_->owner->send(std::move(request));
+    answer_ = run.impl_->owner->send(std::move(request), answered_);
   }
 
   ~token_call() override {
@@ -214,6 +214,10 @@ public:
     return got.ok() ? got : answer{run_.loss_or(got.why())};
   }
 
+  std::stop_token answered() const override {
+    return answered_.get_token();
+  }
+
   void give_up() override {
     repeats_->is_given_up = true;
   }
@@ -222,6 +226,7 @@ private:
   open_run& run_;
   leasehold::internal::repeats_ptr repeats_
     = leasehold::internal::make_repeats();
+  std::stop_source answered_;
   host::later answer_;
 };
 
@@ -249,31 +254,38 @@ public:
   }
 
   std::optional<answer> wait_for(duration limit) override {
-    auto got = x_.handoff->wait_for_answer(limit);
+    auto first = std::min(limit, step);
+    auto got = x_.handoff->wait_for_answer(first);
     // Wait until `ended` reports the end of the lease, even beyond `limit`.
     // Until then the LEASE may not know of the release, so closing the client
     // could overtake the release. This wait does not depend on the store.
-    while (!got && !run_.ended().stop_requested())
-      got = x_.handoff->wait_for_answer(std::chrono::milliseconds{1});
-    if (got) {
-      x_.signals->end();
-      return judge(*got);
-    }
+    if (!got)
+      got = x_.handoff->wait_for_answer(run_.ended());
     // Tell the LEASE that somebody waits for this release, so that the LEASE
     // reports it if the wait gets long.
-    if (!is_awaited_.exchange(true))
+    if (!got && !is_awaited_.exchange(true))
       tell_lease(false);
-    return std::nullopt;
+    if (!got)
+      got = x_.handoff->wait_for_answer(limit - first);
+    if (!got)
+      return std::nullopt;
+    x_.signals->end();
+    return judge(*got);
+  }
+
+  std::stop_token answered() const override {
+    return x_.handoff->answered();
   }
 
   void give_up() override {
-    tell_lease(true);
+    if (x_.has_begun)
+      tell_lease(true);
   }
 
 private:
   void tell_lease(bool gives_up) {
-    x_.owner->send(leasehold::internal::await_releases{
-      std::bind_front(std::equal_to{}, x_.tok.work_id()), gives_up});
+    x_.owner->send(
+      leasehold::internal::await_releases{{}, gives_up, x_.tok.work_id()});
   }
 
   answer judge(const run_report& got) const {

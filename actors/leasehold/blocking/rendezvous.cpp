@@ -60,6 +60,7 @@ void rendezvous::answer(run_report got) {
   if (!answer_)
     answer_ = std::move(got);
   decided_.request_stop();
+  answered_.request_stop();
   changed_.notify_all();
 }
 
@@ -105,6 +106,13 @@ run_report rendezvous::wait_for_answer() {
 std::optional<run_report> rendezvous::wait_for_answer(duration limit) {
   std::unique_lock lock{mtx_};
   changed_.wait_for(lock, limit, [this] { return answer_.has_value(); });
+  return answer_;
+}
+
+std::optional<run_report>
+rendezvous::wait_for_answer(const std::stop_token& stop) {
+  std::unique_lock lock{mtx_};
+  changed_.wait(lock, stop, [this] { return answer_.has_value(); });
   return answer_;
 }
 

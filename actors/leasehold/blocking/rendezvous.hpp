@@ -33,6 +33,11 @@ public:
     return decided_.get_token();
   }
 
+  /// Triggered once the run has its report.
+  std::stop_token answered() const noexcept {
+    return answered_.get_token();
+  }
+
   /// Waits for a job. Returns null if the run ends or is stopped first; later
   /// jobs are then declined.
   leasehold::work_context* wait_for_job(const std::stop_token& stop);
@@ -52,6 +57,8 @@ public:
 
   std::optional<run_report> wait_for_answer(duration limit);
 
+  std::optional<run_report> wait_for_answer(const std::stop_token& stop);
+
 private:
   /// Hands `job` to the waiting thread, and blocks until that thread has
   /// finished or declined it.
@@ -60,6 +67,7 @@ private:
   std::mutex mtx_;
   std::condition_variable_any changed_;
   std::stop_source decided_;
+  std::stop_source answered_;
   leasehold::work_context* job_ = nullptr;
   bool left_ = false;
   bool was_offered_ = false;

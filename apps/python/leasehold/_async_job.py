@@ -71,10 +71,10 @@ class AsyncJob(BaseJob):
         if self._has_cancelled_call():
             is_over = threading.Event()
             self._calls.put(([], [], lambda: None, is_over.set))
-            while not (is_over.wait(1) or self._loss):
-                # Wait a second at a time. The thread that serves `_calls` ends
-                # with the job's block, and would then never set `is_over`.
-                pass
+            # The thread that serves `_calls` ends with the job's block, and
+            # would then never set `is_over`.
+            if not self._loss:
+                is_over.wait()
         self._replace_last_call(None)
         with self._cancelling_at_once():
             self._store_in(driver, encode(state), table)
@@ -276,7 +276,9 @@ class AsyncJob(BaseJob):
             """Detects a second Ctrl-C. asyncio.run then cancels its tasks
             again while it handles KeyboardInterrupt, which only a callback can
             see."""
-            patience.is_hurried |= sys.exc_info()[0] is KeyboardInterrupt
+            if sys.exc_info()[0] is KeyboardInterrupt:
+                patience.is_hurried = True
+                patience.end()
 
         self._calls.put((results, problems, on_done, *call, patience))
         if is_last:

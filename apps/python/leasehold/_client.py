@@ -7,6 +7,7 @@ import time
 from contextlib import suppress
 from ctypes import byref, c_void_p
 from functools import partial
+from typing import Callable
 
 from . import _green as green
 from . import _library as c
@@ -101,6 +102,7 @@ class Clients:
         self._turns: dict[int, _thread.LockType] = {}
         self._for_tests: dict[str, Clients] = {}
         self._failure: tuple[float, str, str] | None = None
+        self._sleepers: set[_thread.LockType] = set()
 
     def __reduce__(self) -> str:
         raise TypeError("leases cannot be pickled; call leasehold.open in "
@@ -113,9 +115,11 @@ class Clients:
 
     def for_test(self, url: str) -> "Clients":
         """The clients that stand in for these in a child process of a test."""
-        clients = self.on_other_store(url)
-        clients._options.schema = b"apply"
-        return self._for_tests.setdefault(url, clients)
+        if url not in self._for_tests:
+            clients = self.on_other_store(url)
+            clients._options.schema = b"apply"
+            self._for_tests.setdefault(url, clients)
+        return self._for_tests[url]
 
     def own(self) -> Client | None:
         return self._by_process.get(os.getpid())
@@ -132,10 +136,28 @@ class Clients:
                     self.stop()
                 if self.is_closed:
                     self.close()
+                self.announce()
         return client
+
+    def wait_until(self, is_over: Callable[[], bool], end: float) -> None:
+        """Checks `is_over` after each `announce`, until the time `end`."""
+        self._sleepers.add(bell := _thread.allocate_lock())
+        try:
+            while not is_over() and (left := end - time.monotonic()) > 0:
+                bell.acquire(True, min(left, green.LONGEST_POLL_SECONDS))
+        finally:
+            self._sleepers.remove(bell)
+
+    def announce(self) -> None:
+        """Never blocks, so a signal handler may call it."""
+        for bell in list(self._sleepers):
+            with suppress(RuntimeError):
+                if bell.locked():
+                    bell.release()
 
     def stop(self) -> None:
         self.is_stopped = True
+        self.announce()
         if client := self.own():
             c.library().leasehold_stop(client.handle)
 
@@ -145,15 +167,16 @@ class Clients:
             self.stop()
         runs = client.runs if (client := self.own()) else {}
         caller, end = _thread.get_ident(), time.monotonic() + seconds
-        while set(runs.values()) - {caller} and time.monotonic() < end:
-            time.sleep(0.01)
+        own = list(runs.values()).count(caller)
+        self.wait_until(lambda: len(runs) <= own, end)
         # Do not close the client while the calling thread is inside a job's
         # block, which can end only after this call has returned.
-        if caller not in set(runs.values()):
+        if not own:
             self.close(end)
 
     def close(self, end: float = float("inf")) -> None:
         self.is_closed = True
+        self.announce()
         if client := self.own():
             client.close(end)
 

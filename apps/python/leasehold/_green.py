@@ -1,12 +1,21 @@
 # SPDX-License-Identifier: Apache-2.0
 """Waits that let the other green threads of gevent or eventlet run."""
 
+import os
+import posix
 import select
 import sys
 import time
+from contextlib import suppress
 from typing import Callable
 
 SHORTEST_PAUSE, LONGEST_PAUSE = 0.0002, 0.05
+LONGEST_POLL_SECONDS = 86400
+
+#: The calls that wait on descriptors. Each takes three, and a reconnect must
+#: still find one, so further calls poll.
+watched: set[int] = set()
+MOST_WATCHED = 16
 
 
 def patcher() -> str:
@@ -33,6 +42,23 @@ def is_readable(descriptor: int, seconds: float) -> bool:
     return bool(poller.poll(seconds * 1000))
 
 
+def wait_and_close(descriptor: int, seconds: float) -> None:
+    try:
+        while seconds > 0 and not is_readable(
+                descriptor, min(seconds, LONGEST_POLL_SECONDS)):
+            seconds -= LONGEST_POLL_SECONDS
+    finally:
+        os.close(descriptor)
+
+
+def watch_call(descriptor: int, seconds: float) -> None:
+    try:
+        watched.add(descriptor)
+        wait_and_close(descriptor, seconds)
+    finally:
+        watched.discard(descriptor)
+
+
 def wait_in_background(descriptor: int) -> None:
     """Waits for input, but does not keep `gevent.wait` from returning."""
     if patcher() == "gevent":
@@ -48,6 +74,7 @@ def on_real_thread(function: Callable[[], None]) -> None:
     system. The thread pools of gevent and eventlet are not used: they also
     serve name lookups, and one of them does not survive a fork."""
     results: list[Exception | None] = []
+    pipe: tuple[int, ...] = ()
 
     def attempt() -> None:
         try:
@@ -55,6 +82,11 @@ def on_real_thread(function: Callable[[], None]) -> None:
         except Exception as problem:
             results.append(problem)
         results.append(None)
+        # A close alone would not do, since a forked child may have the pipe.
+        if pipe:
+            posix.write(pipe[1], b".")
+        for end in pipe:
+            posix.close(end)
 
     if not (name := patcher()):
         return function()
@@ -62,7 +94,14 @@ def on_real_thread(function: Callable[[], None]) -> None:
     start = (module.patcher.original("_thread").start_new_thread
              if name == "eventlet"
              else module.monkey.get_original("_thread", "start_new_thread"))
+    reader = None
+    with suppress(OSError):
+        if len(watched) < MOST_WATCHED:
+            pipe = posix.pipe()
+            reader = posix.dup(pipe[0])
     start(attempt, ())
+    if reader is not None:
+        watch_call(reader, float("inf"))
     began = time.monotonic()
     while not results:
         yield_to_others(began)

@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """A run whose lease this process holds itself, through the C library."""
 
+import _thread
 import os
 import time
+from contextlib import suppress
 from ctypes import (POINTER, byref, c_char_p, c_double, c_int, c_size_t,
                     c_void_p, string_at)
 from functools import partial
@@ -16,6 +18,46 @@ from ._run import Grant, Patience, Prior
 #: goes on in the background.
 CLEANUP_SECONDS = 5
 
+#: The library's own step.
+STEP_SECONDS = 0.02
+
+#: The main thread looks up this often, since nothing wakes it for
+#: `interrupt_main` or for a signal that another thread has received.
+INTERRUPT_SECONDS = 0.25
+
+
+def await_socket(call: c_void_p, seconds: float) -> bool:
+    """Waits in Python, so that signal handlers and green threads run
+    meanwhile. Returns False if no socket can be spared."""
+    descriptor = c_int()
+    if len(green.watched) >= green.MOST_WATCHED or (
+            c.library().leasehold_watch_call(call, byref(descriptor))):
+        return False
+    green.watch_call(descriptor.value, seconds)
+    return True
+
+
+def continue_call(call: c_void_p, began: float,
+                  end: float = float("inf")) -> None:
+    """Sleeps until the call has its result or is left, at most until `end`."""
+    library = c.library()
+    left = min(max(end - time.monotonic(), 0), green.LONGEST_POLL_SECONDS)
+    # A library before version 0.5 can only be polled.
+    if not hasattr(library, "leasehold_watch_call"):
+        green.yield_to_others(began)
+    elif green.patcher():
+        if not await_socket(call, left):
+            green.yield_to_others(began)
+    elif _thread.get_native_id() == os.getpid():
+        await_socket(call, min(left, INTERRUPT_SECONDS))
+    else:
+        library.leasehold_set_step(left)
+        try:
+            return c.call("leasehold_continue", byref(call))
+        finally:
+            library.leasehold_set_step(STEP_SECONDS)
+    c.call("leasehold_continue", byref(call))
+
 
 def give_up(call: c_void_p) -> None:
     """Ends the retries of a call, and waits for the attempt in flight, which
@@ -24,8 +66,8 @@ def give_up(call: c_void_p) -> None:
         c.library().leasehold_give_up(call)
         began = time.monotonic()
         while call:
-            green.yield_to_others(began)
-            c.library().leasehold_continue(byref(call))
+            with suppress(Error):
+                continue_call(call, began)
     finally:
         c.library().leasehold_leave(call)
 
@@ -52,7 +94,6 @@ class OwnRun:
 
     def _call_in_steps(self, patience: Patience | None, name: str,
                        *arguments: object) -> None:
-        """Waits in steps, so that signal handlers run meanwhile."""
         call = c_void_p()
         try:
             c.call(name, self._handle, *arguments, byref(call))
@@ -61,13 +102,13 @@ class OwnRun:
             if patience:
                 patience.at_end(partial(c.library().leasehold_give_up, call))
             began = time.monotonic()
+            end = began + (patience.seconds if patience else float("inf"))
             while call:
-                if patience and time.monotonic() - began > patience.seconds:
+                if time.monotonic() > end:
                     c.library().leasehold_leave(call)
                     call.value = None
                     raise error("unavailable", "the store is slow to answer")
-                green.yield_to_others(began)
-                c.call("leasehold_continue", byref(call))
+                continue_call(call, began, end)
         except BaseException as why:
             if call:
                 give_up(call)
@@ -121,16 +162,33 @@ class OwnRun:
         self._is_released = True
         call, began = c_void_p(), time.monotonic()
         end = began + CLEANUP_SECONDS
+
+        def must_leave() -> bool:
+            return patience.is_hurried or (
+                patience.is_over and time.monotonic() >= end)
+
+        def leave_if_due() -> None:
+            """Any thread may call this. Leaving the call ends its wait."""
+            if patience.is_hurried:
+                c.library().leasehold_give_up(call)
+            if must_leave():
+                c.await_releases_in_child(os.getpid())
+                c.library().leasehold_leave(call)
+
         try:
             c.call("leasehold_begin_release", self._handle, mode,
                    c.text("failure", failure), byref(call))
             self.has_ended = True
-            while call and not (patience.is_over and time.monotonic() > end):
-                green.yield_to_others(began)
-                c.call("leasehold_continue", byref(call))
-                if call and patience.is_hurried:
-                    c.library().leasehold_give_up(call)
-                    break
+            if call:
+                patience.at_end(leave_if_due)
+            while call:
+                limit = end if time.monotonic() < end else float("inf")
+                if must_leave():
+                    return leave_if_due()
+                continue_call(call, began, limit)
+        except Error as why:
+            if why.code != "closed" or not must_leave():
+                raise
         except (KeyboardInterrupt, SystemExit):
             # A second signal ends the retries of the release.
             if patience.is_over:

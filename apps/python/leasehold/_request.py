@@ -15,7 +15,7 @@ from ._log import WARNING, log
 from ._own_run import OwnRun
 from ._run import ABANDONED, Patience, Request, Run
 
-REOPEN_SECONDS, WARNING_SECONDS, STOP_POLL_SECONDS = 1, 60, 0.1
+REOPEN_SECONDS, WARNING_SECONDS = 1, 60
 STOPPED = "cancelled", "stopped before the work began"
 
 #: For each process, thread, store and work ID: the runs that have not ended,
@@ -43,13 +43,16 @@ class OwnRequest(Request):
         terms, clients = self._terms, self._clients
         next_try = next_warning = began = time.monotonic()
         end = began + (terms.timeout or float("inf")) if terms.wait else began
+
+        def is_stopped() -> bool:
+            return clients.is_stopped or patience.is_over or (
+                clients.is_closed and next_try > began)
+
         while not self.is_prepared():
-            if clients.is_stopped or patience.is_over or (
-                    clients.is_closed and next_try > began):
+            clients.wait_until(lambda: is_stopped() or self.is_prepared(),
+                               next_try)
+            if is_stopped():
                 raise error(*STOPPED)
-            if time.monotonic() < next_try:
-                time.sleep(STOP_POLL_SECONDS)
-                continue
             try:
                 clients.open()
             except Unavailable as why:
@@ -87,6 +90,7 @@ class OwnRequest(Request):
                 with suppress(Error):
                     run.release(ABANDONED, None, Patience(is_over=True))
             client.runs.pop(run, None)
+            clients.announce()
             others.pop(run, None)
             if not others:
                 unended.pop(key, None)

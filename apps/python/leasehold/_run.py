@@ -1,16 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a job needs of its lease, whether the library holds it or a pool."""
 
-import os
 from typing import Callable, ContextManager, Literal, NamedTuple, Protocol
 
-from ._green import is_readable
+from ._green import wait_and_close
 
 # The values of the enums in leasehold.h.
 ON_ANSWER, ON_STOP, ON_LOSS, ON_TIME_LIMIT = range(4)
 FINISHED, ABANDONED, RETIRED = 1, 2, 3
-
-LONGEST_POLL_SECONDS = 86400
 
 #: These stores have no SQL routine that could change the state unseen.
 WITHOUT_ROUTINES = "memory", "redis", "etcd", "soci"
@@ -106,10 +103,4 @@ class Request:
 
 def wait_for(run: Run, event: int, seconds: float = float("inf")) -> None:
     """Waits in Python, so that signal handlers run meanwhile."""
-    descriptor = run.watch(event)
-    try:
-        while seconds > 0 and not is_readable(
-                descriptor, min(seconds, LONGEST_POLL_SECONDS)):
-            seconds -= LONGEST_POLL_SECONDS
-    finally:
-        os.close(descriptor)
+    wait_and_close(run.watch(event), seconds)

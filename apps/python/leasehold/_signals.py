@@ -38,7 +38,10 @@ class Handler:
             self._former(number, frame)
 
     def remove(self) -> None:
+        """Also removes a handler that the block has set meanwhile."""
         self._process = 0
+        if not isinstance(signal.getsignal(self._number), Handler):
+            set_handler(self._number, self)
         restore(self._number)
 
 

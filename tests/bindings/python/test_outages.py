@@ -66,6 +66,53 @@ class Processes(HolderTest):
             time.sleep(7)
         self.assert_success(process)
 
+    # contract 462
+    def test_a_call_sleeps_until_its_answer(self):
+        for inside in "job.checkpoint(1)", "":
+            process = self.holder(
+                before="from resource import *; wakes = lambda: "
+                       "getrusage(RUSAGE_THREAD).ru_nvcsw",
+                inside=f"before = wakes(); {inside}",
+                after="print(wakes() - before)")
+            with self.outage():
+                print(file=process.stdin, flush=True)
+                time.sleep(2)
+            self.assertLess(int(process.stdout.read().split()[-1]), 40)
+
+    # contract 462
+    def test_calls_of_other_threads_sleep_without_descriptors(self):
+        process = self.start(f"""
+            import threading
+            from resource import RUSAGE_THREAD, getrusage
+            leases = leasehold.open(**{OPTIONS})
+            gate, wakes = threading.Barrier(31), []
+
+            def work(name):
+                with leases.hold(name) as job:
+                    gate.wait()
+                    gate.wait()
+                    before = getrusage(RUSAGE_THREAD).ru_nvcsw
+                    job.checkpoint(1)
+                    wakes.append(getrusage(RUSAGE_THREAD).ru_nvcsw - before)
+                gate.wait()
+
+            for i in range(30):
+                threading.Thread(target=work, args=[str(i)]).start()
+            gate.wait()
+            input("holding\\n")
+            gate.wait()
+            threading.Event().wait(2)
+            print("few:", len(os.listdir("/proc/self/fd")) < 50)
+            gate.wait()
+            print(min(wakes))
+            """)
+        self.expect(process, "holding")
+        with self.outage():
+            print(file=process.stdin, flush=True)
+            self.assertIn("True",
+                          next(x for x in process.stdout if "few:" in x))
+        self.assertLess(int(process.stdout.read().split()[-1]), 40)
+
     def test_a_close_or_an_exit_completes_an_interrupted_release(self):
         for ending in ("leases.close(); os._exit(0)", "del job, leases", "",
                        "import ctypes; ctypes.CDLL(None).exit(0)"):

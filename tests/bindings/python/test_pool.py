@@ -12,6 +12,13 @@ class Scripts(HolderTest):
             command=self.python(code), ttl="30s", rerun="1h",
             **{"stop": {"grace": "20s"}, **settings}))
 
+    def test_a_handler_that_a_block_has_set_ends_with_the_block(self):
+        self.pool("""
+            with leasehold.current_job():
+                signal.signal(signal.SIGTERM, print)
+            print("default", signal.getsignal(15) == signal.SIG_DFL)
+            """).await_line("p/w | default True")
+
     def test_a_stopped_script_stores_its_last_step_and_resumes(self):
         code = """
             signal.signal(signal.SIGTERM, lambda *_: print("own handler"))
