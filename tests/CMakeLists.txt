@@ -41,6 +41,7 @@ endif()
 
 # The limits that benchmarks compare with.
 add_subdirectory(bench/limit)
+add_subdirectory(bench/growth)
 
 # Only so that clang-tidy knows their flags.
 if(NOT LEASEHOLD_BUILD_BENCH)

@@ -77,6 +77,23 @@ def _(b):
     return float(re.search(r"lost (\d+)", text)[1]), None
 
 
+@benchmark("stalls/lost-of-300000", "postgres", "<= 0 leases")
+def _(b):
+    """Each of two stalls lasts a third of the ttl, and meets renewals."""
+    server = os.environ["LEASEHOLD_TEST_POSTGRES_SERVER"]
+
+    def stall():
+        for pause in 5, 15:
+            time.sleep(pause)
+            b.run(server, "freeze")
+            time.sleep(10)
+            b.run(server, "thaw")
+
+    text = fleet(b, 30, 65, disturb=stall, leases=300_000)[2]
+    print(text, end="")
+    return float(re.search(r"lost (\d+)", text)[1]), None
+
+
 def million(b):
     if not hasattr(b, "million"):
         b.million = fleet(b, 60, b.options.hold, leases=1_000_000)
