@@ -299,14 +299,13 @@ BOOST_AUTO_TEST_CASE(a_silent_or_closed_first_host_is_passed_over) {
              std::to_string(proxy.port()) + " does not work");
 }
 
-BOOST_AUTO_TEST_CASE(a_store_that_is_closed_stops_waiting_for_a_silent_host) {
+BOOST_AUTO_TEST_CASE(a_store_that_is_connected_stops_waiting_for_a_silent_host) {
   proxy.swallow();
   world.options.timeout = 5min;
   auto silent = "127.0.0.1:" + std::to_string(proxy.port());
   st = world.source(url_as("lease:lease@" + silent + ",")).open();
   take("job");
-  await([&] { return proxy.open() > 0; });
-  st.reset();
+  await([&] { return proxy.swallowed() > 0; });
   await([&] { return proxy.open() == 0; });
 }
 
