@@ -48,6 +48,13 @@ bool publish_mail(void* x) {
   return publish(x) && publish(&any_mailbox);
 }
 
+/// A gate looks into the mailbox itself, after loading the atomic that is the
+/// mailbox's first member.
+bool publish_mailbox(void* x) {
+  return publish_mail(x)
+         && publish(&static_cast<caf::scheduled_actor*>(x)->mailbox());
+}
+
 bool observe_mail(void*) {
   return observe(&any_mailbox);
 }
@@ -90,7 +97,7 @@ bool is_last_counted(void* x) {
 // clang-format off
 LEASEHOLD_WRAP(launch, "_ZN3caf15scheduled_actor6launchEPNS_14execution_unitEbb", publish, nothing)
 LEASEHOLD_WRAP(activate, "_ZN3caf15scheduled_actor8activateEPNS_14execution_unitE", observe, publish)
-LEASEHOLD_WRAP(enqueue, "_ZN3caf15scheduled_actor7enqueueESt10unique_ptrINS_15mailbox_elementENS_6detail8disposerEEPNS_14execution_unitE", publish_mail, nothing)
+LEASEHOLD_WRAP(enqueue, "_ZN3caf15scheduled_actor7enqueueESt10unique_ptrINS_15mailbox_elementENS_6detail8disposerEEPNS_14execution_unitE", publish_mailbox, nothing)
 LEASEHOLD_WRAP(handle, "_ZN3caf15scheduled_actor10reactivateERNS_15mailbox_elementE", observe, publish)
 LEASEHOLD_WRAP(clean_up, "_ZN3caf15scheduled_actor7cleanupEONS_5errorEPNS_14execution_unitE", observe, nothing)
 LEASEHOLD_WRAP(bounce, "_ZNK3caf6detail20sync_request_bouncerclERKNS_15mailbox_elementE", observe_mail, nothing)
