@@ -299,7 +299,8 @@ BOOST_AUTO_TEST_CASE(a_silent_or_closed_first_host_is_passed_over) {
              std::to_string(proxy.port()) + " does not work");
 }
 
-BOOST_AUTO_TEST_CASE(a_store_that_is_connected_stops_waiting_for_a_silent_host) {
+BOOST_AUTO_TEST_CASE(
+  a_store_that_is_connected_stops_waiting_for_a_silent_host) {
   proxy.swallow();
   world.options.timeout = 5min;
   auto silent = "127.0.0.1:" + std::to_string(proxy.port());

@@ -19,8 +19,9 @@ inline bool says_store_is_full(std::string_view detail) noexcept {
 inline bool says_server_is_full(std::string_view detail) noexcept {
   for (auto* text :
        {" 53300: ", "too many clients", "connection slots",
-        "oo many connections", "max_connections", "max_user_connections",
-        "max_client_conn", "max number of clients", "max-connections"})
+        "Too many connections", "too many connections for", "max_connections",
+        "max_user_connections", "max_client_conn", "max number of clients",
+        "max-connections"})
     if (detail.find(text) != detail.npos)
       return true;
   return false;

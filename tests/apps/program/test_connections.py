@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """Commands and pools on a server that is full."""
 
+import socketserver
 import subprocess
+import threading
 
 import accounts
 import worlds
@@ -67,3 +69,21 @@ class FewConnections(RunTest):
             waiter.wait(6)
         self.let_go(holder)
         self.assertEqual(self.end_of(waiter).code, 0)
+
+
+class WrongAddress(RunTest):
+    stores = ("sqlite",)
+
+    def test_a_server_that_only_hangs_up_does_not_count_as_full(self):
+        class HangUp(socketserver.BaseRequestHandler):
+            def handle(self):
+                self.request.recv(1 << 16)
+
+        server = socketserver.ThreadingTCPServer(("127.0.0.1", 0), HangUp)
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        self.addCleanup(server.server_close)
+        self.addCleanup(server.shutdown)
+        url = f"leasehold://127.0.0.1:{server.server_address[1]}"
+        got = self.world.run("lock", "w", "-s", url, "--ttl", "3s", "--",
+                             "true", limit=4)
+        self.assertEqual(got.code, 69, got.err)
