@@ -189,8 +189,8 @@ struct acquire_options {
   /// lease held, the wait outlasts an outage that is shorter than the ttl.
   bool wait = false;
 
-  /// The poll interval while waiting. Zero or less means 2 s. If the lease
-  /// expires sooner, the next poll is at its expiry.
+  /// The poll interval while waiting. With zero or less it grows from 50 ms to
+  /// 2 s behind each holder. A poll also comes when the lease expires.
   duration poll{0};
 
   /// Fail with deadline_exceeded after this time, with or without `wait`. Zero
@@ -268,6 +268,7 @@ struct run_outcome {
 /// As run_options, and:
 struct elect_options {
   bool wait = false;
+  /// Zero or less means 2 s.
   duration poll{0};
   /// Of the acquire alone: the pauses below come on top.
   duration timeout{0};

@@ -47,8 +47,9 @@ struct lock_options {
   /// Timeout for the store in `release`; above zero; default 5 s.
   std::optional<duration> release_timeout{};
 
-  /// The poll interval; above zero; default 250 ms. What happens in this
-  /// process, and the end of the expiration, are seen at once.
+  /// The poll interval; above zero. By default it grows from 50 to 250 ms
+  /// behind each holder. What happens in this process, and the end of the
+  /// expiration, are seen at once.
   std::optional<duration> poll{};
 
   /// Called once when the lock is lost without having been released, on a

@@ -34,6 +34,9 @@ struct lock_settings {
 
   /// Null means the system's random source.
   random_source_ptr random;
+
+  /// The interval grows from 50 ms to `poll` behind each holder.
+  bool polls_sooner_at_first = false;
 };
 
 /// config_invalid, or no error.

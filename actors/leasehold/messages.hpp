@@ -157,6 +157,9 @@ struct acquire_request {
   /// Retired work fails with not_due and retire, and its record stays as it is.
   /// Some stores grant it all the same: see operation::skips_retired.
   bool skips_retired = false;
+
+  /// Set by leasehold's own runs, locks and blocking calls.
+  internal::wait_style style{};
 };
 
 /// Fails every pending acquire that has this ticket with `cancelled`. A grant
@@ -371,7 +374,7 @@ using slot_actor
 struct run_work {
   std::string work_id;
 
-  /// As in acquire_request.
+  /// As in acquire_request, but without a `poll` the first polls come sooner.
   bool wait = false;
   duration poll{0};
   duration timeout{0};
@@ -395,6 +398,7 @@ namespace internal {
 /// RUNNER to SLOT: one run, then end.
 struct run_once {
   run_work call;
+  wait_style style{};
 };
 
 } // namespace internal

@@ -55,6 +55,10 @@ struct run_policy {
   /// Told when a run discards an unfinished checkpoint, or resumes one that is
   /// older than `at_most_every`. By default that goes to standard error.
   std::function<void(const std::string& text)> on_old_state{};
+
+  /// The interval at which a call without a `poll` polls behind a holder that
+  /// stays. Zero or less means 2 s.
+  duration slowest_poll{0};
 };
 
 /// The options of a RUNNER.

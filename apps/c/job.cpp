@@ -15,7 +15,7 @@ namespace {
 blocking::run_options run_options_of(const leasehold_terms& terms,
                                      const client_state& owner) {
   return {.wait = terms.wait != 0,
-          .poll = seconds("poll", terms.poll, std::chrono::seconds{1}),
+          .poll = seconds("poll", terms.poll),
           .timeout = seconds("timeout", terms.timeout),
           .stop = owner.stop.get_token(),
           .grace = seconds("grace", terms.grace, blocking::run_options{}.grace),
@@ -182,6 +182,7 @@ int leasehold_lead(leasehold_client* client, const char* name,
   leasehold_terms terms{};
   terms.size = sizeof terms;
   terms.wait = 1;
+  terms.poll = 1;
   return leasehold_acquire(client, name, &terms, job, grant);
 }
 

@@ -119,7 +119,7 @@ typedef struct leasehold_terms {
   int wait;             /* outlast other holders, pauses and outages */
   uint32_t places;      /* take one of so many places of a semaphore */
   double timeout;       /* none */
-  double poll;          /* 1: between attempts while waiting */
+  double poll;          /* 0.05, growing to 1: between attempts */
   double at_most_every; /* fail with NOT_DUE after a more recent success */
   int64_t afresh;       /* a success clears the checkpoint; since 0.3.0 */
   double time_limit;    /* none: a longer run is stopped, and has failed */

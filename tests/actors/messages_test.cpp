@@ -54,9 +54,9 @@ auto members(const T& x) {
     auto& [a, b, c, d, e, f, g, h, i] = x;
     return std::tie(a, b, c, d, e, f, g, h, i);
   } else {
-    static_assert(N == 14);
-    auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n] = x;
-    return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n);
+    static_assert(N == 15);
+    auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o] = x;
+    return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o);
   }
 }
 
@@ -290,7 +290,7 @@ BOOST_AUTO_TEST_CASE(fields_of_fleets_travel_only_when_they_are_set) {
 BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   auto tok = some_token();
   check_wire<0>(get_token{});
-  check_wire<14>(acquire_request{"w",
+  check_wire<15>(acquire_request{"w",
                                  true,
                                  duration{1},
                                  duration{2},

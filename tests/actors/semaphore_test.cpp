@@ -8,11 +8,31 @@ using namespace std::chrono_literals;
 
 struct fixture : test::fleet_world {
   auto contend(const lease_actor& lease, duration timeout = {}) {
-    return call<grant>(lease, acquire_request{.work_id = "db",
-                                              .wait = true,
-                                              .timeout = timeout,
-                                              .ticket = 7,
-                                              .places = 2});
+    return call<grant>(
+      lease,
+      acquire_request{.work_id = "db",
+                      .wait = true,
+                      .timeout = timeout,
+                      .ticket = 7,
+                      .places = 2,
+                      .repeats = internal::acquire_repeats::once_waiting});
+  }
+
+  auto crowd(const lease_actor& lease, std::size_t count) {
+    std::vector<std::shared_ptr<answer<grant>>> calls(count);
+    for (auto& x : calls)
+      x = contend(lease);
+    return calls;
+  }
+
+  void release(const answer<grant>& got) {
+    BOOST_TEST_REQUIRE(got.result.has_value());
+    ask<confirmation>(a, release_request{got.result.value_or(grant{}).tok,
+                                         exit_mode::finished});
+  }
+
+  std::size_t store_work() {
+    return script->seen.size() + script->rows_listed;
   }
 
   std::size_t records() {
@@ -71,6 +91,109 @@ BOOST_AUTO_TEST_CASE(a_waiter_that_goes_away_leaves_the_queue) {
   BOOST_TEST(code_of(ask_error<grant>(
                a, acquire_request{.work_id = "db", .places = 1001}))
              == ec::invalid_argument);
+}
+
+// contract 463
+BOOST_AUTO_TEST_CASE(a_turn_costs_the_same_in_a_crowd) {
+  auto cost_of_turns = [this](std::size_t count) {
+    auto calls = crowd(a, count);
+    BOOST_TEST(records() == 4u);
+    auto before = store_work();
+    std::size_t cost = 0;
+    for (std::size_t i = 0; i < count; ++i) {
+      BOOST_TEST((i + 2 >= count || !calls[i + 2]->ended));
+      release(*calls[i]);
+      if (i == 4)
+        cost = store_work() - before;
+    }
+    BOOST_TEST(records() == 2u);
+    return cost;
+  };
+  BOOST_TEST(cost_of_turns(1000) == cost_of_turns(10));
+}
+
+// contract 380, 463
+BOOST_AUTO_TEST_CASE(a_waiter_arrives_when_its_record_is_written) {
+  auto calls = crowd(a, 6);
+  auto stranger = contend(node("b"));
+  for (std::size_t i = 0; i < 3; ++i) {
+    BOOST_TEST(!stranger->ended);
+    release(*calls[i]);
+    advance(200ms);
+  }
+  BOOST_TEST(stranger->result.has_value());
+  BOOST_TEST(!calls[4]->ended);
+}
+
+// contract 463
+BOOST_AUTO_TEST_CASE(newcomers_try_different_places) {
+  for (int i = 0; i < 50; ++i)
+    post_anon(a, acquire_request{.work_id = "db", .wait = true, .places = 50});
+  run();
+  BOOST_TEST(records() == 50u);
+  BOOST_TEST(script->count(backend::op_kind::acquire) == 50u);
+}
+
+BOOST_AUTO_TEST_CASE(a_place_that_only_looks_free_is_passed_over) {
+  refuse(ec::lease_held, ec::none,
+         [](auto& op) { return op.work_id == "db#1"; });
+  auto got = contend(a);
+  advance(1s);
+  BOOST_TEST(got->result.value_or(grant{}).tok.work_id() == "db#2");
+}
+
+// contract 463
+BOOST_AUTO_TEST_CASE(a_release_wakes_only_its_own_waiters) {
+  crowd(a, 3);
+  auto before = store_work();
+  script->tell_freed(std::vector<std::string>{"db", "d#1", "db2#1", "db#1#1"});
+  run();
+  BOOST_TEST(store_work() == before);
+  script->tell_freed(std::vector<std::string>{"db#1"});
+  run();
+  BOOST_TEST(store_work() > before);
+}
+
+// contract 385
+BOOST_AUTO_TEST_CASE(a_crowd_keeps_its_order_through_an_outage) {
+  auto calls = crowd(a, 8);
+  auto impatient = contend(a, 2s);
+  script->refuse = script->refuse_lists = ec::unavailable;
+  advance(10s);
+  BOOST_TEST(code_of(impatient->failed) == ec::unavailable);
+  // Another process deletes the records that have lapsed.
+  script->refuse = script->refuse_lists = ec::none;
+  ask_error<grant>(node("b"), acquire_request{.work_id = "db", .places = 2});
+  BOOST_TEST(records() == 2u);
+  advance(1s);
+  BOOST_TEST(records() == 4u);
+  for (auto& x : calls)
+    release(*x);
+}
+
+BOOST_AUTO_TEST_CASE(a_cancel_during_the_write_leaves_no_record) {
+  crowd(a, 2);
+  script->during = [this] { post_anon(a, cancel_acquire{7}); };
+  BOOST_TEST(code_of(contend(a)->failed) == ec::cancelled);
+  BOOST_TEST(records() == 2u);
+}
+
+// contract 466
+BOOST_AUTO_TEST_CASE(a_plain_lease_of_the_same_name_is_named) {
+  std::vector<std::string> said;
+  auto options = options_for("b");
+  options.on_name_clash = [&](auto& text) { said.push_back(text); };
+  auto lease = spawn_lease(options);
+  auto plain = acquire(a, "db");
+  release(*contend(lease));
+  BOOST_TEST_REQUIRE(said.size() == 1u);
+  BOOST_TEST(said[0].starts_with("\"db\" is held by"));
+  script->refuse_lookups = ec::store_failed;
+  release(*contend(lease));
+  script->refuse_lookups = ec::none;
+  ask<confirmation>(a, release_request{plain.tok, exit_mode::finished});
+  release(*contend(lease));
+  BOOST_TEST(said.size() == 1u);
 }
 
 // contract 381

@@ -104,7 +104,8 @@
   X(lost_looks_removed, "a unit that no member lists raises no alarm")         \
   X(removal_is_not_recorded, "a unit that has left its list becomes late")     \
   X(restart_removes_nothing, "only a reload records a removal")                \
-  X(overlap_is_silent, "two pools share a unit, and nobody says so")
+  X(overlap_is_silent, "two pools share a unit, and nobody says so") \
+  X(loop_leaves_no_gap, "a process that takes a lease in a loop keeps it")
 
 namespace leasehold::proof {
 
@@ -136,8 +137,11 @@ inline constexpr bug first_ordinary_bug = bug::release_gives_up;
 /// This and the next ones show in the scene "service".
 inline constexpr bug first_service_bug = bug::look_undoes_retirement;
 
-/// This and all later ones show in the scene "check".
+/// This and the next ones show in the scene "check".
 inline constexpr bug first_check_bug = bug::lost_looks_removed;
+
+/// This and all later ones show in the scene "waits".
+inline constexpr bug first_waits_bug = bug::loop_leaves_no_gap;
 
 /// The one that is planted in this run.
 inline bug planted = bug::none;

@@ -216,8 +216,8 @@ BUGS = {
         "if (!BUG && first <= time_us"),
     "queue_is_jumped": (
         "actors/leasehold/fleet/places.cpp",
-        "auto skip = result.ahead;",
-        "auto skip = BUG ? 0 : result.ahead;"),
+        "if (result.places.empty())",
+        "if (BUG) { rank = 0; } if (result.places.empty())"),
     "place_is_freed_early": (
         "actors/leasehold/slot/supervision.cpp",
         "  if (place_) {",
@@ -278,6 +278,10 @@ BUGS = {
         "actors/leasehold/fleet/unit_judge.cpp",
         "if (first->pool != x.pool &&",
         "if (!BUG && first->pool != x.pool &&"),
+    "loop_leaves_no_gap": (
+        "actors/leasehold/lease/acquirer.cpp",
+        "if (is_store_shared_)",
+        "if (!BUG && is_store_shared_)"),
 }
 
 

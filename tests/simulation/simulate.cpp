@@ -44,6 +44,7 @@ constexpr const char* usage
     "                entities: requests across a network that splits\n"
     "                due: 100 nights of failures, repairs and wrong clocks\n"
     "                places: 50 contenders for a semaphore of 3\n"
+    "                waits: loops, crowds and waiters that die\n"
     "                service: pools with changing lists, killed at any step\n"
     "                check: edited lists and lost machines, as check sees "
     "them\n"
@@ -107,7 +108,7 @@ run_options options_for(const settings& how, std::uint64_t seed) {
   run_options result;
   result.seed = seed;
   result.only = how.only;
-  result.scene = planted >= first_check_bug      ? "check"
+  result.scene = planted >= first_waits_bug ? "waits" : planted >= first_check_bug      ? "check"
                  : planted >= first_service_bug  ? "service"
                  : planted >= first_ordinary_bug ? "ordinary"
                  : planted >= first_places_bug   ? "places"
@@ -294,7 +295,7 @@ int main(int argc, char** argv) {
                    || value == "crowd" || value == "entities" || value == "due"
                    || value == "places" || value == "service"
                    || value == "check" || value == "table"
-                   || value == "ordinary")) {
+                   || value == "ordinary" || value == "waits")) {
       how.scene = value;
     } else if (name == "--only" && !value.empty()) {
       how.only = value;

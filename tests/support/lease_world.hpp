@@ -55,6 +55,8 @@ struct store_script {
 
   /// Answers every list with this code.
   ec refuse_lists = ec::none;
+  /// Answers every list of a single work ID with this code.
+  ec refuse_lookups = ec::none;
   std::size_t rows_listed = 0;
   /// Lists are as those of a table of format 2.
   bool lacks_history = false;
@@ -116,6 +118,8 @@ public:
   backend::listing list(const backend::list_query& query) override {
     backend::listing got;
     got.code = script_->refuse_lists;
+    if (got.code == ec::none && !query.work_id.empty())
+      got.code = script_->refuse_lookups;
     if (got.code == ec::none)
       got = real_->list(query);
     for (auto& x : got.rows)

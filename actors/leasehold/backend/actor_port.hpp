@@ -116,6 +116,12 @@ public:
     return is_due;
   }
 
+  /// Drops the store, and the callbacks of `list` and `execute`.
+  void close() {
+    requests_.clear();
+    lists_.clear();
+  }
+
 private:
   static constexpr std::uint64_t tick = 0;
 

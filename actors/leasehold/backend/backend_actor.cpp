@@ -100,7 +100,8 @@ private:
 
 backend_serializer::backend_serializer(caf::actor_config& cfg,
                                        backend::store_ptr store)
-  : backend_impl::base(cfg), store_(std::move(store)) {
+  : backend_impl::base(cfg), shares{{!store->may_wait()}},
+    store_(std::move(store)) {
   // nop
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/backend/batch_wait.hpp"
+#include "leasehold/backend/store_requests.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/protocol/alarms.hpp"
 
@@ -34,7 +35,8 @@ class freed_hub;
 ///
 /// This actor blocks while the store works, so spawn it detached unless the
 /// store never waits.
-class backend_serializer : public backend_impl::base {
+class backend_serializer : public backend_impl::base,
+                           public shares<const store_facts> {
 public:
   backend_serializer(caf::actor_config& cfg, backend::store_ptr store);
 

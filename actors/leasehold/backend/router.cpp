@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/router.hpp"
 
-#include "leasehold/backend/store_requests.hpp"
-
 #include <algorithm>
 #include <functional>
 #include <map>
@@ -25,7 +23,8 @@ struct gathering {
 
 router::router(caf::actor_config& cfg, std::vector<backend_actor> workers,
                backend_actor renewals, backend_actor bulk)
-  : backend_actor::base(cfg), shares{{workers.size()}},
+  : backend_actor::base(cfg), shares<const session_map>{{workers.size()}},
+    shares<const store_facts>{{is_in_memory(bulk)}},
     workers_(std::move(workers)), renewals_(std::move(renewals)),
     bulk_(std::move(bulk)) {
   // nop

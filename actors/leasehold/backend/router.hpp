@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/messages.hpp"
+#include "leasehold/backend/store_requests.hpp"
 
 #include <map>
 #include <memory>
@@ -27,7 +27,9 @@ struct session_map {
 /// Operations on one work ID always go to the same session, so they keep their
 /// order; renewals have a session of their own, so that nothing delays them;
 /// lists and sweeps another. Ends its BACKENDs when it ends.
-class router : public backend_actor::base, public shares<const session_map> {
+class router : public backend_actor::base,
+               public shares<const session_map>,
+               public shares<const store_facts> {
 public:
   router(caf::actor_config& cfg, std::vector<backend_actor> workers,
          backend_actor renewals, backend_actor bulk);
@@ -40,6 +42,8 @@ protected:
   void on_exit() override;
 
 private:
+  using shares<const session_map>::shared;
+
   const backend_actor& at(std::size_t index) const;
 
   caf::result<store_reply> split(store_request& request,

@@ -32,6 +32,17 @@ bool is_remote(Self* self, const Handle& whom) {
   return !is_ours;
 }
 
+/// What a BACKEND shares about its store.
+struct store_facts {
+  bool is_in_memory = false;
+};
+
+/// Whether the store is in this process, so that no other can wait for it.
+inline bool is_in_memory(const backend_actor& store) {
+  auto* facts = shared_by<const store_facts>(store);
+  return facts != nullptr && facts->is_in_memory;
+}
+
 /// The answer to another process that asks for a grant.
 inline caf::error local_only_error(const std::string& work_id) {
   return fail(ec::invalid_argument,

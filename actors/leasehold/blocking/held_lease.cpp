@@ -310,6 +310,7 @@ result<held_lease> client::acquire(std::string_view work_id,
   request.work_id = work_id;
   request.wait = options.wait;
   request.poll = options.poll;
+  request.style = leasehold::internal::style_for(options.wait, options.poll);
   request.timeout = options.timeout;
   request.managed = options.managed;
   request.places = options.places;

@@ -55,6 +55,7 @@ lock_settings to_settings(const lock_options& x, random_source_ptr random) {
   result.no_wait = x.no_wait.value_or(result.no_wait);
   result.release_timeout = x.release_timeout.value_or(result.release_timeout);
   result.poll = x.poll.value_or(result.poll);
+  result.polls_sooner_at_first = !x.poll;
   result.random = std::move(random);
   return result;
 }

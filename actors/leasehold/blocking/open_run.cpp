@@ -76,7 +76,8 @@ open_run::open_run(client& leases, std::string_view work_id,
   run_policy policy{.reads_wishes_first = true,
                     .waits_out_outages = true,
                     .explains_losses = true,
-                    .on_wait = std::move(on_wait)};
+                    .on_wait = std::move(on_wait),
+                    .slowest_poll = std::chrono::seconds{1}};
   auto patient = options;
   patient.cleanup = leasehold::internal::longest_release_wait;
   patient.grace = max_duration;

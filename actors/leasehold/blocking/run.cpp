@@ -4,6 +4,7 @@
 #include "leasehold/blocking.hpp"
 #include "leasehold/blocking/rendezvous.hpp"
 #include "leasehold/fleet/control.hpp"
+#include "leasehold/lease/turns.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/work.hpp"
@@ -156,6 +157,8 @@ result<run_outcome> client::elect(std::string_view name,
                    "elect needs a work function"};
   run_options term{options.wait, options.poll,    options.timeout,
                    options.stop, options.cleanup, options.grace};
+  if (term.poll <= duration::zero())
+    term.poll = actors::default_poll;
   term.progress_within = options.progress_within;
   auto got = run_here(*owner, name, work, term, options.on_elected);
   if (got.lost != ec::none) {

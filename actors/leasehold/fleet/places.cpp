@@ -7,6 +7,7 @@
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
+#include <numeric>
 
 namespace leasehold::fleet {
 
@@ -39,32 +40,65 @@ bool is_place_of_pool(const view& all, std::string_view work_id) {
          && is_place_of(semaphores_of(all), work_id);
 }
 
-place_choice choose_place(const std::string& name, std::uint32_t places,
-                          const token& own, const backend::listing& records) {
+place_choice choose_places(const std::string& name, std::uint32_t places,
+                           const std::vector<token>& own,
+                           const backend::listing& records,
+                           std::uint64_t luck) {
   place_choice result;
-  std::vector<bool> is_taken(places);
+  std::map<std::string_view, std::int64_t> waiters;
+  for (auto& x : own)
+    if (!x.empty())
+      waiters.emplace(x.work_id(), x.number());
+  std::vector<std::uint32_t> vacant(places);
+  std::iota(vacant.begin(), vacant.end(), 1);
   for (auto& x : records.rows) {
     auto held = is_held(x, records.now_us);
     auto [semaphore, number] = place_in(x.work_id);
     if (number >= 1 && number <= places && semaphore == name) {
-      is_taken[number - 1] = held;
-    } else if (!is_waiter(x) || x.work_id == own.work_id()
+      result.newest = std::max(result.newest, x.number);
+      if (held)
+        vacant[number - 1] = 0;
+    } else if (!is_waiter(x) || waiters.contains(x.work_id)
                || x.work_id.size() != name.size() + waiter_suffix_bytes) {
       continue;
-    } else if (!held) {
+    } else if (held) {
+      waiters.emplace(x.work_id, x.number);
+    } else {
       result.lapsed.push_back(token_of_row(x));
-    } else if (own.empty() || x.number < own.number()) {
-      ++result.ahead;
     }
     if (held)
       result.left
         = std::min(result.left, duration{x.expires_us - records.now_us});
   }
-  auto skip = result.ahead;
-  for (std::uint32_t i = 0; i < places && result.place.empty(); ++i)
-    if (!is_taken[i] && skip-- == 0)
-      result.place = place_work_id(name, i + 1);
+  std::erase(vacant, 0);
+  // Records that a store writes together may share a token.
+  std::vector<std::pair<std::int64_t, std::string_view>> order;
+  order.reserve(waiters.size());
+  for (auto& [work_id, number] : waiters)
+    order.emplace_back(number, work_id);
+  std::ranges::sort(order);
+  auto next = result.waiters = order.size();
+  if (next < vacant.size()) {
+    auto spare = std::span{vacant}.subspan(next);
+    std::ranges::rotate(spare, spare.subspan(luck % spare.size()).begin());
+  }
+  for (auto& x : own) {
+    auto pos = std::ranges::lower_bound(
+      order, std::pair{x.number(), std::string_view{x.work_id()}});
+    auto rank
+      = x.empty() ? next++ : static_cast<std::size_t>(pos - order.begin());
+    if (result.places.empty())
+      result.ahead = rank;
+    result.places.push_back(
+      rank < vacant.size() ? place_work_id(name, vacant[rank]) : "");
+  }
   return result;
+}
+
+std::string describe_other_form(const backend::row& held) {
+  return printable(held.work_id) + " is held by " + printable(held.holder_id)
+         + ", but a plain lock and a semaphore of one name do not exclude each "
+           "other; give all users of the name the same number of places";
 }
 
 } // namespace leasehold::fleet

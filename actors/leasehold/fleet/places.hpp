@@ -21,21 +21,32 @@ semaphore_sizes semaphores_of(const view& all,
 /// Whether a work ID is that of a place of a semaphore which some pool uses.
 bool is_place_of_pool(const view& all, std::string_view work_id);
 
-/// What one contender for a place concludes from the records of a semaphore.
+/// What the callers of one process conclude from the records of a semaphore.
 struct place_choice {
-  /// The place to try; empty if all are taken, or promised to earlier waiters.
-  std::string place;
-  /// How many waiters are ahead of this contender.
+  /// For each caller, the place to try; empty if all are taken, or promised to
+  /// earlier waiters.
+  std::vector<std::string> places;
+  /// How many waiters have a record, and how many are ahead of the first
+  /// caller.
+  std::size_t waiters = 0;
   std::size_t ahead = 0;
-  /// The time until the first lease of a place or of another waiter expires.
+  /// The greatest token of a place.
+  std::int64_t newest = 0;
+  /// The time until the first lease of a place or of a waiter expires.
   duration left = max_duration;
   /// The records of waiters that are gone.
   std::vector<token> lapsed;
 };
 
-/// `own` is the token of the contender's waiter record; empty if it does not
-/// wait yet.
-place_choice choose_place(const std::string& name, std::uint32_t places,
-                          const token& own, const backend::listing& records);
+/// `own` has the token of each caller's waiter record, or an empty one for a
+/// newcomer. Newcomers take the places that no waiter needs, from the one that
+/// `luck` selects.
+place_choice choose_places(const std::string& name, std::uint32_t places,
+                           const std::vector<token>& own,
+                           const backend::listing& records, std::uint64_t luck);
+
+/// The warning for a user of a semaphore that finds a plain lease of the same
+/// name `held`, or for a user of a plain lock that finds such a place held.
+std::string describe_other_form(const backend::row& held);
 
 } // namespace leasehold::fleet

@@ -16,8 +16,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr duration default_poll = 2s;
-
 // After a lost reply, the caller has this long to try again and recover its
 // grant. Then the LEASE gives the grant back.
 constexpr duration caller_retry_time = 2s;
@@ -97,10 +95,8 @@ caf::result<grant> acquirer::start(acquire_request& request) {
   auto promise = x.promise;
   if (x.request.ticket != 0)
     tickets_.emplace(x.request.ticket, id);
-  if (x.request.wait) {
-    subscribe();
+  if (x.request.wait)
     queues_[x.request.work_id].ids.insert(id);
-  }
   auto& call = acquisitions_.emplace(id, std::move(x)).first->second;
   if (is_first(id, call))
     attempt(id);
@@ -128,6 +124,16 @@ void acquirer::cancel(const cancel_acquire& request) {
 
 void acquirer::attempt(std::uint64_t id) {
   auto& x = acquisitions_.at(id);
+  if (auto pos = streaks_.find(x.request.work_id);
+      pos != streaks_.end() && x.request.style != wait_style::plain) {
+    auto when
+      = pos->second.next_attempt(x.deadline.value_or(time_point::max()));
+    if (self_->clock().now() < when) {
+      x.next_poll = when;
+      arm(id, x);
+      return alarms_.arm(self_, lease_impl{self_});
+    }
+  }
   x.in_flight = true;
   arm(id, x);
   // If a release of this unit waits for a retry, send it first. Otherwise the
@@ -296,6 +302,12 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
         queue != queues_.end() && !local_handoff)
       queue->second.turn_began = self_->clock().now();
     auto won = install_(tok, x.terms, x.request.managed, got, sent);
+    if (won && x.request.style != wait_style::plain) {
+      // The next waiter will hear of the release, and needs no early poll.
+      x.next_poll = {};
+      if (is_store_shared_)
+        streaks_[work_id].on_grant(sent.actor, won->window);
+    }
     auto call = take(id);
     if (won) {
       won->due_ignored = call.due_ignored;
@@ -315,6 +327,8 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
   } else if (got.code == ec::lease_held && x.request.wait) {
     x.next_poll
       = next_poll_time(x.request, duration{got.expires_us - got.now_us});
+    if (x.request.style == wait_style::quick && !store_notifies_)
+      poll_sooner(x, got, sent);
     arm(id, x);
     alarms_.arm(self_, lease_impl{self_});
   } else if (got.code == ec::lease_held) {
@@ -454,6 +468,11 @@ void acquirer::on_notification(const freed& what) {
       on_free(work_id);
 }
 
+void acquirer::on_release(const std::string& work_id) {
+  if (auto pos = streaks_.find(work_id); pos != streaks_.end())
+    pos->second.on_release(self_->clock().now(), store_notifies_);
+}
+
 void acquirer::hand_off(const std::string& work_id) {
   auto pos = queues_.find(work_id);
   if (pos == queues_.end())
@@ -508,6 +527,22 @@ acquirer::time_point acquirer::next_poll_time(const acquire_request& request,
   return when;
 }
 
+void acquirer::poll_sooner(acquisition& x, const backend::outcome& got,
+                           const send_time& sent) {
+  auto now = self_->clock().now();
+  if (std::pair holder{got.number, got.holder_id}; holder != x.holder) {
+    x.holder = std::move(holder);
+    x.holder_since = now;
+  }
+  // Slow answers, as in a crowd, make the shortest pause longer.
+  x.answer_time
+    += (std::chrono::ceil<duration>(now - sent.actor) - x.answer_time) / 4;
+  auto least = std::clamp<duration>(25 * x.answer_time, shortest_poll, 125ms);
+  auto pause = quick_poll(now - x.holder_since, least)
+               * (1 - options_.random->fraction() / 2);
+  x.next_poll = std::min(x.next_poll, now + std::chrono::ceil<duration>(pause));
+}
+
 void acquirer::arm(std::uint64_t id, const acquisition& x) {
   auto polls = !x.in_flight && x.next_poll != time_point{} && is_first(id, x);
   if (polls && x.deadline)
@@ -559,14 +594,15 @@ void acquirer::after_attempts(std::function<void()> then) {
   end_if_settled();
 }
 
-std::size_t acquirer::unresolved() const {
-  return unanswered_.size();
+std::size_t acquirer::remembered() const {
+  return unanswered_.size() + streaks_.size();
 }
 
 void acquirer::prune() {
   auto now = self_->clock().now();
   auto is_over = [now](const auto& x) { return x.second.until < now; };
   std::erase_if(unanswered_, is_over);
+  std::erase_if(streaks_, [now](auto& x) { return x.second.is_over(now); });
 }
 
 } // namespace leasehold::internal

@@ -4,6 +4,7 @@
 #include "leasehold/lease/outage_wait.hpp"
 #include "leasehold/lease/repeater.hpp"
 #include "leasehold/lease/state_fetcher.hpp"
+#include "leasehold/lease/turns.hpp"
 #include "leasehold/protocol/alarms.hpp"
 
 #include <cstdint>
@@ -47,6 +48,13 @@ public:
 
   void on_notification(const freed& what);
 
+  bool store_notifies() const noexcept {
+    return store_notifies_;
+  }
+
+  /// Called when this process sends a release, and when the store confirms it.
+  void on_release(const std::string& work_id);
+
   /// Called when this process releases the lease. Lets the first waiter acquire
   /// it in the same store request, unless this process has passed the lease on
   /// within itself for longer than `local_turn`.
@@ -61,10 +69,11 @@ public:
   /// in doubt is being given back, or is no longer worth waiting for.
   void after_attempts(std::function<void()> then);
 
-  /// The number of unanswered attempts whose request ID is kept for a retry.
-  std::size_t unresolved() const;
+  /// The number of unanswered attempts and of streaks.
+  std::size_t remembered() const;
 
-  /// Forgets the unanswered attempts whose grant, if there was one, has lapsed.
+  /// Forgets the unanswered attempts whose grant, if there was one, has lapsed,
+  /// and the streaks that are over.
   void prune();
 
 private:
@@ -78,6 +87,12 @@ private:
     caf::strong_actor_ptr caller;
     std::optional<time_point> deadline;
     time_point next_poll;
+    /// The token and the ID of the holder that the call has last found, and
+    /// when it first found them.
+    std::pair<std::int64_t, std::string> holder;
+    time_point holder_since;
+    /// A moving average of the time that its polls have taken.
+    duration answer_time{0};
     bool in_flight = false;
     /// The store has granted the lease, but left the large state out of its
     /// reply.
@@ -170,6 +185,10 @@ private:
   /// When to poll next for a lease that somebody holds for the time `left`.
   time_point next_poll_time(const acquire_request& request, duration left);
 
+  /// Brings the next poll forward if the holder in `got` is new to the call.
+  void poll_sooner(acquisition& x, const backend::outcome& got,
+                   const send_time& sent);
+
   void arm(std::uint64_t id, const acquisition& x);
 
   lease_impl::base* self_;
@@ -179,11 +198,14 @@ private:
   const lease_options& options_;
   installer install_;
   lease_terms_ptr terms_;
+  const bool is_store_shared_ = !is_in_memory(outbox_.store());
   bool subscribed_ = false;
   /// The store sends notifications, so other processes see a release at once.
   bool store_notifies_ = false;
   std::unordered_map<std::uint64_t, acquisition> acquisitions_;
   std::unordered_map<std::string, wait_queue> queues_;
+  /// By work ID, for the calls that take turns with other processes.
+  std::unordered_map<std::string, streak> streaks_;
   /// Maps the ticket of a request to the ID of its acquisition, for `cancel`.
   std::unordered_multimap<std::uint64_t, std::uint64_t> tickets_;
   /// Scheduled poll times, which waiters with a `spread` may join.

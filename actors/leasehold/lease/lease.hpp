@@ -3,12 +3,11 @@
 
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/lease/acquirer.hpp"
-#include "leasehold/lease/contender.hpp"
 #include "leasehold/lease/repeater.hpp"
+#include "leasehold/lease/semaphore_queues.hpp"
 #include "leasehold/renewal/renewal.hpp"
 
 #include <functional>
-#include <map>
 #include <memory>
 #include <unordered_map>
 #include <utility>
@@ -37,7 +36,7 @@ public:
       repeater_(this, outbox_, releases_, options_),
       acquirer_(this, outbox_, repeater_, states_, options_,
                 std::bind_front(&lease::install, this)),
-      watches_(this) {
+      semaphores_(this, outbox_, options_), watches_(this) {
     // nop
   }
 
@@ -93,7 +92,8 @@ private:
     std::vector<promise_ptr> pending;
   };
 
-  caf::result<grant> contend(acquire_request& request);
+  /// Tells the waiters that the store has confirmed a release or a deletion.
+  void on_released(const std::string& work_id);
 
   // -- held leases: lease_actor.cpp -------------------------------------------
 
@@ -213,11 +213,10 @@ private:
   pending_releases releases_;
   repeater repeater_;
   acquirer acquirer_;
+  semaphore_queues semaphores_;
   watches watches_;
   /// The held leases by work ID. Each key points into the token of its entry.
   std::unordered_map<std::string_view, held> held_;
-  /// The running contenders, by the ticket of their acquire_request.
-  std::multimap<std::uint64_t, contender_actor> contenders_;
   std::size_t prune_at_ = 1000;
   /// Set by an exit message.
   caf::error exit_reason_;

@@ -2,7 +2,6 @@
 #include "leasehold/lease_actor.hpp"
 
 #include "leasehold/caf_extensions/placement.hpp"
-#include "leasehold/fleet/places.hpp"
 #include "leasehold/lease/lease.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/renewal/hold.hpp"
@@ -33,13 +32,13 @@ lease::behavior_type lease::make_behavior() {
       if (exit_reason_)
         return ended_error();
       prune();
-      return x.places == 0 ? acquirer_.start(x) : contend(x);
+      if (x.wait)
+        acquirer_.subscribe();
+      return x.places == 0 ? acquirer_.start(x) : semaphores_.start(x);
     },
     [this](const cancel_acquire& x) {
       acquirer_.cancel(x);
-      for (auto [pos, end] = contenders_.equal_range(x.ticket);
-           pos != end && x.ticket != 0; ++pos)
-        post_anon(pos->second, x);
+      semaphores_.cancel(x.ticket);
     },
     [this](const keep_request& x) -> caf::result<confirmation> {
       auto* entry = find(x.tok);
@@ -74,14 +73,14 @@ lease::behavior_type lease::make_behavior() {
     [this](const flush&) { outbox_.on_flush(); },
     [this](const wake&) {
       acquirer_.on_wake();
+      semaphores_.on_wake();
       outbox_.on_wake();
       repeater_.on_wake();
       releases_.on_wake();
     },
     [this](const freed& x) {
       acquirer_.on_notification(x);
-      for (auto& each : contenders_)
-        post_anon(each.second, x);
+      semaphores_.on_notification(x, acquirer_.store_notifies());
     });
 }
 
@@ -96,7 +95,7 @@ void lease::on_exit() {
   }
   held_.clear();
   caf::anon_send_exit(renewal_, caf::exit_reason::user_shutdown);
-  contenders_.clear();
+  semaphores_.close();
   state_waits_.clear();
   states_.clear();
   acquirer_.close();
@@ -106,18 +105,10 @@ void lease::on_exit() {
   renewal_ = nullptr;
 }
 
-caf::result<grant> lease::contend(acquire_request& request) {
-  if (auto problem = fleet::semaphore_problem(request.work_id, request.places);
-      !problem.empty())
-    return fail(ec::invalid_argument, std::move(problem));
-  if (request.wait)
-    acquirer_.subscribe();
-  auto pos = contenders_.emplace(
-    request.ticket,
-    spawn_contender(system(), lease_actor{lease_impl{this}}, options_.random));
-  watches_.add(this, pos->second,
-               [this, pos](const caf::error&) { contenders_.erase(pos); });
-  return post(this, std::move(request)).delegate(pos->second);
+void lease::on_released(const std::string& work_id) {
+  acquirer_.on_release(work_id);
+  acquirer_.on_free(work_id);
+  semaphores_.on_free(work_id);
 }
 
 std::optional<grant> lease::install(const token& tok,
@@ -196,8 +187,7 @@ void lease::wind_down(const caf::error& reason) {
   auto is_dropped = [this](auto& x) { return !releases_.contains(x); };
   std::erase_if(held_, [&](auto& x) { return is_dropped(x.second.window); });
   repeater_.give_up(is_dropped);
-  for (auto& each : contenders_)
-    send_exit(each.second, caf::exit_reason::user_shutdown);
+  semaphores_.close();
   acquirer_.close();
   acquirer_.after_attempts([this, reason, alive = lease_impl{this}] {
     await({}, [this, reason, alive] { quit(reason); });
@@ -232,7 +222,7 @@ void lease::give_up(const pending_releases::selection& these) {
 }
 
 void lease::prune() {
-  auto known = [this] { return held_.size() + acquirer_.unresolved(); };
+  auto known = [this] { return held_.size() + acquirer_.remembered(); };
   // Scan only when the number of entries has doubled since the last scan, so
   // that the cost for each entry stays constant.
   if (known() < prune_at_)

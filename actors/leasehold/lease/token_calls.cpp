@@ -209,8 +209,9 @@ caf::result<confirmation> lease::release(release_request& request) {
       if (is_bare && !how.is_last)
         answer(*promise, tok, got);
       if (got.ok())
-        acquirer_.on_free(tok.work_id());
+        on_released(tok.work_id());
     });
+  acquirer_.on_release(request.tok.work_id());
   acquirer_.hand_off(request.tok.work_id());
   return *promise;
 }
@@ -240,8 +241,9 @@ caf::result<confirmation> lease::forget(forget_request& request) {
              erase(tok.work_id());
            settle(tok, "Forget", got, how, promise);
            if (got.ok())
-             acquirer_.on_free(tok.work_id());
+             on_released(tok.work_id());
          });
+  acquirer_.on_release(request.tok.work_id());
   return *promise;
 }
 

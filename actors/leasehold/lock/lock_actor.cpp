@@ -158,6 +158,8 @@ private:
     call.timeout = request.wait.value_or(settings_.acquire_timeout);
     call.wait
       = request.wait ? *request.wait > duration::zero() : !settings_.no_wait;
+    call.style = style_for(
+      call.wait, settings_.polls_sooner_at_first ? 0s : settings_.poll);
     call.repeats = acquire_repeats::once_waiting;
     caller_ = current_sender();
     locking_ = make_response_promise<lock_grant>();

@@ -70,4 +70,22 @@ enum class acquire_repeats : std::uint8_t {
   always,
 };
 
+/// How an acquire waits for a lease that others want too.
+enum class wait_style : std::uint8_t {
+  /// It tries at once, and then at its poll interval.
+  plain,
+  /// If its process takes the lease again and again, it sometimes leaves the
+  /// lease free for a moment first.
+  takes_turns,
+  /// Like `takes_turns`, but it polls sooner behind a holder that is new to it.
+  quick,
+};
+
+/// The style for a user's option `poll`, which is unset if it is zero or less.
+inline wait_style style_for(bool waits, duration poll) {
+  if (!waits)
+    return wait_style::plain;
+  return poll > duration::zero() ? wait_style::takes_turns : wait_style::quick;
+}
+
 } // namespace leasehold::internal

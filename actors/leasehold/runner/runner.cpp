@@ -304,6 +304,9 @@ private:
   void attempt(call& x, duration timeout) {
     enter(x, call_stage::attempting);
     auto request = x.request;
+    auto style = style_for(request.wait && !is_leader_, request.poll);
+    if (request.poll <= duration::zero())
+      request.poll = policy_.slowest_poll;
     request.wait = request.wait && !is_probe(x);
     request.timeout = is_probe(x) ? duration::zero() : timeout;
     x.number = 0;
@@ -311,7 +314,7 @@ private:
       request.work_id, x.id, slot_keeper{},
       poller_ ? slot_admission{runner_impl{this}} : slot_admission{}, options_);
     // No timeout: work may take days, and a SLOT answers also when it fails.
-    post(this, run_once{std::move(request)})
+    post(this, run_once{std::move(request), style})
       .request(x.actor, caf::infinite)
       .then([this, &x](run_report& got) { on_report(x, std::move(got)); },
             [this, &x](const caf::error& err) {

@@ -86,6 +86,7 @@ slot::behavior_type slot::make_behavior() {
       auto promise = make_response_promise<run_report>();
       single_ = std::make_unique<single_run>();
       single_->call = std::move(request.call);
+      single_->style = request.style;
       single_->promise = promise;
       state_.once = true;
       step(unit_events::permit{single_->call.wait});
@@ -383,6 +384,7 @@ void slot::acquire() {
                                                 : acquire_repeats::always;
   if (single_) {
     request.poll = single_->call.poll;
+    request.style = single_->style;
     request.places = single_->call.places;
     request.timeout = single_->call.timeout;
     request.due.since_begin

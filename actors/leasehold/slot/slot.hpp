@@ -147,6 +147,7 @@ private:
   /// The call that this SLOT serves if it belongs to a RUNNER.
   struct single_run {
     run_work call;
+    wait_style style{};
     caf::typed_response_promise<run_report> promise;
     /// The text of the slot_recall that has cancelled the acquire, if any.
     std::string recall;

@@ -406,7 +406,8 @@ CLI::Option* add_places(CLI::App& cmd, run_words& words) {
     .add_option(
       "--places", words.settings.places,
       "Let this many commands run under the name at once; each holds a lease "
-      "NAME#1, NAME#2 and so on, and those that wait are served in order")
+      "NAME#1, NAME#2 and so on, and those that wait are served in order. "
+      "A command without this option neither counts nor waits for them")
     ->check(CLI::Range(1u, fleet::max_places));
 }
 
@@ -532,7 +533,11 @@ void add_lock(CLI::App& app, globals& flags, chosen& run) {
 Like flock, with its -w, -n and -E, but across all machines that share the
 store. Waits for the lock by default; otherwise it behaves like run, with the
 same exit codes. A lock is the lease of the same name: an existing checkpoint
-and last exit are preserved, and no new record is left behind.)");
+and last exit are preserved, and no new record is left behind.
+
+Waiters of a plain lock keep no order; with --places 1 they do. A plain lock
+and a semaphore (--places) of one name are separate, and do not exclude each
+other.)");
   auto& words
     = add_shared_options(cmd, flags, run, "name", "The name of the lock");
   words.settings.is_lock = true;
@@ -541,7 +546,7 @@ and last exit are preserved, and no new record is left behind.)");
   cmd.add_flag("-n,--nonblock,--nonblocking,--nb", words.no_wait,
                "Do not wait, even with -w");
   cmd.add_flag("-x,-e,--exclusive")
-    ->description("Ignored: every lock is exclusive");
+    ->description("Ignored: a lock without --places has one holder");
   add_places(cmd, words);
   add_held_exit(cmd, words, "-E,--conflict-exit-code");
 }

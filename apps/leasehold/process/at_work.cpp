@@ -2,6 +2,8 @@
 #include "leasehold/process/at_work.hpp"
 
 #include "leasehold/process/descriptor.hpp"
+#include "leasehold/process/guard/descendants.hpp"
+#include "leasehold/support/default_holder.hpp"
 
 #include <fstream>
 #include <iterator>
@@ -24,28 +26,42 @@ std::string variable(const char* name, const std::string& value) {
   return "\0"s + name + '=' + value + "\0"s;
 }
 
+bool works_under(pid_t pid, const std::string& work_id,
+                 const std::string& holder_id, std::int64_t number) {
+  auto has = [all = environment_of(pid)](const std::string& text) {
+    return all.find(text) != std::string::npos;
+  };
+  // The holder must match too, because another store may have issued the same
+  // token for the same work ID. The --on-lost hook has the same three
+  // variables, but does not work under the lease. It lacks
+  // LEASEHOLD_PRIOR_EXIT.
+  return has(variable("LEASEHOLD_WORK_ID", work_id))
+         && has(variable("LEASEHOLD_HOLDER_ID", holder_id))
+         && has(variable("LEASEHOLD_TOKEN", std::to_string(number)))
+         && has("\0LEASEHOLD_PRIOR_EXIT="s);
+}
+
 } // namespace
 
 std::vector<pid_t> find_at_work(const std::string& work_id,
                                 const std::string& holder_id,
                                 std::int64_t number) {
-  auto work = variable("LEASEHOLD_WORK_ID", work_id);
-  // The holder must match too, because another store may have issued the same
-  // token for the same work ID.
-  auto holder = variable("LEASEHOLD_HOLDER_ID", holder_id);
-  auto token = variable("LEASEHOLD_TOKEN", std::to_string(number));
   std::vector<pid_t> result;
-  for (auto pid : numbered_entries("/proc")) {
-    auto all = environment_of(pid);
-    // The --on-lost hook has the same three variables, but does not work under
-    // the lease. It lacks LEASEHOLD_PRIOR_EXIT, so require that variable too.
-    if (all.find(work) != std::string::npos
-        && all.find(holder) != std::string::npos
-        && all.find(token) != std::string::npos
-        && all.find("\0LEASEHOLD_PRIOR_EXIT="s) != std::string::npos)
+  for (auto pid : numbered_entries("/proc"))
+    if (works_under(pid, work_id, holder_id, number))
       result.push_back(pid);
-  }
   return result;
+}
+
+bool is_held_by_ancestor(const std::string& work_id,
+                         const std::string& holder_id, std::int64_t number) {
+  auto host = internal::host_name();
+  for (auto pid = ::getpid(); pid > 0; pid = read_parent(pid))
+    if (works_under(pid, work_id, holder_id, number)
+        || (pid != ::getpid()
+            && holder_id.starts_with(host + ':' + std::to_string(pid) + ':')))
+      return true;
+  return false;
 }
 
 } // namespace leasehold::process

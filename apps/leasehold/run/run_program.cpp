@@ -12,6 +12,7 @@
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
 #include "leasehold/run/leased_command.hpp"
+#include "leasehold/run/lock_warnings.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/quota_watch.hpp"
 #include "leasehold/text/output.hpp"
@@ -43,8 +44,9 @@ constexpr auto debounce = 1s;
 
 constexpr duration hook_timeout = 10s;
 
-// The pause between two attempts to acquire the lease, between two runs of the
-// command under `lead`, and between two updates of the wait display.
+// The longest pause between two attempts to acquire the lease, and that between
+// two runs of the command under `lead`, and between two updates of the wait
+// display.
 constexpr duration poll_interval = 1s;
 
 /// Divides the signals into those that we handle and those that our parent left
@@ -168,6 +170,9 @@ private:
     auto& sys = sys_.emplace(cfg_);
     auto store = own(spawn_store(sys));
     lease_ = own(*spawn_lease(sys, store, lease_setup()));
+    if (settings_.is_lock && settings_.places == 0
+        && has_fencing_tokens(source_))
+      warn_of_held_place(display_, store, settings_.work_id);
     // In the requests `elect` and `run_work`, a timeout of zero means no limit.
     duration timeout{0};
     auto waits = settings_.wait != duration{0};
@@ -181,8 +186,14 @@ private:
     else
       caller_ = own(spawn_caller<stop_runs>(
         sys, own(*spawn_runner(sys, setup<runner_options>(store))),
-        run_work{settings_.work_id, waits, poll_interval, timeout, 0,
-                 settings_.at_most_every, settings_.places, settings_.due_us},
+        run_work{settings_.work_id,
+                 waits,
+                 {},
+                 timeout,
+                 0,
+                 settings_.at_most_every,
+                 settings_.places,
+                 settings_.due_us},
         on_reply));
     if (waits && settings_.places == 0 && isatty(STDERR_FILENO) != 0)
       own(sys.spawn(refresh_display, store, &settings_, &display_));
@@ -209,6 +220,7 @@ private:
     options.margin = settings_.margin;
     options.store_timeout = settings_.store_timeout;
     options.observer = stream_events_to({[this](auto& x) { on_event(x); }});
+    options.on_name_clash = [this](auto& text) { display_.warn(text); };
     options.on_release_wait = [this](auto& text) { tell_of_wait(text); };
     return options;
   }
@@ -247,14 +259,22 @@ private:
       .waits_for_resume = settings_.waits_for_resume,
       .waits_out_outages = true,
       .explains_losses = true,
-      .on_wait = [this](auto&, ec why, auto& x) { display_.on_wait(why, x); },
+      .on_wait
+      = [this, store](auto&, ec why, auto& x) { on_wait(store, why, x); },
       .repeat = [this](auto&, auto& run, bool) { return on_term(run); },
       .on_old_state = [](auto& text) { print_diagnostic(text); },
+      .slowest_poll = poll_interval,
     };
     return options;
   }
 
   // -- in the actors' threads -------------------------------------------------
+
+  void on_wait(const backend_actor& store, ec why, const std::string& detail) {
+    display_.on_wait(why, detail);
+    if (why == ec::lease_held && !settings_.is_election)
+      warn_of_own_parent(display_, store, settings_.work_id, settings_.places);
+  }
 
   void tell_of_wait(const std::string& text) const {
     if (!settings_.quiet)

@@ -59,14 +59,22 @@ def watch_call(descriptor: int, seconds: float) -> None:
         watched.discard(descriptor)
 
 
-def wait_in_background(descriptor: int) -> None:
-    """Waits for input, but does not keep `gevent.wait` from returning."""
-    if patcher() == "gevent":
+def background_wait(descriptor: int) -> Callable[[], object]:
+    """Returns a function that waits for input, but does not keep `gevent.wait`
+    from returning. A later patch of the standard library does not change it.
+    """
+    def wait_in_hub() -> None:
         hub = sys.modules["gevent"].get_hub()
         with hub.loop.io(descriptor, 1, ref=False) as watcher:
             hub.wait(watcher)
-    else:
-        select.select([descriptor], [], [])
+
+    if patcher() == "gevent":
+        return wait_in_hub
+    if not hasattr(select, "poll"):
+        return lambda: select.select([descriptor], [], [])
+    poller = select.poll()
+    poller.register(descriptor, select.POLLIN)
+    return poller.poll
 
 
 def on_real_thread(function: Callable[[], None]) -> None:

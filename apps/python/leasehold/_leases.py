@@ -61,7 +61,7 @@ class Leases:
              timeout: "float | timedelta | None" = None,
              places: int | None = None,
              at_most_every: "float | timedelta | None" = None,
-             poll: "float | timedelta" = 1, afresh: bool = False,
+             poll: "float | timedelta | None" = None, afresh: bool = False,
              time_limit: "float | timedelta | None" = None,
              grace: "float | timedelta" = 10, dry_run: bool = False) -> Hold:
         """Holds a lease for a `with` or `async with` block.
@@ -85,7 +85,7 @@ class Leases:
 
     def lead(self, name: str) -> Hold:
         """Waits for a term as the leader of an election."""
-        return self.hold(name, wait=True)
+        return self.hold(name, wait=True, poll=1)
 
     def holder(self, work_id: str) -> Holder | None:
         """Who holds a lease, or leads an election."""

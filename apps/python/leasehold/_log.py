@@ -9,6 +9,7 @@ import posix
 import sys
 from contextlib import suppress
 from ctypes import byref, c_int
+from typing import Callable
 
 from . import _green as green
 from . import _library as c
@@ -33,26 +34,35 @@ def log(level: int, text: str, *values: object) -> None:
 
 
 @functools.cache
-def follow_library(process: int) -> None:
-    """Starts the one thread of a process that reads the warnings."""
+def follow_library(process: int) -> Callable[[], bool]:
+    """Starts the one thread of a process that reads the warnings. Returns a
+    function that logs those which have come so far."""
     descriptor, is_reading = c_int(), _thread.allocate_lock()
-    is_green = green.patcher()
+    is_logging = _thread.allocate_lock()
 
-    def next_line() -> bytes:
-        if is_green:
-            green.wait_in_background(descriptor.value)
-        # A green thread survives a fork, and must not read the parent's
-        # socket.
-        if os.getpid() != process:
-            return b""
-        return posix.read(descriptor.value, LONGEST_LINE)
+    def catch_up() -> bool:
+        """Returns whether more may come."""
+        # A log handler may take a lease itself, so this must not wait long.
+        is_alone = is_logging.acquire(timeout=LAST_LINES_SECONDS)
+        try:
+            # A green thread survives a fork, and must not read the parent's
+            # socket.
+            while os.getpid() == process and (
+                    line := posix.read(descriptor.value, LONGEST_LINE)):
+                # An exception from the program's log handler must not end this
+                # thread.
+                with suppress(Exception):
+                    log(WARNING, "%s", line.decode(errors="replace"))
+            return False
+        except OSError as why:
+            return isinstance(why, BlockingIOError)
+        finally:
+            if is_alone:
+                is_logging.release()
 
     def read() -> None:
-        while line := next_line():
-            # An exception from the program's log handler must not end this
-            # thread.
-            with suppress(Exception):
-                log(WARNING, "%s", line.decode(errors="replace"))
+        while catch_up():
+            wait()
         is_reading.release()
 
     def finish() -> None:
@@ -61,6 +71,8 @@ def follow_library(process: int) -> None:
             is_reading.acquire(timeout=LAST_LINES_SECONDS)
 
     c.call("leasehold_watch_log", byref(descriptor))
+    os.set_blocking(descriptor.value, False)
+    wait = green.background_wait(descriptor.value)
     is_reading.acquire()
     atexit.register(finish)
     try:
@@ -68,3 +80,4 @@ def follow_library(process: int) -> None:
     except RuntimeError:  # The interpreter is ending.
         is_reading.release()
         finish()
+    return catch_up

@@ -12,6 +12,7 @@ from functools import partial
 from . import _green as green
 from . import _library as c
 from ._errors import Error, error
+from ._log import follow_library
 from ._run import Grant, Patience, Prior
 
 #: How long an interrupted block waits for its release. After that, the release
@@ -75,8 +76,9 @@ def give_up(call: c_void_p) -> None:
 class OwnRun:
     """Implements the protocol `Run` with a job of the C library."""
 
-    def __init__(self, handle: c_void_p) -> None:
+    def __init__(self, handle: c_void_p, is_place: bool) -> None:
         self._handle, self._is_released = handle, False
+        self._is_place = is_place
         # Unlike `_is_released`, this stays false if an interrupt cuts the
         # release short.
         self.has_ended = False
@@ -125,6 +127,9 @@ class OwnRun:
         found = POINTER(c.Grant)()
         self._call("leasehold_await", byref(found),
                    deadline_exceeded="lease_held")
+        if self._is_place:
+            # The warning about a plain lock of this name precedes the block.
+            follow_library(os.getpid())()
         x = found.contents
         prior = Prior(x.prior_exit.decode(), x.prior_reason.decode(),
                       x.prior_holder.decode())

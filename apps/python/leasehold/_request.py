@@ -18,9 +18,9 @@ from ._run import ABANDONED, Patience, Request, Run
 REOPEN_SECONDS, WARNING_SECONDS = 1, 60
 STOPPED = "cancelled", "stopped before the work began"
 
-#: For each process, thread, store and work ID: the runs that have not ended,
-#: with their tasks.
-unended: dict[tuple[object, ...], dict[OwnRun, object]] = {}
+#: For each process, thread, store and lock: the runs that have not ended, by
+#: their tasks.
+unended: dict[tuple[object, ...], dict[object, set[OwnRun]]] = {}
 
 
 class OwnRequest(Request):
@@ -70,17 +70,20 @@ class OwnRequest(Request):
 
     @contextmanager
     def begin(self, task: object = None) -> Iterator[Run]:
-        clients, run = self._clients, OwnRun(job := c_void_p())
+        clients = self._clients
+        run = OwnRun(job := c_void_p(), is_place=bool(self._terms.places))
         if clients.is_stopped and clients.is_closed:
             raise error(*STOPPED)
         client = clients.open()
         key = (os.getpid(), _thread.get_ident(), self.name,
+               bool(self._terms.places),
                id(clients) if clients.is_in_memory else clients.url)
         others = unended.setdefault(key, {})
+        own = others.setdefault(task, set())
         try:
             if self._terms.wait:
                 self._warn_if_blocked_by(others, task)
-            others[run] = task
+            own.add(run)
             client.runs[run] = _thread.get_ident()
             c.call("leasehold_request", client.handle, self._work,
                    byref(self._terms), byref(job))
@@ -91,16 +94,18 @@ class OwnRequest(Request):
                     run.release(ABANDONED, None, Patience(is_over=True))
             client.runs.pop(run, None)
             clients.announce()
-            others.pop(run, None)
+            own.discard(run)
+            if not own:
+                others.pop(task, None)
             if not others:
                 unended.pop(key, None)
 
-    def _warn_if_blocked_by(self, others: dict[OwnRun, object],
+    def _warn_if_blocked_by(self, others: dict[object, set[OwnRun]],
                             task: object) -> None:
         """Warns if the caller would wait for a lease that it holds itself. A
         wait outside of a task also blocks all tasks of its thread."""
-        tasks = list(others.values())
-        own = tasks.count(task) + tasks.count(None) if task else len(tasks)
+        tasks = (task, None) if task else list(others)
+        own = sum(len(others.get(x, ())) for x in tasks)
         if own >= max(self._terms.places, 1):
             log(WARNING, "this %s waits for %r, which it holds itself; leases "
                 "are not reentrant, so pass the job on instead",

@@ -37,6 +37,29 @@ class Lock(RunTest):
         self.assertEqual(got.code, 64)
         self.assertIn("leasehold lock w -- COMMAND", got.err)
 
+    def test_a_plain_lock_and_a_semaphore_warn_of_each_other(self):
+        for outer, inner, count in (("w", "w --places 3", 1),
+                                    ("w --places 3", "w", 1),
+                                    ("w --places 3", "w --places 3", 0),
+                                    ("v#1", "v", 0)):
+            got = self.world.run(
+                "lock", *outer.split(), "--", "leasehold", "lock", "-qs",
+                self.world.url, *inner.split(), "--", "echo", "ran")
+            self.assertEqual((got.code, got.out), (0, "ran\n"), got.err)
+            self.assertEqual(got.err.count("do not exclude"), count, got.err)
+
+    def test_says_when_it_waits_for_its_own_parent(self):
+        lock = "--", "leasehold", "lock", "-qs", self.world.url
+        for words in (("a", *lock, "a"),
+                      ("b", "--holder", "me", *lock, "between", *lock, "b"),
+                      ("c", "--places", "1", *lock, "c", "--places", "1")):
+            outer = self.start(*words, "-w", "30", "--", "true", verb="lock")
+            self.assertIn(b"its own parent", outer.stderr.readline())
+            stranger = self.world.run("lock", "-w", "0.3", "a", "--", "true")
+            self.assertNotIn("parent", stranger.err)
+            outer.terminate()
+            self.end_of(outer, 30)
+
     def test_runs_a_script_that_names_no_interpreter(self):
         job = self.world.write("job", 'echo "$1"; exit 7\n', 0o755)
         got = self.world.run("lock", "w", "--", job, "a  $b")

@@ -27,8 +27,7 @@ FIGURES = {"start": ("s", 0.02), "hold": ("s", 0.02), "stop": ("s", 0.02),
 
 #: These may grow more. "Growth" in docs/reference/performance.md has the
 #: reason for each.
-EXEMPT = {"jobs/stop": 30, "pools/start": 100, "places/start": 100,
-          "waiters-for-places/hold": 100, "waiters-for-places/stop": 100}
+EXEMPT = {"jobs/stop": 30, "pools/start": 100, "places/start": 100}
 
 
 def cpu_of(process):
@@ -128,7 +127,7 @@ KINDS = {
     "leases": (Trial.actors, 10000),
     "waiters": (Trial.actors, 5000),
     "places": (Trial.actors, 100),
-    "waiters-for-places": (Trial.actors, 10),
+    "waiters-for-places": (Trial.actors, 1000),
     "runs": (Trial.actors, 1000),
     "units": (Trial.actors, 2000),
     "entities": (Trial.actors, 1000),

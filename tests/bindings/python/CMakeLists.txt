@@ -21,7 +21,7 @@ function(leasehold_test_python name server)
 endfunction()
 
 leasehold_test_python(main sqlite test_arguments test_blocks test_pool
-  test_package)
+  test_package test_turns)
 leasehold_test_python(sqlite sqlite test_asyncio test_forks test_guide
   test_transactions test_db_clients test_unstored test_testing test_endings)
 leasehold_test_python(outages sqlite test_outages test_time_limits)

@@ -1,0 +1,402 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/lease/semaphore_queues.hpp"
+
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/lease/turns.hpp"
+#include "leasehold/protocol/invariant.hpp"
+#include "leasehold/protocol/run_end.hpp"
+
+namespace leasehold::internal {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+// How often the first waiters poll if the store sends no notifications: while
+// the places change hands, and while they do not. Later ones poll less often.
+constexpr duration moving_queue_poll = 10ms;
+constexpr duration standing_queue_poll = 100ms;
+
+caf::error cancelled_wait(const std::string& name) {
+  return fail(ec::cancelled,
+              "the wait for a place of " + printable(name) + " was cancelled");
+}
+
+caf::error no_free_place(const std::string& name, std::size_t waiters) {
+  return fail(
+    ec::lease_held,
+    "semaphore " + printable(name) + " has no free place"
+      + (waiters == 0 ? "" : ", and a queue of " + std::to_string(waiters)));
+}
+
+} // namespace
+
+semaphore_queues::semaphore_queues(lease_impl::base* self, outbox& out,
+                                   const lease_options& options)
+  : self_(self), outbox_(out), options_(options),
+    io_(self, out.store(), options.store_timeout) {
+  // nop
+}
+
+// -- events -------------------------------------------------------------------
+
+caf::result<grant> semaphore_queues::start(acquire_request& request) {
+  if (auto problem = fleet::semaphore_problem(request.work_id, request.places);
+      !problem.empty())
+    return fail(ec::invalid_argument, std::move(problem));
+  auto key = request.work_id + '\0' + std::to_string(request.places);
+  auto& line = queues_[key];
+  line.key = key;
+  line.name = request.work_id;
+  line.places = request.places;
+  auto& x = calls_[++last_id_];
+  x.id = last_id_;
+  x.line = &line;
+  x.request = request;
+  x.caller = self_->current_sender();
+  auto promise = x.promise = self_->make_response_promise<grant>();
+  tickets_.emplace(request.ticket, x.id);
+  line.ids.insert(x.id);
+  if (!request.wait)
+    line.impatient.insert(x.id);
+  if (request.timeout > 0s)
+    deadlines_.set(x.id, self_->clock().now()
+                           + std::min(request.timeout, max_duration));
+  deadlines_.arm(self_, lease_impl{self_});
+  if (!request.wait || line.ids.size() <= request.places)
+    hurry(line);
+  return promise;
+}
+
+void semaphore_queues::cancel(std::uint64_t ticket) {
+  for (auto pos = tickets_.lower_bound({ticket, 0});
+       ticket != 0 && pos != tickets_.end() && pos->first == ticket;) {
+    auto& x = calls_.at(pos->second);
+    auto& line = *x.line;
+    pos = tickets_.erase(pos);
+    x.refusal = cancelled_wait(x.request.work_id);
+    // An attempt in flight may go on for one store timeout.
+    if (x.is_busy)
+      deadlines_.set(x.id, self_->clock().now() + options_.store_timeout);
+    else
+      answer(x, x.refusal);
+    proceed(line);
+  }
+  deadlines_.arm(self_, lease_impl{self_});
+}
+
+void semaphore_queues::on_free(const std::string& work_id) {
+  auto end = work_id.rfind('#');
+  if (end == std::string::npos)
+    return;
+  auto name = work_id.substr(0, end);
+  for (auto pos = queues_.lower_bound(name);
+       pos != queues_.end() && pos->second.name == name; ++pos)
+    if (--pos->second.releases_to_skip < 0)
+      hurry(pos->second);
+}
+
+void semaphore_queues::on_notification(const freed& what, bool store_notifies) {
+  store_notifies_ = store_notifies;
+  for (auto& work_id : what.work_ids)
+    on_free(work_id);
+  if (what.work_ids.empty())
+    for (auto& [key, line] : queues_)
+      hurry(line);
+}
+
+void semaphore_queues::on_wake() {
+  io_.on_wake();
+  auto now = self_->clock().now();
+  while (auto id = deadlines_.pop_due(now))
+    on_deadline(calls_.at(*id));
+  while (auto key = polls_.pop_due(now))
+    proceed(queues_.at(*key));
+  deadlines_.arm(self_, lease_impl{self_});
+  polls_.arm(self_, lease_impl{self_});
+}
+
+void semaphore_queues::on_deadline(call& x) {
+  if (x.refusal)
+    return post_anon(lease_impl{self_}, cancel_acquire{x.attempt});
+  auto& line = *x.line;
+  x.refusal
+    = x.outage.error() && x.good_rounds == line.good_rounds
+        ? x.outage.error()
+        : fail(ec::deadline_exceeded,
+               "a place of " + printable(x.request.work_id)
+                 + " was not free within " + approximate(x.request.timeout));
+  // However short its timeout, a call gets a place that is free at once.
+  if (x.id > line.listed_for) {
+    line.impatient.insert(x.id);
+    return hurry(line);
+  }
+  if (!x.is_busy)
+    answer(x, x.refusal);
+  proceed(line);
+}
+
+void semaphore_queues::close() {
+  is_closed_ = true;
+  io_.close();
+  polls_.clear();
+  deadlines_.clear();
+  tickets_.clear();
+  queues_.clear();
+  for (auto& [id, x] : std::exchange(calls_, {}))
+    x.promise.deliver(fail(ec::cancelled, "the lease actor ended"));
+}
+
+// -- rounds -------------------------------------------------------------------
+
+template <class F>
+auto semaphore_queues::in_round(queue& line, F then) {
+  ++line.pending;
+  return [this, &line, then](auto&&... got) {
+    if (is_closed_)
+      return;
+    then(got...);
+    if (--line.pending > 0)
+      return;
+    if (line.has_failed)
+      line.next_round = self_->clock().now() + outage_wait::pause;
+    else
+      ++line.good_rounds;
+    proceed(line);
+  };
+}
+
+void semaphore_queues::hurry(queue& line) {
+  line.next_round = time_point::min();
+  proceed(line);
+}
+
+void semaphore_queues::proceed(queue& line) {
+  if (line.pending > 0)
+    return;
+  if (line.ids.empty()) {
+    polls_.clear(line.key);
+    queues_.erase(queues_.find(line.key));
+  } else if (self_->clock().now() < line.next_round) {
+    polls_.set(line.key, line.next_round);
+    polls_.arm(self_, lease_impl{self_});
+  } else {
+    line.next_round = time_point::max();
+    line.has_failed = false;
+    io_.list({.prefix = fleet::semaphore_prefix(line.name)},
+             in_round(line, [this, &line, last = last_id_](auto& got) {
+               line.listed_for = last;
+               on_list(line, got);
+             }));
+  }
+}
+
+std::vector<semaphore_queues::call*> semaphore_queues::front_of(queue& line) {
+  std::vector<call*> front;
+  std::vector<token> records;
+  for (auto pos = line.ids.begin(); pos != line.ids.end()
+                                    && *pos <= line.listed_for
+                                    && front.size() < line.places;) {
+    auto& x = calls_.at(*pos++);
+    if (is_gone(x.caller)) {
+      answer(x, cancelled_wait(x.request.work_id));
+      continue;
+    }
+    front.push_back(&x);
+    if (!x.record.empty())
+      records.push_back(x.record);
+  }
+  // The store gives tokens in any order to records that are written together.
+  std::ranges::sort(records, {}, [](auto& x) {
+    return std::pair{x.number(), std::string_view{x.work_id()}};
+  });
+  records.resize(front.size());
+  auto next = records.begin();
+  for (auto* x : front)
+    if (x->request.wait)
+      x->record = *next++;
+  return front;
+}
+
+void semaphore_queues::on_list(queue& line, const backend::listing& got) {
+  if (got.code != ec::none) {
+    auto why = fail(got.code, got.detail, got.also);
+    line.listed_for = last_id_;
+    for (auto id : std::set{line.ids})
+      wait_on(calls_.at(id), why);
+    return;
+  }
+  auto front = front_of(line);
+  if (front.empty())
+    return hurry(line);
+  std::vector<token> own(front.size());
+  std::ranges::transform(front, own.begin(), &call::record);
+  auto choice
+    = fleet::choose_places(line.name, line.places, own, got,
+                           line.has_lost_race ? options_.random->next() : 0);
+  line.has_lost_race = false;
+  if (choice.ahead == 0)
+    for (auto& x : choice.lapsed)
+      outbox_.submit(backend::operation::forget(x), [](auto&, auto&) {});
+  auto renews = self_->clock().now() >= line.renew_at;
+  if (renews)
+    line.renew_at = self_->clock().now() + fleet::waiter_ttl / 3;
+  plan_poll(line, front[0]->request, choice);
+  std::vector<std::pair<call*, std::string>> attempts;
+  for (std::size_t i = 0; i < front.size(); ++i) {
+    auto& x = *front[i];
+    x.is_busy = !choice.places[i].empty();
+    if (x.is_busy)
+      attempts.emplace_back(&x, choice.places[i]);
+    else if (!line.impatient.contains(x.id) && (renews || x.record.empty()))
+      keep_record(x);
+  }
+  for (auto id : std::set{line.impatient})
+    if (auto& x = calls_.at(id); id <= line.listed_for && !x.is_busy)
+      answer(x,
+             x.refusal ? x.refusal : no_free_place(line.name, choice.waiters));
+  if (!attempts.empty())
+    io_.list({.work_id = line.name},
+             in_round(line, [this, &line, attempts](auto& plain) {
+               warn_of_plain_lease(line, plain);
+               for (auto& [x, place] : attempts)
+                 try_place(*x, place);
+             }));
+}
+
+void semaphore_queues::plan_poll(queue& line, const acquire_request& first,
+                                 const fleet::place_choice& choice) {
+  auto now = self_->clock().now();
+  if (choice.newest != line.newest)
+    line.moved_at = now;
+  line.newest = choice.newest;
+  auto ahead = static_cast<std::ptrdiff_t>(choice.ahead);
+  line.releases_to_skip = (ahead - first.places) / 2;
+  auto rank = 1 + ahead / first.places;
+  auto poll = first.poll > 0s ? first.poll : default_poll;
+  // If all waiters polled at each expiry, a slow store would get ever slower.
+  if (ahead <= first.places)
+    poll = std::min(poll, choice.left + 1ms);
+  if (!store_notifies_) {
+    poll = std::min(poll, rank * standing_queue_poll);
+    if (first.poll <= 0s || first.style == wait_style::quick)
+      poll = std::min(
+        poll, quick_poll(now - line.moved_at, rank * rank * moving_queue_poll));
+  }
+  line.next_round = std::min({line.next_round, now + poll, line.renew_at});
+}
+
+void semaphore_queues::warn_of_plain_lease(queue& line,
+                                           const backend::listing& got) {
+  for (auto& x : got.rows)
+    if (fleet::is_held(x, got.now_us) && x.number != line.warned_of) {
+      line.warned_of = x.number;
+      auto warn = options_.on_name_clash ? options_.on_name_clash : log_line;
+      warn(fleet::describe_other_form(x));
+    }
+}
+
+// -- calls --------------------------------------------------------------------
+
+void semaphore_queues::keep_record(call& x) {
+  // A checkpoint renews the record, and also revives one that has lapsed.
+  auto op
+    = x.record.empty()
+        ? backend::operation::acquire(
+          fleet::waiter_work_id(x.request.work_id, options_.random->next()),
+          options_.holder_id, fleet::waiter_ttl)
+        : backend::operation::checkpoint(x.record, fleet::waiter_ttl, {});
+  auto then = [this, &x, id = op.work_id](backend::outcome& got, auto&) {
+    if (!is_released(got.code))
+      return wait_on(x, to_error(got));
+    if (!got.ok() || x.record.empty()) {
+      x.record = got.ok()
+                   ? token_access::make(id, options_.holder_id, got.number, 0)
+                   : token{};
+      hurry(*x.line);
+    }
+    wait_on(x);
+  };
+  x.is_busy = true;
+  outbox_.submit(std::move(op), in_round(*x.line, then));
+}
+
+void semaphore_queues::try_place(call& x, const std::string& place) {
+  if (x.refusal == ec::cancelled)
+    return wait_on(x);
+  auto then = in_round(*x.line, [this, &x](const caf::expected<grant>& won) {
+    if (won) {
+      run_note note;
+      fleet::note_place(note);
+      post_anon(lease_impl{self_}, note_request(won->tok, std::move(note)));
+      return answer(x, won);
+    }
+    if (won.error() != ec::lease_held)
+      return wait_on(x, won.error());
+    // An open transaction can hold a place that the list shows as free, so the
+    // next round does not begin at once.
+    x.line->has_lost_race = true;
+    x.line->next_round
+      = std::min(x.line->next_round, self_->clock().now() + moving_queue_poll);
+    wait_on(x);
+  });
+  auto& wanted = x.request;
+  x.attempt = options_.random->next() | 1;
+  post(self_, acquire_request{.work_id = place,
+                              .managed = wanted.managed,
+                              .ticket = x.attempt,
+                              .ttl = wanted.ttl,
+                              .renew = wanted.renew,
+                              .due = wanted.due,
+                              .repeats = std::min(wanted.repeats,
+                                                  acquire_repeats::in_doubt),
+                              .skips_retired = wanted.skips_retired})
+    .request(lease_impl{self_}, caf::infinite)
+    .then([then](grant& won) { then(won); },
+          [then](caf::error& why) { then(why); });
+}
+
+void semaphore_queues::wait_on(call& x, const caf::error& failure) {
+  x.is_busy = false;
+  if (failure) {
+    auto& line = *x.line;
+    if (x.good_rounds != line.good_rounds)
+      x.outage.on_answer();
+    x.good_rounds = line.good_rounds;
+    auto now = self_->clock().now();
+    if (line.impatient.contains(x.id)
+        || !x.outage.outlasts(failure, x.request.repeats, options_.ttl, now,
+                              now))
+      return answer(x, failure);
+    line.has_failed = true;
+    line.renew_at = now;
+  }
+  if (x.refusal)
+    answer(x, failure && x.refusal != ec::cancelled ? failure : x.refusal);
+}
+
+void semaphore_queues::answer(call& x, caf::expected<grant> what) {
+  auto& line = *x.line;
+  line.ids.erase(x.id);
+  line.impatient.erase(x.id);
+  tickets_.erase({x.request.ticket, x.id});
+  deadlines_.clear(x.id);
+  // Another call may have moved to the front.
+  line.next_round = time_point::min();
+  if (!x.record.empty())
+    return outbox_.submit(
+      backend::operation::forget(std::exchange(x.record, {})),
+      in_round(line, [this, &x, what](auto&, auto&) { answer(x, what); }));
+  auto node = calls_.extract(x.id);
+  auto& over = node.mapped();
+  if (what && is_gone(over.caller))
+    post_anon(lease_impl{self_},
+              release_request{what->tok, unused_exit(what->found.exit),
+                              release_reason::unused});
+  if (what)
+    over.promise.deliver(std::move(*what));
+  else
+    over.promise.deliver(std::move(what.error()));
+}
+
+} // namespace leasehold::internal
