@@ -210,12 +210,21 @@ void sqlite_connection::use_wal() {
 
 // SQLite's own backoff is unfair: its pauses grow, so the latest waiter wins.
 // Short random pauses treat all alike.
-int sqlite_connection::on_busy(void* self, int) {
+int sqlite_connection::on_busy(void* self, int count) {
+  using namespace std::chrono_literals;
   auto& x = *static_cast<sqlite_connection*>(self);
   if (limit_clock::now() >= x.end_)
     return 0;
+  if (count == 0)
+    x.lateness_ = {};
   std::uniform_int_distribution<int> pause{200, 1000};
-  std::this_thread::sleep_for(std::chrono::microseconds{pause(x.random_)});
+  // Pauses that end late show that the processors are busy, and make the next
+  // ones longer. Hundreds of waiters would else starve the one with the lock.
+  auto stretch = std::clamp<std::int64_t>(x.lateness_ / 50us - 4, 1, 200);
+  auto planned
+    = std::min(limit_clock::now() + stretch * pause(x.random_) * 1us, x.end_);
+  std::this_thread::sleep_until(planned);
+  x.lateness_ += (limit_clock::now() - planned - x.lateness_) / 8;
   return 1;
 }
 

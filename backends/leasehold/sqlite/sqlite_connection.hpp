@@ -64,11 +64,13 @@ public:
 private:
   sqlite_api::sqlite3* handle();
   void use_wal();
-  static int on_busy(void* self, int);
+  static int on_busy(void* self, int count);
   static int on_progress(void* self);
 
   std::minstd_rand random_;
   limit_clock::time_point end_;
+  /// A moving average of how late the pauses of the present wait have ended.
+  limit_clock::duration lateness_{0};
   std::optional<soci::session> sql_;
 };
 
