@@ -85,7 +85,8 @@ BOOST_AUTO_TEST_CASE(on_an_old_table_rerun_is_per_process_with_one_warning) {
 // contract 331
 BOOST_AUTO_TEST_CASE(
   at_most_every_takes_over_from_a_failure_but_not_from_a_success) {
-  run_work nightly{.work_id = "w", .wait = true, .at_most_every = 20h};
+  run_work nightly{
+    .work_id = "w", .wait = true, .poll = 2s, .at_most_every = 20h};
   call<run_result>(runner_of("a"), nightly);
   call<run_result>(runner_of("b"), nightly);
   tell("w", failed("x"));

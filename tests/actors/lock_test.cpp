@@ -469,6 +469,30 @@ BOOST_AUTO_TEST_CASE(a_late_unlock_is_of_the_lock_that_was_lost) {
   BOOST_TEST(rows().empty());
 }
 
+// contract 464
+BOOST_AUTO_TEST_CASE(threads_poll_quickly_at_first) {
+  // Each wait ends before the first slow poll. Load can only make it fail.
+  auto can_succeed = [this](auto wait) {
+    for (int i = 0; i < 50; ++i) {
+      named_lock holder{locks, "l"};
+      holder.lock();
+      auto got = std::async(std::launch::async, wait);
+      got.wait_for(50ms);
+      holder.unlock();
+      if (got.get())
+        return true;
+    }
+    return false;
+  };
+  lock_manager other{store()};
+  blocking::client leases{store(), {.holder_id = "b"}};
+  BOOST_TEST(can_succeed([&] {
+    return named_lock{other, "l"}.try_lock_for(240ms);
+  }));
+  BOOST_TEST(can_succeed(
+    [&] { return leases.acquire("l", {.wait = true, .timeout = 1s}).ok(); }));
+}
+
 BOOST_AUTO_TEST_CASE(a_manager_may_have_a_holder_prefix) {
   lock_manager web{store(), {.holder_prefix = "web-"}};
   named_lock one{web, "x"};

@@ -171,6 +171,40 @@ BOOST_AUTO_TEST_CASE(a_crowd_keeps_its_order_through_an_outage) {
     release(*x);
 }
 
+// contract 385
+BOOST_AUTO_TEST_CASE(a_crowd_gives_up_together_if_only_writes_fail) {
+  auto calls = crowd(a, 12);
+  script->refuse = ec::unavailable;
+  advance(29s);
+  BOOST_TEST(!calls[2]->ended);
+  advance(5s);
+  BOOST_TEST(code_of(calls.back()->failed) == ec::unavailable);
+}
+
+BOOST_AUTO_TEST_CASE(an_attempt_in_doubt_holds_up_no_other_call) {
+  refuse(ec::unknown_outcome, ec::none,
+         [](auto& op) { return op.work_id == "db#1"; });
+  auto calls = crowd(a, 2);
+  BOOST_TEST(calls[1]->result.has_value());
+  auto impatient = contend(a, 100ms);
+  advance(100ms);
+  BOOST_TEST(code_of(impatient->failed) == ec::deadline_exceeded);
+  BOOST_TEST(!calls[0]->ended);
+}
+
+BOOST_AUTO_TEST_CASE(the_shortest_poll_at_the_front_applies) {
+  auto calls = crowd(a, 2);
+  auto lease = node("b");
+  acquire_request wanted{
+    .work_id = "db", .wait = true, .poll = duration::max(), .places = 2};
+  auto first = call<grant>(lease, wanted);
+  wanted.poll = 1ms;
+  call<grant>(lease, wanted);
+  release(*calls[0]);
+  advance(1ms);
+  BOOST_TEST(first->result.has_value());
+}
+
 BOOST_AUTO_TEST_CASE(a_cancel_during_the_write_leaves_no_record) {
   crowd(a, 2);
   script->during = [this] { post_anon(a, cancel_acquire{7}); };

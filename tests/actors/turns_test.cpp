@@ -106,10 +106,37 @@ BOOST_AUTO_TEST_CASE(a_loop_loses_less_than_a_tenth_of_its_rate) {
   }
 }
 
+// contract 465
+BOOST_AUTO_TEST_CASE(a_gap_suits_the_longest_hold_and_the_timeout) {
+  auto longest_gap = [this](duration timeout) {
+    auto loop = node("loop");
+    duration result{0};
+    for (int i = 0; i < 20; ++i)
+      result = std::max(result, take_turn(loop, i % 2 == 0 ? 6s : 10ms,
+                                          wait_style::quick, timeout));
+    return result / 1ms;
+  };
+  BOOST_TEST(longest_gap({}) == 1020);
+  BOOST_TEST(longest_gap(1s) == 500);
+}
+
+BOOST_AUTO_TEST_CASE(the_next_waiter_of_a_process_polls_at_the_expiry) {
+  acquire(node("b"), "w", false);
+  acquire_request wanted{.work_id = "w",
+                         .wait = true,
+                         .poll = 1h,
+                         .managed = false,
+                         .style = wait_style::takes_turns};
+  call<grant>(a, wanted);
+  auto second = call<grant>(a, wanted);
+  advance(61s);
+  BOOST_TEST(second->result.has_value());
+}
+
 // contract 27, 465
 BOOST_AUTO_TEST_CASE(some_calls_leave_no_gap) {
   BOOST_TEST(idle_part(a, 500ms, wait_style::plain) == 0);
-  BOOST_TEST(idle_part(a, 500ms, wait_style::quick, 100ms) == 0);
+  BOOST_TEST(idle_part(a, 500ms, wait_style::quick, 50ms) == 0);
   auto twice = node("twice");
   BOOST_TEST((take_turn(twice, 1h) + take_turn(twice, 1h)).count() == 0);
   store = spawn<internal::backend_serializer>(data.share());

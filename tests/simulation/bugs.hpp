@@ -104,7 +104,7 @@
   X(lost_looks_removed, "a unit that no member lists raises no alarm")         \
   X(removal_is_not_recorded, "a unit that has left its list becomes late")     \
   X(restart_removes_nothing, "only a reload records a removal")                \
-  X(overlap_is_silent, "two pools share a unit, and nobody says so") \
+  X(overlap_is_silent, "two pools share a unit, and nobody says so")           \
   X(loop_leaves_no_gap, "a process that takes a lease in a loop keeps it")
 
 namespace leasehold::proof {

@@ -108,7 +108,8 @@ run_options options_for(const settings& how, std::uint64_t seed) {
   run_options result;
   result.seed = seed;
   result.only = how.only;
-  result.scene = planted >= first_waits_bug ? "waits" : planted >= first_check_bug      ? "check"
+  result.scene = planted >= first_waits_bug      ? "waits"
+                 : planted >= first_check_bug    ? "check"
                  : planted >= first_service_bug  ? "service"
                  : planted >= first_ordinary_bug ? "ordinary"
                  : planted >= first_places_bug   ? "places"

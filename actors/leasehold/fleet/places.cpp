@@ -42,6 +42,7 @@ bool is_place_of_pool(const view& all, std::string_view work_id) {
 
 place_choice choose_places(const std::string& name, std::uint32_t places,
                            const std::vector<token>& own,
+                           const std::set<std::string>& settled,
                            const backend::listing& records,
                            std::uint64_t luck) {
   place_choice result;
@@ -59,6 +60,7 @@ place_choice choose_places(const std::string& name, std::uint32_t places,
       if (held)
         vacant[number - 1] = 0;
     } else if (!is_waiter(x) || waiters.contains(x.work_id)
+               || settled.contains(x.work_id)
                || x.work_id.size() != name.size() + waiter_suffix_bytes) {
       continue;
     } else if (held) {
@@ -70,6 +72,9 @@ place_choice choose_places(const std::string& name, std::uint32_t places,
       result.left
         = std::min(result.left, duration{x.expires_us - records.now_us});
   }
+  for (auto& x : settled)
+    if (auto number = place_in(x).number; number != 0)
+      vacant.at(number - 1) = 0;
   std::erase(vacant, 0);
   // Records that a store writes together may share a token.
   std::vector<std::pair<std::int64_t, std::string_view>> order;
@@ -98,7 +103,8 @@ place_choice choose_places(const std::string& name, std::uint32_t places,
 std::string describe_other_form(const backend::row& held) {
   return printable(held.work_id) + " is held by " + printable(held.holder_id)
          + ", but a plain lock and a semaphore of one name do not exclude each "
-           "other; give all users of the name the same number of places";
+           "other, so both run; use places with this name everywhere or "
+           "nowhere";
 }
 
 } // namespace leasehold::fleet

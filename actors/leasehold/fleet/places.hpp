@@ -8,6 +8,8 @@
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/fleet/view.hpp"
 
+#include <set>
+
 namespace leasehold::fleet {
 
 /// Why `name` or `places` is invalid for a semaphore; empty if both are valid.
@@ -32,7 +34,7 @@ struct place_choice {
   std::size_t ahead = 0;
   /// The greatest token of a place.
   std::int64_t newest = 0;
-  /// The time until the first lease of a place or of a waiter expires.
+  /// The time until the first place, or record of another waiter, expires.
   duration left = max_duration;
   /// The records of waiters that are gone.
   std::vector<token> lapsed;
@@ -40,9 +42,11 @@ struct place_choice {
 
 /// `own` has the token of each caller's waiter record, or an empty one for a
 /// newcomer. Newcomers take the places that no waiter needs, from the one that
-/// `luck` selects.
+/// `luck` selects. The places in `settled` count as taken, and the waiter
+/// records in it as gone.
 place_choice choose_places(const std::string& name, std::uint32_t places,
                            const std::vector<token>& own,
+                           const std::set<std::string>& settled,
                            const backend::listing& records, std::uint64_t luck);
 
 /// The warning for a user of a semaphore that finds a plain lease of the same

@@ -127,7 +127,7 @@ void acquirer::attempt(std::uint64_t id) {
   if (auto pos = streaks_.find(x.request.work_id);
       pos != streaks_.end() && x.request.style != wait_style::plain) {
     auto when
-      = pos->second.next_attempt(x.deadline.value_or(time_point::max()));
+      = pos->second.plan_attempt(x.deadline.value_or(time_point::max()));
     if (self_->clock().now() < when) {
       x.next_poll = when;
       arm(id, x);
@@ -303,8 +303,8 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
       queue->second.turn_began = self_->clock().now();
     auto won = install_(tok, x.terms, x.request.managed, got, sent);
     if (won && x.request.style != wait_style::plain) {
-      // The next waiter will hear of the release, and needs no early poll.
-      x.next_poll = {};
+      // The next waiter will hear of the release, and needs no quick poll.
+      x.next_poll = next_poll_time(x.request, x.terms->ttl);
       if (is_store_shared_)
         streaks_[work_id].on_grant(sent.actor, won->window);
     }
@@ -534,7 +534,8 @@ void acquirer::poll_sooner(acquisition& x, const backend::outcome& got,
     x.holder = std::move(holder);
     x.holder_since = now;
   }
-  // Slow answers, as in a crowd, make the shortest pause longer.
+  // Slow answers, as in a crowd, make the shortest pause longer. Its limit
+  // keeps it likely that a poll falls into the gap of a loop.
   x.answer_time
     += (std::chrono::ceil<duration>(now - sent.actor) - x.answer_time) / 4;
   auto least = std::clamp<duration>(25 * x.answer_time, shortest_poll, 125ms);

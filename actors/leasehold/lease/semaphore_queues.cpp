@@ -117,17 +117,18 @@ void semaphore_queues::on_wake() {
 }
 
 void semaphore_queues::on_deadline(call& x) {
+  // This is the second deadline, which `cancel` has set for an attempt.
   if (x.refusal)
     return post_anon(lease_impl{self_}, cancel_acquire{x.attempt});
   auto& line = *x.line;
   x.refusal
-    = x.outage.error() && x.good_rounds == line.good_rounds
-        ? x.outage.error()
+    = line.outage.error()
+        ? line.outage.error()
         : fail(ec::deadline_exceeded,
                "a place of " + printable(x.request.work_id)
                  + " was not free within " + approximate(x.request.timeout));
   // However short its timeout, a call gets a place that is free at once.
-  if (x.id > line.listed_for) {
+  if (x.id > line.listed_for && !line.outage.error()) {
     line.impatient.insert(x.id);
     return hurry(line);
   }
@@ -156,12 +157,7 @@ auto semaphore_queues::in_round(queue& line, F then) {
     if (is_closed_)
       return;
     then(got...);
-    if (--line.pending > 0)
-      return;
-    if (line.has_failed)
-      line.next_round = self_->clock().now() + outage_wait::pause;
-    else
-      ++line.good_rounds;
+    --line.pending;
     proceed(line);
   };
 }
@@ -174,15 +170,15 @@ void semaphore_queues::hurry(queue& line) {
 void semaphore_queues::proceed(queue& line) {
   if (line.pending > 0)
     return;
+  auto when = std::max(line.next_round, line.retry_at);
   if (line.ids.empty()) {
     polls_.clear(line.key);
     queues_.erase(queues_.find(line.key));
-  } else if (self_->clock().now() < line.next_round) {
-    polls_.set(line.key, line.next_round);
+  } else if (self_->clock().now() < when) {
+    polls_.set(line.key, when);
     polls_.arm(self_, lease_impl{self_});
   } else {
-    line.next_round = time_point::max();
-    line.has_failed = false;
+    line.next_round = self_->clock().now() + default_poll;
     io_.list({.prefix = fleet::semaphore_prefix(line.name)},
              in_round(line, [this, &line, last = last_id_](auto& got) {
                line.listed_for = last;
@@ -191,20 +187,28 @@ void semaphore_queues::proceed(queue& line) {
   }
 }
 
-std::vector<semaphore_queues::call*> semaphore_queues::front_of(queue& line) {
+std::vector<semaphore_queues::call*>
+semaphore_queues::front_of(queue& line, std::set<std::string>& settled) {
   std::vector<call*> front;
   std::vector<token> records;
-  for (auto pos = line.ids.begin(); pos != line.ids.end()
-                                    && *pos <= line.listed_for
-                                    && front.size() < line.places;) {
+  auto room = line.places;
+  for (auto pos = line.ids.begin(); pos != line.ids.end() && room > 0;) {
     auto& x = calls_.at(*pos++);
-    if (is_gone(x.caller)) {
-      answer(x, cancelled_wait(x.request.work_id));
+    if (!x.is_busy && is_gone(x.caller)) {
+      answer(x, cancelled_wait(line.name));
       continue;
     }
-    front.push_back(&x);
-    if (!x.record.empty())
-      records.push_back(x.record);
+    --room;
+    line.front_end = x.id;
+    if (x.is_busy) {
+      settled.insert({x.place, x.record.work_id()});
+    } else if (x.id > line.listed_for) {
+      hurry(line);
+    } else {
+      front.push_back(&x);
+      if (!x.record.empty())
+        records.push_back(x.record);
+    }
   }
   // The store gives tokens in any order to records that are written together.
   std::ranges::sort(records, {}, [](auto& x) {
@@ -221,34 +225,37 @@ std::vector<semaphore_queues::call*> semaphore_queues::front_of(queue& line) {
 void semaphore_queues::on_list(queue& line, const backend::listing& got) {
   if (got.code != ec::none) {
     auto why = fail(got.code, got.detail, got.also);
-    line.listed_for = last_id_;
     for (auto id : std::set{line.ids})
-      wait_on(calls_.at(id), why);
+      if (auto& x = calls_.at(id);
+          !x.is_busy && (id <= line.listed_for || x.refusal))
+        wait_on(x, why);
     return;
   }
-  auto front = front_of(line);
-  if (front.empty())
-    return hurry(line);
+  std::set<std::string> settled;
+  auto front = front_of(line, settled);
   std::vector<token> own(front.size());
   std::ranges::transform(front, own.begin(), &call::record);
   auto choice
-    = fleet::choose_places(line.name, line.places, own, got,
+    = fleet::choose_places(line.name, line.places, own, settled, got,
                            line.has_lost_race ? options_.random->next() : 0);
   line.has_lost_race = false;
   if (choice.ahead == 0)
     for (auto& x : choice.lapsed)
       outbox_.submit(backend::operation::forget(x), [](auto&, auto&) {});
-  auto renews = self_->clock().now() >= line.renew_at;
-  if (renews)
-    line.renew_at = self_->clock().now() + fleet::waiter_ttl / 3;
-  plan_poll(line, front[0]->request, choice);
-  std::vector<std::pair<call*, std::string>> attempts;
+  if (auto now = self_->clock().now(); now >= line.renew_at)
+    line.renew_at = now + fleet::waiter_ttl / 3;
+  // A new record waits until the one that it replaces is deleted.
+  auto is_deleting = line.pending > 1;
+  std::vector<call*> attempts;
   for (std::size_t i = 0; i < front.size(); ++i) {
     auto& x = *front[i];
-    x.is_busy = !choice.places[i].empty();
+    plan_poll(line, x.request, choice);
+    x.place = choice.places[i];
+    x.is_busy = !x.place.empty();
     if (x.is_busy)
-      attempts.emplace_back(&x, choice.places[i]);
-    else if (!line.impatient.contains(x.id) && (renews || x.record.empty()))
+      attempts.push_back(&x);
+    else if (!line.impatient.contains(x.id)
+             && (x.record.empty() ? !is_deleting : x.renew_at != line.renew_at))
       keep_record(x);
   }
   for (auto id : std::set{line.impatient})
@@ -256,30 +263,33 @@ void semaphore_queues::on_list(queue& line, const backend::listing& got) {
       answer(x,
              x.refusal ? x.refusal : no_free_place(line.name, choice.waiters));
   if (!attempts.empty())
-    io_.list({.work_id = line.name},
-             in_round(line, [this, &line, attempts](auto& plain) {
-               warn_of_plain_lease(line, plain);
-               for (auto& [x, place] : attempts)
-                 try_place(*x, place);
-             }));
+    io_.list({.work_id = line.name}, [this, &line, attempts](auto& plain) {
+      warn_of_plain_lease(line, plain);
+      for (auto* x : attempts)
+        try_place(*x);
+    });
 }
 
-void semaphore_queues::plan_poll(queue& line, const acquire_request& first,
+void semaphore_queues::plan_poll(queue& line, const acquire_request& wanted,
                                  const fleet::place_choice& choice) {
   auto now = self_->clock().now();
   if (choice.newest != line.newest)
     line.moved_at = now;
   line.newest = choice.newest;
+  // A queue that is far back looks again when it may have come halfway.
   auto ahead = static_cast<std::ptrdiff_t>(choice.ahead);
-  line.releases_to_skip = (ahead - first.places) / 2;
-  auto rank = 1 + ahead / first.places;
-  auto poll = first.poll > 0s ? first.poll : default_poll;
-  // If all waiters polled at each expiry, a slow store would get ever slower.
-  if (ahead <= first.places)
+  line.releases_to_skip = (ahead - line.places) / 2;
+  auto poll
+    = wanted.poll > 0s ? std::min(wanted.poll, default_poll) : default_poll;
+  // Records expire often if the store is overloaded, so only the first waiters
+  // poll at an expiry.
+  if (ahead <= line.places)
     poll = std::min(poll, choice.left + 1ms);
   if (!store_notifies_) {
+    auto rank = 1 + ahead / line.places;
     poll = std::min(poll, rank * standing_queue_poll);
-    if (first.poll <= 0s || first.style == wait_style::quick)
+    // With the square, the quick polls of all processes have a bounded sum.
+    if (wanted.poll <= 0s || wanted.style == wait_style::quick)
       poll = std::min(
         poll, quick_poll(now - line.moved_at, rank * rank * moving_queue_poll));
   }
@@ -291,8 +301,10 @@ void semaphore_queues::warn_of_plain_lease(queue& line,
   for (auto& x : got.rows)
     if (fleet::is_held(x, got.now_us) && x.number != line.warned_of) {
       line.warned_of = x.number;
-      auto warn = options_.on_name_clash ? options_.on_name_clash : log_line;
-      warn(fleet::describe_other_form(x));
+      if (options_.on_name_clash)
+        options_.on_name_clash(fleet::describe_other_form(x));
+      else
+        log_line(fleet::describe_other_form(x));
     }
 }
 
@@ -309,6 +321,7 @@ void semaphore_queues::keep_record(call& x) {
   auto then = [this, &x, id = op.work_id](backend::outcome& got, auto&) {
     if (!is_released(got.code))
       return wait_on(x, to_error(got));
+    x.line->outage.on_answer();
     if (!got.ok() || x.record.empty()) {
       x.record = got.ok()
                    ? token_access::make(id, options_.holder_id, got.number, 0)
@@ -318,31 +331,20 @@ void semaphore_queues::keep_record(call& x) {
     wait_on(x);
   };
   x.is_busy = true;
+  x.renew_at = x.line->renew_at;
   outbox_.submit(std::move(op), in_round(*x.line, then));
 }
 
-void semaphore_queues::try_place(call& x, const std::string& place) {
+void semaphore_queues::try_place(call& x) {
   if (x.refusal == ec::cancelled)
-    return wait_on(x);
-  auto then = in_round(*x.line, [this, &x](const caf::expected<grant>& won) {
-    if (won) {
-      run_note note;
-      fleet::note_place(note);
-      post_anon(lease_impl{self_}, note_request(won->tok, std::move(note)));
-      return answer(x, won);
-    }
-    if (won.error() != ec::lease_held)
-      return wait_on(x, won.error());
-    // An open transaction can hold a place that the list shows as free, so the
-    // next round does not begin at once.
-    x.line->has_lost_race = true;
-    x.line->next_round
-      = std::min(x.line->next_round, self_->clock().now() + moving_queue_poll);
-    wait_on(x);
-  });
+    return on_attempt(x, x.refusal);
+  auto then = [this, &x](const caf::expected<grant>& won) {
+    if (!is_closed_)
+      on_attempt(x, won);
+  };
   auto& wanted = x.request;
   x.attempt = options_.random->next() | 1;
-  post(self_, acquire_request{.work_id = place,
+  post(self_, acquire_request{.work_id = x.place,
                               .managed = wanted.managed,
                               .ticket = x.attempt,
                               .ttl = wanted.ttl,
@@ -356,20 +358,39 @@ void semaphore_queues::try_place(call& x, const std::string& place) {
           [then](caf::error& why) { then(why); });
 }
 
+void semaphore_queues::on_attempt(call& x, const caf::expected<grant>& won) {
+  auto& line = *x.line;
+  if (won) {
+    line.outage.on_answer();
+    run_note note;
+    fleet::note_place(note);
+    post_anon(lease_impl{self_}, note_request(won->tok, std::move(note)));
+    answer(x, won);
+  } else if (won.error() == ec::lease_held) {
+    line.outage.on_answer();
+    line.has_lost_race = true;
+    // An open transaction can hold a place that the list shows as free, so the
+    // next round does not begin at once.
+    line.next_round
+      = std::min(line.next_round, self_->clock().now() + moving_queue_poll);
+    wait_on(x);
+  } else {
+    wait_on(x, won.error());
+  }
+  proceed(line);
+}
+
 void semaphore_queues::wait_on(call& x, const caf::error& failure) {
   x.is_busy = false;
   if (failure) {
     auto& line = *x.line;
-    if (x.good_rounds != line.good_rounds)
-      x.outage.on_answer();
-    x.good_rounds = line.good_rounds;
     auto now = self_->clock().now();
+    line.next_round = line.renew_at = now;
     if (line.impatient.contains(x.id)
-        || !x.outage.outlasts(failure, x.request.repeats, options_.ttl, now,
-                              now))
+        || !line.outage.outlasts(failure, x.request.repeats, options_.ttl, now,
+                                 now))
       return answer(x, failure);
-    line.has_failed = true;
-    line.renew_at = now;
+    line.retry_at = now + outage_wait::pause;
   }
   if (x.refusal)
     answer(x, failure && x.refusal != ec::cancelled ? failure : x.refusal);
@@ -381,8 +402,8 @@ void semaphore_queues::answer(call& x, caf::expected<grant> what) {
   line.impatient.erase(x.id);
   tickets_.erase({x.request.ticket, x.id});
   deadlines_.clear(x.id);
-  // Another call may have moved to the front.
-  line.next_round = time_point::min();
+  if (x.id <= line.front_end)
+    line.next_round = time_point::min();
   if (!x.record.empty())
     return outbox_.submit(
       backend::operation::forget(std::exchange(x.record, {})),

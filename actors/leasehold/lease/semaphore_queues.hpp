@@ -44,18 +44,23 @@ private:
     std::string key;
     std::string name;
     std::uint32_t places = 0;
-    /// The IDs of the calls, which increase, and of those that do not wait.
+    /// The IDs of the calls, which increase.
     std::set<std::uint64_t> ids;
+    /// Those that the next list decides: they do not wait, or have timed out.
     std::set<std::uint64_t> impatient;
-    /// The requests in flight. A round ends with the last of them.
+    /// The lists and writes in flight. A round ends with the last of them. It
+    /// does not wait for attempts at places, which may be retried for long.
     std::size_t pending = 0;
     /// The calls up to this ID were there when the last answered list began.
     std::uint64_t listed_for = 0;
-    /// How many rounds have ended without a failure of the store.
-    std::uint64_t good_rounds = 0;
-    bool has_failed = false;
+    /// The ID of the last call that has reached the front.
+    std::uint64_t front_end = 0;
     bool has_lost_race = false;
+    outage_wait outage;
+    /// The next round begins at the later of these two times.
     time_point next_round;
+    time_point retry_at;
+    /// When the waiter records are next renewed.
     time_point renew_at;
     /// The newest token of a place, and since when it is the newest.
     std::int64_t newest = 0;
@@ -74,15 +79,15 @@ private:
     caf::typed_response_promise<grant> promise;
     /// The token of the call's waiter record; empty if it has none.
     token record;
+    /// The queue's `renew_at` when the record was last written.
+    time_point renew_at;
     /// A request for this call is in flight, so its answer has to wait.
     bool is_busy = false;
-    /// The ticket of its last attempt at a place.
+    /// The place and the ticket of its last attempt.
+    std::string place;
     std::uint64_t attempt = 0;
     /// The answer if the call was cancelled or has timed out.
     caf::error refusal;
-    outage_wait outage;
-    /// The queue's `good_rounds` at the last failure of this call.
-    std::uint64_t good_rounds = 0;
   };
 
   /// Makes a callback that the round waits for. After `close` it does nothing.
@@ -95,19 +100,23 @@ private:
   /// Between rounds: begins or schedules the next, or deletes an empty queue.
   void proceed(queue& line);
 
-  /// The calls at the front. It gives the oldest records to the oldest calls.
-  std::vector<call*> front_of(queue& line);
+  /// Returns the calls at the front that try no place, and gives the oldest
+  /// records to the oldest of them. `settled` gets the places and records of
+  /// the others.
+  std::vector<call*> front_of(queue& line, std::set<std::string>& settled);
 
   void on_list(queue& line, const backend::listing& got);
 
-  void plan_poll(queue& line, const acquire_request& first,
+  void plan_poll(queue& line, const acquire_request& wanted,
                  const fleet::place_choice& choice);
 
   void keep_record(call& x);
 
   void warn_of_plain_lease(queue& line, const backend::listing& got);
 
-  void try_place(call& x, const std::string& place);
+  void try_place(call& x);
+
+  void on_attempt(call& x, const caf::expected<grant>& won);
 
   void on_deadline(call& x);
 

@@ -18,15 +18,18 @@ inline duration quick_poll(caf::actor_clock::duration_type age,
   return std::max(std::chrono::floor<duration>(age / 4), least);
 }
 
-/// The grants of one lease to this process that follow each other without a
-/// gap. A gap is long enough for a waiter of another process to poll in it.
+/// The grants of one lease to this process since its last gap. A gap is a time
+/// in which the lease is free, as long as the pause of another process's
+/// waiter.
 class streak {
 public:
   using time_point = caf::actor_clock::time_point;
 
   void on_grant(time_point sent, const lease_window_ptr& window) {
-    repeats_since_ = sent < released_ + gap_ ? std::min(repeats_since_, sent)
-                                             : time_point::max();
+    if (sent < released_ + gap_)
+      repeats_since_ = std::min(repeats_since_, sent);
+    else
+      *this = {};
     granted_ = sent;
     window_ = window;
   }
@@ -34,19 +37,22 @@ public:
   void on_release(time_point now, bool store_notifies) {
     using namespace std::chrono_literals;
     released_ = now;
-    // The 20 ms allow for the time that the waiter's poll takes.
-    gap_ = std::min<duration>(quick_poll(store_notifies ? 0ns : now - granted_),
-                              1s)
-           + 20ms;
+    // A waiter has slowed down behind the longest hold, unless it is notified.
+    // The 20 ms allow for the time that its attempt takes.
+    auto pause = store_notifies ? shortest_poll : quick_poll(now - granted_);
+    gap_ = std::max(gap_, std::min<duration>(pause, 1s) + 20ms);
   }
 
-  /// The earliest time for the next attempt. Gaps take less than a twelfth of
-  /// the time, and less than half of what is left until the `deadline`.
-  time_point next_attempt(time_point deadline) const {
+  /// Returns the earliest time for the next attempt. Gaps take less than a
+  /// twelfth of the time. One is shortened to leave the attempt half of the
+  /// time until its `deadline`, and at least `shortest_poll`.
+  time_point plan_attempt(time_point deadline) {
     auto period = std::max<duration>(12 * gap_, std::chrono::seconds{2});
-    auto owes_gap
-      = released_ - period >= repeats_since_ && released_ + 2 * gap_ < deadline;
-    return owes_gap ? released_ + gap_ : time_point::min();
+    auto left = std::chrono::floor<duration>(deadline - released_);
+    if (released_ - period < repeats_since_ || left <= shortest_poll)
+      return time_point::min();
+    gap_ = std::min({gap_, left / 2, left - shortest_poll});
+    return released_ + gap_;
   }
 
   bool is_over(time_point now) const {

@@ -304,7 +304,12 @@ private:
   void attempt(call& x, duration timeout) {
     enter(x, call_stage::attempting);
     auto request = x.request;
-    auto style = style_for(request.wait && !is_leader_, request.poll);
+    // The LEASE does not know the timeout of a probe's call, and could leave
+    // the lease free for longer than a short one.
+    auto is_urgent
+      = is_probe(x) && x.deadline < clock().now() + std::chrono::seconds{3};
+    auto style
+      = style_for(request.wait && !is_leader_ && !is_urgent, request.poll);
     if (request.poll <= duration::zero())
       request.poll = policy_.slowest_poll;
     request.wait = request.wait && !is_probe(x);

@@ -407,7 +407,7 @@ CLI::Option* add_places(CLI::App& cmd, run_words& words) {
       "--places", words.settings.places,
       "Let this many commands run under the name at once; each holds a lease "
       "NAME#1, NAME#2 and so on, and those that wait are served in order. "
-      "A command without this option neither counts nor waits for them")
+      "A plain lock or run of the same name is separate, and runs beside them")
     ->check(CLI::Range(1u, fleet::max_places));
 }
 
@@ -537,7 +537,7 @@ and last exit are preserved, and no new record is left behind.
 
 Waiters of a plain lock keep no order; with --places 1 they do. A plain lock
 and a semaphore (--places) of one name are separate, and do not exclude each
-other.)");
+other. The records of places stay.)");
   auto& words
     = add_shared_options(cmd, flags, run, "name", "The name of the lock");
   words.settings.is_lock = true;

@@ -59,9 +59,9 @@ void warn_of_own_parent(wait_display& display, const backend_actor& store,
   warn_of_holders(display, store, name, places, [](const backend::row& x) {
     if (!process::is_held_by_ancestor(x.work_id, x.holder_id, x.number))
       return std::string{};
-    return "this command waits for " + printable(x.work_id)
-           + ", which its own parent holds; leases are not reentrant, so leave "
-             "out the inner lock or give it another name";
+    return "this command may wait for ever, because its own parent holds "
+           + printable(x.work_id)
+           + "; leave out the inner lock, or give it another name";
   });
 }
 

@@ -170,14 +170,17 @@ private:
     auto& sys = sys_.emplace(cfg_);
     auto store = own(spawn_store(sys));
     lease_ = own(*spawn_lease(sys, store, lease_setup()));
+    auto began = steady_clock::now();
     if (settings_.is_lock && settings_.places == 0
         && has_fencing_tokens(source_))
       warn_of_held_place(display_, store, settings_.work_id);
+    auto waited = settings_.waited
+                  + std::chrono::floor<duration>(steady_clock::now() - began);
     // In the requests `elect` and `run_work`, a timeout of zero means no limit.
     duration timeout{0};
     auto waits = settings_.wait != duration{0};
     if (waits && settings_.wait)
-      timeout = std::max(*settings_.wait - settings_.waited, duration{1});
+      timeout = std::max(*settings_.wait - waited, duration{1});
     auto on_reply = [this] { loop_.post([this] { on_end(); }); };
     if (settings_.is_election)
       caller_ = own(spawn_caller<resign>(

@@ -49,8 +49,8 @@ def follow_library(process: int) -> Callable[[], bool]:
             # socket.
             while os.getpid() == process and (
                     line := posix.read(descriptor.value, LONGEST_LINE)):
-                # An exception from the program's log handler must not end this
-                # thread.
+                # An exception from the program's log handler must end neither
+                # the reading nor a hold.
                 with suppress(Exception):
                     log(WARNING, "%s", line.decode(errors="replace"))
             return False

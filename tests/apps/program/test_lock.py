@@ -154,6 +154,9 @@ class TableOfLocks(worlds.ProgramTest):
         self.assertEqual((got.code, got.out), (0, "w\n"), got.err)
         got = self.world.run("list", "-o", "name", "-s", url)
         self.assertEqual((got.code, got.out), (0, ""), got.err)
+        inner = "lock", "w", "-s", url, "-w", "3", "--"
+        got = self.world.run(*inner, "leasehold", *inner, "true")
+        self.assertIn("its own parent", got.err)
         self.world.sql("insert into distributed_locks values"
                        " ('w', 'somebody', 9000000000000000)")
         got = self.world.run("lock", "-n", "w", "-s", url, "--", "true")
