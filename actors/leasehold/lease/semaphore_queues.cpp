@@ -289,9 +289,9 @@ void semaphore_queues::plan_poll(queue& line, const acquire_request& wanted,
     auto rank = 1 + ahead / line.places;
     poll = std::min(poll, rank * standing_queue_poll);
     // With the square, the quick polls of all processes have a bounded sum.
+    auto least = (rank + rank * rank / 16) * moving_queue_poll;
     if (wanted.poll <= 0s || wanted.style == wait_style::quick)
-      poll = std::min(
-        poll, quick_poll(now - line.moved_at, rank * rank * moving_queue_poll));
+      poll = std::min(poll, quick_poll(now - line.moved_at, least));
   }
   line.next_round = std::min({line.next_round, now + poll, line.renew_at});
 }

@@ -6,7 +6,7 @@
 #include "leasehold/support/default_holder.hpp"
 
 #include <fstream>
-#include <iterator>
+#include <sstream>
 
 using namespace std::string_literals;
 
@@ -19,7 +19,10 @@ namespace {
 std::string environment_of(pid_t pid) {
   std::ifstream in{"/proc/" + std::to_string(pid) + "/environ",
                    std::ios::binary};
-  return "\0"s + std::string{std::istreambuf_iterator<char>{in}, {}};
+  // Unlike an iterator, this does not throw if the read fails.
+  std::ostringstream all;
+  all << '\0' << in.rdbuf();
+  return all.str();
 }
 
 std::string variable(const char* name, const std::string& value) {

@@ -44,9 +44,8 @@ constexpr auto debounce = 1s;
 
 constexpr duration hook_timeout = 10s;
 
-// The longest pause between two attempts to acquire the lease, and that between
-// two runs of the command under `lead`, and between two updates of the wait
-// display.
+// The pause between two attempts to acquire a lease whose holder stays, between
+// two runs of the command under `lead`, and between two updates of the display.
 constexpr duration poll_interval = 1s;
 
 /// Divides the signals into those that we handle and those that our parent left
@@ -189,14 +188,8 @@ private:
     else
       caller_ = own(spawn_caller<stop_runs>(
         sys, own(*spawn_runner(sys, setup<runner_options>(store))),
-        run_work{settings_.work_id,
-                 waits,
-                 {},
-                 timeout,
-                 0,
-                 settings_.at_most_every,
-                 settings_.places,
-                 settings_.due_us},
+        run_work{settings_.work_id, waits, 0s, timeout, 0,
+                 settings_.at_most_every, settings_.places, settings_.due_us},
         on_reply));
     if (waits && settings_.places == 0 && isatty(STDERR_FILENO) != 0)
       own(sys.spawn(refresh_display, store, &settings_, &display_));

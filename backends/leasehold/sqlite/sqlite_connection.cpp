@@ -219,7 +219,7 @@ int sqlite_connection::on_busy(void* self, int count) {
     x.lateness_ = {};
   std::uniform_int_distribution<int> pause{200, 1000};
   // Pauses that end late show that the processors are busy, and make the next
-  // ones longer. Hundreds of waiters would else starve the one with the lock.
+  // ones longer. Otherwise hundreds of waiters starve the one with the lock.
   auto stretch = std::clamp<std::int64_t>(x.lateness_ / 50us - 4, 1, 200);
   auto planned
     = std::min(limit_clock::now() + stretch * pause(x.random_) * 1us, x.end_);
