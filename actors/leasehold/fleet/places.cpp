@@ -85,7 +85,8 @@ place_choice choose_places(const std::string& name, std::uint32_t places,
   auto next = result.waiters = order.size();
   if (next < vacant.size()) {
     auto spare = std::span{vacant}.subspan(next);
-    std::ranges::rotate(spare, spare.subspan(luck % spare.size()).begin());
+    auto first = static_cast<std::ptrdiff_t>(luck % spare.size());
+    std::rotate(spare.begin(), spare.begin() + first, spare.end());
   }
   for (auto& x : own) {
     auto pos = std::ranges::lower_bound(

@@ -9,6 +9,7 @@
 #include "leasehold/pool/failure_hook.hpp"
 #include "leasehold/pool/reload.hpp"
 #include "leasehold/pool/workers.hpp"
+#include "leasehold/store/choice.hpp"
 #include "leasehold/vacuum.hpp"
 #include "leasehold/worker/child_worker.hpp"
 
