@@ -46,8 +46,15 @@ public:
         world.outside().after(x.lasts, [&world, x] { world.outside().end(x); });
     }
     world.run_until(time += 8 * second);
+    // The faults are over. The scene goes on while each name with waiters gives
+    // one of them a turn within 10 s.
+    served_at_ = {{"lock", time}, {"semaphore", time}};
     auto waits = [](auto& x) { return x.second > 0; };
-    while (time < 120 * second && std::ranges::any_of(unserved_, waits))
+    auto starves = [&](auto& x) {
+      return waits(x) && time - served_at_[x.first.second] > 10 * second;
+    };
+    while (std::ranges::any_of(unserved_, waits)
+           && std::ranges::none_of(unserved_, starves))
       world.run_until(time += second);
     for (auto& [who, count] : unserved_)
       if (count > 0)
@@ -73,18 +80,19 @@ public:
           [=, this, &at](caf::event_based_actor* self, const assignment& job) {
             count_holder(self, at, job, name, std::max(places, 1u));
             post(self, 1)
-              .delay(at.pause(0.01, is_loop ? 0.2 : 0.05))
+              .delay(is_loop ? at.pause(0.1, 0.15) : at.pause(0.01, 0.05))
               .send(caf::actor{self});
             return caf::behavior{[=](int) { finish(self, job, succeeded()); }};
           }),
         .random = std::make_shared<dice_source>(at.luck.split()),
         .obeys_wishes = false};
       auto impatient = *spawn_runner(sys, options);
-      options.policy.repeat = [&, is_loop](auto&, const auto& run,
+      options.policy.repeat = [&, is_loop](auto& id, const auto& run,
                                            bool) -> std::optional<duration> {
         if (run.code != ec::none || at.is_dead)
           return 100ms;
-        --unserved;
+        if (unserved-- > 0)
+          served_at_[id] = at.outside.now();
         return is_loop ? std::optional{duration{0}} : std::nullopt;
       };
       auto runner = *spawn_runner(sys, options);
@@ -120,6 +128,8 @@ private:
   std::map<std::string, std::set<lease_window_ptr>> windows_;
   /// By process and name, how many callers have not had their turn.
   std::map<std::pair<std::string, std::string>, std::int64_t> unserved_;
+  /// By name, when one of those callers last had its turn.
+  std::map<std::string, ticks> served_at_;
 };
 
 } // namespace
