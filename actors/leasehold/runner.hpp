@@ -59,6 +59,13 @@ struct run_policy {
   /// The interval at which a call without a `poll` polls behind a holder that
   /// stays. Zero or less means 2 s.
   duration slowest_poll{0};
+
+  /// Whether a call with `due_us` runs even if that time has succeeded.
+  bool runs_again = false;
+
+  /// Reads the history before each run, also after a success. No number of runs
+  /// then pushes the schedule of a pool's unit out of its history.
+  bool keeps_schedule = false;
 };
 
 /// The options of a RUNNER.

@@ -120,8 +120,8 @@ struct unit_standing {
   /// The scheduled time of the run to which `attempts` and the stored
   /// checkpoint belong.
   std::int64_t tried_us = 0;
-  /// The start time of a successful run that was not started by the schedule.
-  /// That success also counts for the due times that had passed by then.
+  /// The named time, or else the start, of a successful run that the schedule
+  /// did not start. That success also counts for all earlier due times.
   std::int64_t covered_us = 0;
   /// The ranges of scheduled times whose runs were done or given up, in order,
   /// each as its first and last time. If the store's clock goes back, they show

@@ -47,6 +47,7 @@ BOOST_FIXTURE_TEST_SUITE(fleet_overview_suite, fixture)
 
 // contract 340
 BOOST_AUTO_TEST_CASE(a_pool_notes_why_a_run_failed) {
+  on_stop = [](auto* me) { me->end(succeeded()); };
   join("a");
   auto result = failed("no disk");
   result.note.exit_code = 28;

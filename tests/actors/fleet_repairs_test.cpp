@@ -83,6 +83,49 @@ struct night_world : test::failure_world {
   }
 };
 
+/// After `good` calls, one loses its reply, and then `bad` calls fail.
+class failing_session : public backend::store {
+public:
+  failing_session(backend::store& real, int good, int bad = 20)
+    : real_(real), good_(good), bad_(bad) {
+    // nop
+  }
+
+  bool is_over() const {
+    return good_ < -bad_;
+  }
+
+  std::vector<backend::outcome>
+  execute(std::span<const backend::operation> ops) override {
+    if (good_ == 0)
+      real_.execute(ops);
+    if (!fails())
+      return real_.execute(ops);
+    std::vector<backend::outcome> got(ops.size());
+    got.front().code = ec::unknown_outcome;
+    return got;
+  }
+
+  backend::listing list(const backend::list_query& query) override {
+    backend::listing got;
+    got.code = ec::unavailable;
+    return fails() ? got : real_.list(query);
+  }
+
+  backend::sweep_result sweep(const backend::sweep_query&) override {
+    return {};
+  }
+
+private:
+  bool fails() {
+    return --good_ < 0 && !is_over();
+  }
+
+  backend::store& real_;
+  int good_;
+  int bad_;
+};
+
 BOOST_FIXTURE_TEST_SUITE(fleet_repairs_suite, night_world)
 
 // -- corrections --------------------------------------------------------------
@@ -452,6 +495,31 @@ BOOST_AUTO_TEST_CASE(a_list_of_expressions_is_one_schedule) {
   BOOST_TEST(fleet::schedule{"TZ=Asia/Tokyo 0 14 * * *;0 2 * * *"}.id()
              == times.id());
   BOOST_TEST(fleet::schedule::parse("0 2 * * *;").index() == 1u);
+}
+
+// -- outages ------------------------------------------------------------------
+
+// contract 470
+BOOST_AUTO_TEST_CASE(a_trigger_waits_out_an_outage_at_each_of_its_calls) {
+  begin();
+  tell("w", succeeded());
+  for (int call = 0; call < 16; ++call) {
+    failing_session session{admin, call};
+    auto before = starts;
+    auto got = fleet::trigger(
+      session, {.work_id = "w", .wait = true}, [&](duration time) {
+        advance(time);
+        if (session.is_over() && !active(pools.at("a")).empty())
+          tell("w", succeeded());
+        return true;
+      });
+    BOOST_TEST_REQUIRE(got.ok(), call << ": " << got.why().detail);
+    BOOST_TEST(is_success(got->ending));
+    BOOST_TEST(starts == before + 1);
+  }
+  failing_session gone{admin, 10, 1'000'000};
+  BOOST_TEST(is_outage(
+    fleet::trigger(gone, {.work_id = "w", .wait = true}, waiting).why().code));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -178,20 +178,59 @@ BOOST_AUTO_TEST_CASE(a_list_in_doubt_removes_nothing) {
 }
 
 // contract 435, 436
-BOOST_AUTO_TEST_CASE(one_machine_may_go_back_to_a_list_but_also_have_two) {
-  next.timing.rerun = 1h;
+BOOST_AUTO_TEST_CASE(a_rollback_under_a_new_holder_id_removes_nothing) {
   start("host:1:aaaa", {"x"});
   leave("host:1:aaaa");
   start("host:2:aaaa", {"x", "y"});
+  advance(2min);
   leave("host:2:aaaa");
   start("host:3:aaaa", {"x"});
+  expect_lost("y");
+  BOOST_TEST(report_of("y").is_unlisted);
+}
+
+// contract 435
+BOOST_AUTO_TEST_CASE(a_holder_that_had_the_other_list_knows_a_rollback) {
+  start("a", {"x"});
+  leave("a");
+  start("a", {"x", "y"});
+  advance(2min);
+  leave("a");
+  start("b", {"x", "y"});
+  advance(2min);
+  leave("b");
+  start("a", {"x"});
   expect_removed("y");
-  start("host:4:aaaa", {"zz"});
-  crash("host:4:aaaa");
-  advance(90min);
-  leave("host:3:aaaa");
-  start("host:5:aaaa", {"x"});
+}
+
+// contract 435, 436
+BOOST_DATA_TEST_CASE(a_member_spares_its_neighbour_on_one_machine,
+                     boost::unit_test::data::make({"y", "edited"}), second) {
+  start("host:1:aaaa", {"x", "y"});
+  start("host:2:aaaa", {"zz"});
+  advance(2min);
+  leave("host:1:aaaa");
+  leave("host:2:aaaa");
+  start("host:3:aaaa", {"x", second});
   expect_lost("zz");
+  BOOST_TEST(report_of("y").is_removed == (second != std::string{"y"}));
+}
+
+// contract 435
+BOOST_AUTO_TEST_CASE(a_machine_may_replace_its_whole_list) {
+  start("host:1:aaaa", {"x"});
+  leave("host:1:aaaa");
+  start("host:2:aaaa", {"y"});
+  expect_removed("x");
+}
+
+// contract 435
+BOOST_AUTO_TEST_CASE(a_run_in_the_first_millisecond_is_not_an_earlier_one) {
+  start("a", {"x", "zz"});
+  leave("a");
+  store_skew += 500us;
+  start("b", {"x", "new"});
+  expect_removed("zz");
 }
 
 // contract 437

@@ -23,7 +23,7 @@ add_library(simulator STATIC
   fleet_users.cpp load_scene.cpp node.cpp peer_network.cpp simulation.cpp
   due_scene.cpp places_scene.cpp service_scene.cpp waits_scene.cpp users.cpp
   day.cpp
-  day_scenes.cpp ways.cpp check_scene.cpp)
+  day_scenes.cpp ways.cpp check_scene.cpp check_nights_scene.cpp)
 target_link_libraries(simulator
   PUBLIC proof_checker leasehold::testing
   PRIVATE leasehold_warnings)

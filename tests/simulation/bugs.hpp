@@ -105,6 +105,10 @@
   X(removal_is_not_recorded, "a unit that has left its list becomes late")     \
   X(restart_removes_nothing, "only a reload records a removal")                \
   X(overlap_is_silent, "two pools share a unit, and nobody says so")           \
+  X(make_up_is_timely, "a run for an old night ends the lateness")             \
+  X(hand_run_drops_schedule, "runs by hand push a schedule out")               \
+  X(named_night_runs_twice, "a pool repeats a night that was done by hand")    \
+  X(restart_removes_others, "a member removes the units of its neighbour")     \
   X(loop_leaves_no_gap, "a process that takes a lease in a loop keeps it")
 
 namespace leasehold::proof {

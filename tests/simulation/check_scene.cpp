@@ -134,6 +134,7 @@ private:
     for (std::size_t i = 0; i < machines_.size(); ++i) {
       auto& x = what.nodes.emplace_back();
       x.holder_id = "node-" + std::to_string(i);
+      x.host = shares_host_ ? "host" : x.holder_id;
       x.ttl = what.ttl;
       x.seed = luck_.next();
       x.program = {std::shared_ptr<void>{}, this};
@@ -160,7 +161,7 @@ private:
 
   void make_lists() {
     for (std::size_t i = 0; i < members; ++i)
-      for (int k = 0; k < (is_large_ ? 10 : 3); ++k)
+      for (int k = 0; k < (is_large_ ? 10 : 4); ++k)
         machines_.at(i).file.push_back(shares_list_ && i > 0
                                          ? machines_[0].file.at(std::size_t(k))
                                          : new_name());
@@ -174,7 +175,7 @@ private:
     auto& outside = world_->outside();
     if (machines_.at(place).is_gone)
       return;
-    switch (luck_.below(8)) {
+    switch (luck_.below(9)) {
       case 0:
       case 1:
         for (auto i : edit(place))
@@ -192,6 +193,13 @@ private:
         return world_->restart(place);
       case 6:
         return lose_machine(place);
+      case 7:
+        // All members stop, and one does not return.
+        lose_machine(place);
+        for (std::size_t i = 0; i < members; ++i)
+          if (!machines_.at(i).is_gone)
+            world_->restart(i, 8 * second);
+        return;
       default:
         // Only the members' published lists of units reveal that two pools have
         // the same unit, and large lists are not published.
@@ -205,9 +213,11 @@ private:
   /// changed.
   std::vector<std::size_t> edit(std::size_t place) {
     auto fresh = machines_.at(place).file;
-    // The first unit is never removed, because the other pool may have it too.
-    fresh.erase(fresh.begin() + luck_.between(1, std::ssize(fresh) - 1));
-    if (fresh.size() < 2 || luck_.chance(0.5))
+    // The first unit stays, because the other pool may have it too. The second
+    // stays, because a list on another host that has run none of the old units
+    // cannot be told from an additional one.
+    fresh.erase(fresh.begin() + luck_.between(2, std::ssize(fresh) - 1));
+    if (fresh.size() < 3 || luck_.chance(0.5))
       fresh.push_back(new_name());
     std::vector<std::size_t> changed;
     for (std::size_t i = 0; i < members; ++i)
@@ -353,6 +363,8 @@ private:
   /// Whether the lists of units are too long for members to publish.
   bool is_large_ = luck_.chance(0.4);
   bool has_semaphore_ = luck_.chance(0.3);
+  /// Whether all processes run on one host.
+  bool shares_host_ = luck_.chance(0.3);
   bool has_complained_ = false;
   std::array<machine, members + 1> machines_;
   stage* world_ = nullptr;
@@ -364,7 +376,8 @@ private:
 } // namespace
 
 run_report simulate_check(const run_options& how) {
-  return check_scene{how.seed}.play(how);
+  auto nights = simulate_check_nights(how);
+  return nights.violations.empty() ? check_scene{how.seed}.play(how) : nights;
 }
 
 } // namespace leasehold::proof

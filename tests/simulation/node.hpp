@@ -21,6 +21,8 @@ class node_program;
 /// What a process does, and how its clocks run.
 struct node_plan {
   std::string holder_id;
+  /// If set, a process with a new name has a default holder ID of this host.
+  std::string host;
   duration ttl{0};
   std::uint64_t seed = 0;
 

@@ -278,6 +278,22 @@ BUGS = {
         "actors/leasehold/fleet/unit_judge.cpp",
         "if (first->pool != x.pool &&",
         "if (!BUG && first->pool != x.pool &&"),
+    "make_up_is_timely": (
+        "actors/leasehold/fleet/lateness.cpp",
+        "else if (due_us != 0",
+        "else if (!BUG && due_us != 0"),
+    "hand_run_drops_schedule": (
+        "actors/leasehold/runner/runner.cpp",
+        "!policy_.keeps_schedule",
+        "BUG || !policy_.keeps_schedule"),
+    "named_night_runs_twice": (
+        "actors/leasehold/fleet/counting.cpp",
+        "note.attempt == 0 ?",
+        "note.attempt == 0 && !(BUG && note.due_us != 0) ?"),
+    "restart_removes_others": (
+        "actors/leasehold/pool/list_audit.cpp",
+        "if (x.holder_id == self_.holder_id)\n    return",
+        "if (BUG || x.holder_id == self_.holder_id)\n    return"),
     "loop_leaves_no_gap": (
         "actors/leasehold/lease/acquirer.cpp",
         "if (is_store_shared_)",

@@ -61,6 +61,8 @@ run_report simulate_service(const run_options& how);
 
 run_report simulate_check(const run_options& how);
 
+run_report simulate_check_nights(const run_options& how);
+
 run_report simulate_table(const run_options& how);
 
 run_report simulate_ordinary(const run_options& how);

@@ -238,7 +238,9 @@ private:
     auto plan = plan_.nodes[i];
     auto name = plan.holder_id + "#" + std::to_string(x.lives);
     if (!plan_.same_names)
-      plan.holder_id = name;
+      plan.holder_id = plan.host.empty()
+                         ? name
+                         : plan.host + ':' + std::to_string(started_) + ":0000";
     plan.seed += static_cast<std::uint64_t>(x.lives);
     x.who = started_++;
     x.now = start_node(outside_, i, name, std::move(plan));

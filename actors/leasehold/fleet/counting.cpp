@@ -102,10 +102,11 @@ void add_success(unit_standing& x, const run_record& run) {
     x.missed_us = 0;
   if (note.next_us != 0)
     settle(x, note.due_us, note.next_us);
-  else if (note.due_us != 0)
-    x.covered_us = note.due_us == x.owed_us ? x.owed_us : x.covered_us;
-  else if (x.owed_us != 0 && run.began_us >= x.owed_us && note.attempt == 0)
-    x.covered_us = run.began_us;
+  else if (auto time_us = note.due_us != 0 ? note.due_us : run.began_us;
+           x.owed_us != 0
+           && (note.attempt == 0 ? time_us >= x.owed_us
+                                 : note.due_us == x.owed_us))
+    x.covered_us = std::max(x.covered_us, time_us);
 }
 
 /// Makes the scheduled time of a run pending again, after `settle` had recorded
@@ -238,6 +239,11 @@ void clear_failures(unit_standing& x) {
 void clear_attempts(unit_standing& x) {
   x.attempts = x.spent_attempts = 0;
   x.crashed_attempts.clear();
+}
+
+void clear_schedule(unit_standing& x) {
+  x.schedule = x.owed_us = x.covered_us = 0;
+  x.settled.clear();
 }
 
 void clear_failure_record(unit_standing& x) {

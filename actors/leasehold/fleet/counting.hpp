@@ -73,6 +73,8 @@ void clear_failures(unit_standing& x);
 
 void clear_attempts(unit_standing& x);
 
+void clear_schedule(unit_standing& x);
+
 /// Clears the failures in a row, the attempts, and everything else that
 /// failures have caused.
 void clear_failure_record(unit_standing& x);

@@ -35,13 +35,43 @@ duration slack_while_held(const unit_report& x, const run_note& expected,
                     duration{0}, max_duration)});
 }
 
+success_time timely_success(const unit_report& x, duration limit) {
+  std::optional<std::int64_t> made_up_us;
+  for (auto& run : x.runs) {
+    auto due_us = run.note.due_us;
+    if (!is_success(run.ending))
+      continue;
+    if (is_for_named_time(run.note) && due_us < x.standing.missed_us)
+      made_up_us = made_up_us.value_or(0);
+    else if (due_us != 0
+             && duration{run.began_us - due_us} > limit + date_margin)
+      made_up_us = std::max(made_up_us.value_or(0), due_us);
+    else if (made_up_us && run.began_us > *made_up_us)
+      return {run.began_us, run.ended_us};
+    else
+      break;
+  }
+  if (made_up_us)
+    return {*made_up_us, *made_up_us};
+  return {x.record ? x.record->details.success_began_us : 0, x.success_us()};
+}
+
 due_time due_time_of(const unit_report& x, const run_note& expected) {
   auto success = x.record ? x.record->details : backend::row_details{};
   auto slack = std::bind_front(slack_of, std::cref(expected));
-  if (auto& known = x.standing; known.owed_us != 0 && known.covered_us == 0
-                                && expected.rerun.count() == 0)
-    return {known.owed_us + known.offset.count(),
-            slack(expected.next_us - expected.due_us)};
+  if (auto& known = x.standing;
+      known.owed_us != 0 && expected.rerun.count() == 0) {
+    auto interval_us = expected.next_us - expected.due_us;
+    if (known.covered_us == 0)
+      return {known.owed_us + known.offset.count(), slack(interval_us)};
+    // A run by hand has done the due times up to `covered_us`.
+    if (interval_us > 0) {
+      auto past_us = (known.covered_us - expected.next_us) % interval_us;
+      return {known.covered_us - past_us + (past_us < 0 ? 0 : interval_us)
+                + known.offset.count(),
+              slack(interval_us)};
+    }
+  }
   if (expected.next_us != 0) {
     auto is_done = success.success_began_us >= expected.due_us;
     return {is_done ? expected.next_us : expected.due_us,
@@ -58,16 +88,19 @@ due_time due_time_of(const unit_report& x, const run_note& expected) {
   }
   if (auto rerun = expected.rerun.count(); rerun != 0)
     return {success.success_ended_us + rerun, slack(rerun)};
+  auto due_after = [&x](duration period, duration limit) {
+    auto began_us = timely_success(x, limit).began_us;
+    return began_us != 0 ? began_us + period.count() : x.standing.missed_us;
+  };
   if (auto limit = expected.late_after; limit.count() != 0) {
     auto period
       = expected.period.count() == 0 ? limit : std::min(expected.period, limit);
-    return {success.success_began_us + period.count(),
-            (limit - period).count()};
+    return {due_after(period, limit), (limit - period).count()};
   }
   // An outside scheduler such as cron starts the unit. Its true interval is
   // unknown and longer than `period`, so allow a whole period of slack.
   if (auto period = expected.period.count(); period != 0)
-    return {success.success_began_us + period,
+    return {due_after(expected.period, 2 * expected.period),
             std::max(period, least_lateness.count())};
   return {};
 }

@@ -18,6 +18,20 @@ struct due_time {
 
 due_time due_time_of(const unit_report& x, const run_note& expected);
 
+/// A date is stored as midnight in UTC, and its day ends up to this much later.
+inline constexpr duration date_margin = std::chrono::hours{36};
+
+/// The times of a success; 0 if there is none.
+struct success_time {
+  std::int64_t began_us = 0;
+  std::int64_t ended_us = 0;
+};
+
+/// The last success that counts for a unit that must succeed within `limit`. A
+/// run that makes up an old due time counts from that time. One for a time
+/// before a due time that is still missed does not count.
+success_time timely_success(const unit_report& x, duration limit);
+
 /// How long after its due time a unit may wait before it counts as late, if it
 /// runs every `interval_us`.
 std::int64_t slack_of(const run_note& expected, std::int64_t interval_us);

@@ -30,6 +30,36 @@ bool expects_runs(const run_note& x) {
          || (x.standing && x.standing->owed_us != 0 && !x.pool.empty());
 }
 
+bool is_timed_single_run(const run_note& x) {
+  return x.attempt == 0 && x.pool.empty() && x.next_us == 0
+         && (x.late_after.count() != 0 || x.period.count() != 0);
+}
+
+/// The schedule of a unit, as far as its record shows it: the pending due time,
+/// and the shortest known interval between two due times.
+run_note last_schedule(const unit_report& x) {
+  run_note result{.pool = x.pool};
+  if (auto run = std::ranges::find_if(x.runs,
+                                      [](auto& each) {
+                                        return each.note.attempt != 0
+                                               || !each.note.pool.empty();
+                                      });
+      run != x.runs.end())
+    result = {.pool = run->note.pool, .late_after = run->note.late_after};
+  auto owed_us = x.standing.owed_us;
+  auto add_interval = [&](std::int64_t from_us, std::int64_t to_us) {
+    if (from_us < to_us) {
+      result.due_us = std::max(result.due_us, owed_us - (to_us - from_us));
+      result.next_us = owed_us;
+    }
+  };
+  for (auto& range : x.standing.settled)
+    add_interval(range.second, owed_us);
+  for (auto& run : x.runs)
+    add_interval(run.note.due_us, run.note.next_us);
+  return result;
+}
+
 /// How long a new attempt must run before the unit counts as recovered from a
 /// run that failed after `length`.
 duration time_to_recover(duration length, bool is_repeated) {
@@ -54,6 +84,35 @@ bool is_failing(const std::vector<run_record>& runs, std::int64_t now_us) {
                duration{length_us},
                &x != &runs.back() && (&x)[1].ending == run_ending::failed);
     longest_us = std::max(longest_us, length_us);
+  }
+  return false;
+}
+
+/// Whether the work has stored a new state since a single failure. If `record`
+/// was listed without its state, only a new size shows that.
+bool has_recovered(const std::vector<run_record>& runs,
+                   const backend::row& record) {
+  auto has_failed = [](const run_record& x) {
+    return x.ending == run_ending::failed || x.ending == run_ending::crashed
+           || x.ending == run_ending::quarantined;
+  };
+  auto failure = std::ranges::find_if(runs, has_failed);
+  if (failure == runs.end() || failure->ending != run_ending::failed)
+    return false;
+  auto before = std::find_if(failure + 1, runs.end(),
+                             [](auto& x) { return !is_mark(x.ending); });
+  if (before != runs.end() && has_failed(*before)
+      && duration{failure->ended_us - failure->began_us} < long_run)
+    return false;
+  auto left = record.state ? state_digest(record.state) : 0;
+  for (auto x = runs.begin(); x != failure; ++x) {
+    auto is_run = !is_mark(x->ending);
+    auto found = is_run && x->note.standing ? x->note.standing->state : 0;
+    if (is_run && x->state_bytes != 0
+        && (found != 0 && left != 0 ? found != left
+                                    : x->state_bytes != x[1].state_bytes))
+      return true;
+    left = found;
   }
   return false;
 }
@@ -205,14 +264,13 @@ std::optional<run_note> unit_judge::expectation(unit_report& x,
   }
   auto run = std::find_if(x.runs.begin(), end,
                           [](auto& each) { return expects_runs(each.note); });
-  // The history entry of a run for a time that an operator has named does not
-  // include the schedule, so take that from the newest scheduled run.
-  if (x.standing.owed_us != 0)
-    if (auto own = std::find_if(
-          run, end, [](auto& each) { return each.note.next_us != 0; });
-        own != end && is_for_named_time(run->note))
-      run = own;
   auto result = run == end ? run_note{.pool = x.pool} : run->note;
+  // A run outside the schedule replaces it only if it has done the pending due
+  // time and says when the next run is expected, as after a move to cron.
+  if (x.standing.owed_us != 0 && result.rerun.count() == 0
+      && (x.standing.covered_us == 0 ? result.next_us == 0
+                                     : !is_timed_single_run(result)))
+    result = last_schedule(x);
   const auto* live = lister;
   if (auto pool = lister == nullptr ? pools_.find(result.pool) : pools_.end();
       pool != pools_.end() && !result.pool.empty()) {
@@ -268,8 +326,14 @@ void unit_judge::decide(unit_report& x, const list_status& listed,
   if (x.is_removed || (!held && (!wanted || is_place)))
     return;
   auto is_paused = pause_of(all_, x.work_id) != nullptr;
-  auto failing
-    = is_failing(x.runs, now_us) || (!held && x.standing.failures > 1);
+  auto is_moving = last != nullptr
+                   && (last->ending == run_ending::stopped
+                       || last->ending == run_ending::handed_over)
+                   && now_us - last->ended_us <= least_lateness.count();
+  auto failing = (is_failing(x.runs, now_us)
+                  && !((held || is_moving) && x.record
+                       && has_recovered(x.runs, *x.record)))
+                 || (!held && x.standing.failures > 1);
   auto awaits_trigger = lister != nullptr && lister->only_triggered;
   auto due = awaits_trigger ? due_time{} : due_time_of(x, expected);
   x.due_us = due.at_us;
@@ -278,10 +342,6 @@ void unit_judge::decide(unit_report& x, const list_status& listed,
                    && pool != pools_.end() && !x.is_unlisted
                    && !pool->second.first->semaphore.empty()
                    && (!x.pool.empty() || lister != nullptr);
-  auto is_moving = last != nullptr
-                   && (last->ending == run_ending::stopped
-                       || last->ending == run_ending::handed_over)
-                   && now_us - last->ended_us <= least_lateness.count();
   if ((held || is_moving) && !failing)
     due.slack_us = slack_while_held(x, expected, due).count();
   auto waits_us = waiting_since(x, expected, now_us);
@@ -360,12 +420,13 @@ unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
       = {report->entities,
          seconds > 0 ? static_cast<double>(report->recent) / seconds : 0};
   }
-  record.state.reset();
   record.history.reset();
   if (!result.runs.empty()
       || (result.standing.owed_us == 0 && result.pool.empty()))
     result.record = std::move(record);
   decide(result, listed, now_us, before_idle);
+  if (result.record)
+    result.record->state.reset();
   return result;
 }
 

@@ -2,6 +2,7 @@
 #include "leasehold/fleet_actor/named_time.hpp"
 
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 #include "leasehold/schedule/due_text.hpp"
@@ -12,16 +13,40 @@ namespace {
 
 using internal::due_text;
 
+constexpr auto day_us = duration{std::chrono::days{1}}.count();
+
 /// For a unit without a schedule: returns the due time of its last run that was
 /// due on the day that begins at `time_us`, or else `time_us`. Such a unit gets
 /// due times from the scheduled job that triggers it.
 std::int64_t time_on_day(std::int64_t time_us,
                          const std::vector<run_record>& runs) {
-  constexpr auto day_us = duration{std::chrono::days{1}}.count();
   for (auto& run : runs)
     if (run.note.due_us - run.note.due_us % day_us == time_us)
       return run.note.due_us;
   return time_us;
+}
+
+/// Lists the due times that a unit's record knows, for an operator to choose.
+std::string known_times(const backend::row& record, std::int64_t now_us) {
+  std::map<std::int64_t, std::string> times;
+  for (auto& run : runs_of(record, now_us))
+    if (run.note.due_us != 0 && !is_mark(run.ending) && times.size() < 10)
+      times.emplace(run.note.due_us, to_string(run.ending));
+  if (auto x = past_of(record, now_us).standing;
+      x.owed_us != 0 && x.covered_us == 0)
+    times.emplace(x.owed_us, "not run");
+  else if (x.owed_us != 0)
+    times.emplace(x.owed_us, "covered by a later run");
+  std::string text;
+  for (auto& [time_us, ending] : times)
+    text.append(text.empty() ? "; its history knows " : ", ")
+      .append(due_text(time_us) + " (" + ending + ")");
+  return text;
+}
+
+std::string lies_ahead(std::int64_t due_us, std::int64_t now_us) {
+  return due_text(due_us) + " lies ahead of the store's time, "
+         + due_text(now_us) + "; name a time that has passed";
 }
 
 std::variant<std::int64_t, std::string>
@@ -31,7 +56,7 @@ read_named_time(const std::string& text, const member& who,
   auto* time_us = std::get_if<std::int64_t>(&plain);
   if (time_us == nullptr)
     return plain;
-  auto is_date = text.find(':') == text.npos;
+  auto is_date = internal::parse_date(text) != 0;
   if (who.schedule.empty())
     return is_date ? time_on_day(*time_us, runs) : *time_us;
   auto times = schedule::from_text(who.schedule);
@@ -86,13 +111,49 @@ veto refuse_for_other_time(const std::string& title, const unit_past& past,
 
 } // namespace
 
+std::variant<std::int64_t, std::string> read_date(const std::string& date,
+                                                  const view& all,
+                                                  const backend::row& record) {
+  auto midnight_us = internal::parse_date(date);
+  unit_judge judge{all};
+  auto listed = list_status_of(lines_of(record, all.now_us));
+  if (listed.is_removed && !judge.named().contains(record.work_id))
+    return midnight_us;
+  auto runs = runs_of(record, all.now_us);
+  auto owed_us = past_of(record, all.now_us).standing.owed_us;
+  if (const auto* who = member_for(all, judge, record.work_id, &record);
+      who != nullptr && (!who->schedule.empty() || owed_us == 0)) {
+    auto got = read_named_time(date, *who, runs);
+    if (auto* due_us = std::get_if<std::int64_t>(&got);
+        due_us != nullptr && *due_us > all.now_us && !who->schedule.empty())
+      return lies_ahead(*due_us, all.now_us);
+    return got;
+  }
+  auto last
+    = std::ranges::find_if(runs, [](auto& x) { return x.note.due_us != 0; });
+  auto last_us = last != runs.end() ? last->note.due_us : owed_us;
+  // A pool without a schedule has its due times from the job that triggers it.
+  if (last_us % day_us == 0 || (owed_us == 0 && !listed.is_of_pool))
+    return midnight_us;
+  return printable(record.work_id)
+         + " has its due times from a pool that is not running, so a date "
+           "names none; start that pool or name an exact time (if the job has "
+           "left its pool, use leasehold remove first)"
+         + known_times(record, all.now_us);
+}
+
 veto name_time(const trigger_request& request, const view& all,
                const member* who, const std::string& work_id,
                const backend::row& record, transfer& call) {
   auto title = printable(work_id);
-  if (who == nullptr)
-    return {ec::invalid_argument, "no running pool is known to have " + title
-                                    + "; start its pool, or use run --due"};
+  if (who == nullptr) {
+    auto last = past_of(record, all.now_us).last;
+    return {ec::invalid_argument,
+            "no running pool is known to have " + title
+              + "; start its pool, or use run"
+              + (last && last->note.is_afresh ? " --afresh" : "")
+              + " --due with an exact time" + known_times(record, all.now_us)};
+  }
   require_recent_members(all, *who, "a run for a named time");
   if (record.number != 0 && !record.history)
     reject(
@@ -102,9 +163,7 @@ veto name_time(const trigger_request& request, const view& all,
     return {ec::invalid_argument, *why};
   call.due_us = std::get<std::int64_t>(got);
   if (call.due_us > all.now_us)
-    return {ec::invalid_argument,
-            due_text(call.due_us) + " lies ahead of the store's time, "
-              + due_text(all.now_us) + "; name a time that has passed"};
+    return {ec::invalid_argument, lies_ahead(call.due_us, all.now_us)};
   if (record.number == 0)
     return {};
   if (auto why = refuse_if_done(record, call.due_us, all.now_us);

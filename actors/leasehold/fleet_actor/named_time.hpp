@@ -1,12 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Whether a unit may run for the time that a trigger names.
+// Which due time an operator names, and whether a unit may run for it.
 #pragma once
 
 #include "leasehold/fleet/requests.hpp"
 #include "leasehold/fleet/wishes.hpp"
 
+#include <variant>
+
 namespace leasehold::fleet {
+
+/// The due time that `date` names for a run outside of a pool, or else why it
+/// names none. If the unit has no record, `record` has only its work ID.
+std::variant<std::int64_t, std::string>
+read_date(const std::string& date, const view& all, const backend::row& record);
 
 /// Sets `call.due_us` to the time that the trigger `request` names, or returns
 /// why the unit cannot run for that time. `who` is a member of the unit's pool,

@@ -31,9 +31,28 @@ bool session::is_still_in_force(const wish& x) {
   return std::ranges::count(to_view(list(view_query())).wishes, x) > 0;
 }
 
+void session::through_outage(const std::function<void()>& step) {
+  constexpr duration pause = 500ms;
+  for (duration paused{0};; paused += pause) {
+    try {
+      return step();
+    } catch (const blocking::failure& why) {
+      if (!is_outage(why.code) || paused >= outage_limit_) {
+        outage_limit_ = 0s;
+        throw;
+      }
+    }
+    was_down_ = true;
+    sleep(pause);
+  }
+}
+
 backend::listing session::list(const backend::list_query& query) {
-  auto got = or_throw(store_.list(query));
+  backend::listing got;
+  through_outage([&] { got = or_throw(store_.list(query)); });
   now_us_ = got.now_us;
+  if (std::exchange(was_down_, false))
+    returned_us_ = now_us_;
   internal::undo_operator_lapses(got);
   return got;
 }
@@ -81,15 +100,17 @@ void session::write(wish& x, duration period, const std::string& warning) {
   // If our lease on the request's record expired before the write, a pool that
   // saw it expired may still delete the record with that token. So write again,
   // which gives the record a new token.
-  for (int tries = 0; tries < 3; ++tries) {
-    auto tok = lock(x);
-    auto locked_us = tok.expires_us() - writer_ttl.count();
-    if (x.since_us == 0)
-      x.since_us = locked_us;
-    x.until_us = period == 0s ? 0 : locked_us + period.count();
-    if (unlock(tok, encode(x), warning))
-      return;
-  }
+  through_outage([&] {
+    for (int tries = 0; tries < 3; ++tries) {
+      auto tok = lock(x);
+      auto locked_us = tok.expires_us() - writer_ttl.count();
+      if (x.since_us == 0)
+        x.since_us = locked_us;
+      x.until_us = period == 0s ? 0 : locked_us + period.count();
+      if (unlock(tok, encode(x), warning))
+        return;
+    }
+  });
 }
 
 void session::withdraw(const wish& x) {
@@ -101,7 +122,11 @@ void session::withdraw(const wish& x) {
 }
 
 void session::rest(std::size_t rows) {
-  if (!wait_(50ms + 100us * static_cast<std::int64_t>(rows)))
+  sleep(50ms + 100us * static_cast<std::int64_t>(rows));
+}
+
+void session::sleep(duration time) {
+  if (!wait_(time))
     throw blocking::failure{ec::cancelled, ec::none, "the wait was cancelled"};
 }
 

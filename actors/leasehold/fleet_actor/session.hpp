@@ -43,6 +43,17 @@ public:
 
   backend::listing list(const backend::list_query& query);
 
+  /// From now on, `list` and `write` wait at least this long for an outage to
+  /// end.
+  void wait_out_outages(duration limit) {
+    outage_limit_ = std::max(outage_limit_, limit);
+  }
+
+  /// When the store answered again after the last outage; 0 if there was none.
+  std::int64_t returned_us() const {
+    return returned_us_;
+  }
+
   /// Visits the records whose work IDs begin with `prefix`.
   void each_unit(const std::string& prefix,
                  const std::function<void(const backend::row&)>& visit);
@@ -110,6 +121,11 @@ public:
 private:
   [[noreturn]] void raise(ec code, ec also, const std::string& detail) const;
 
+  void sleep(duration time);
+
+  /// Calls `step`, and repeats it during an outage.
+  void through_outage(const std::function<void()>& step);
+
   /// Acquires the lease on the record of the operator's request `x`, waiting
   /// for other writers.
   token lock(const wish& x);
@@ -122,6 +138,9 @@ private:
   backend::store& store_;
   waiter wait_;
   std::int64_t now_us_ = 0;
+  std::int64_t returned_us_ = 0;
+  duration outage_limit_{0};
+  bool was_down_ = false;
   std::string warning_;
 };
 

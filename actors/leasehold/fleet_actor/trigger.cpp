@@ -29,6 +29,8 @@ public:
   }
 
   std::vector<triggered_unit> run() {
+    if (request_.wait)
+      steps_.wait_out_outages(request_.timeout);
     auto all = to_view(steps_.list(view_query()));
     auto named = checked_names(request_);
     std::optional<unit_judge> judge{std::in_place, all};
@@ -184,9 +186,6 @@ private:
       if (std::ranges::none_of(units_,
                                [](auto& x) { return x.second.awaits_start(); }))
         return;
-      // Extend the timeout while runs are going on: the remaining units may be
-      // waiting for the room that those runs take up.
-      until_us = std::max<std::int64_t>(until_us, seen_us_ + limit_us);
       // Check now and then that the trigger is still in the store, and have it
       // written again if not. Another caller may have replaced it with its own,
       // and then withdrawn that.
@@ -194,10 +193,18 @@ private:
           && std::ranges::none_of(to_view(steps_.list(view_query())).wishes,
                                   is_alike))
         call_.since_us = 0;
+      // Extend the timeout while runs are going on: the remaining units may be
+      // waiting for the room that those runs take up. An outage extends it too.
+      until_us = std::max<std::int64_t>(
+        until_us, std::max(seen_us_, steps_.returned_us()) + limit_us);
       if (steps_.now_us() < until_us
           && (call_.since_us == 0 || until_us - call_.until_us > limit_us / 4))
         write(duration{until_us - steps_.now_us()});
     }
+  }
+
+  bool is_recent(std::int64_t time_us) const {
+    return steps_.now_us() - time_us < successor_limit.count();
   }
 
   /// Returns how many units have no final result.
@@ -211,8 +218,11 @@ private:
       auto& x = units_.at(id);
       if (record != nullptr)
         follow(x, runs_of(*record, steps_.now_us()));
-      x.has_ended |= !x.awaits_start()
-                     && steps_.now_us() - x.seen_us >= successor_limit.count();
+      // A run may outlast an outage as long as its ttl.
+      if (record != nullptr && request_.wait)
+        steps_.wait_out_outages(duration{record->expires_us - steps_.now_us()});
+      x.has_ended |= !x.awaits_start() && !is_recent(x.seen_us)
+                     && !is_recent(steps_.returned_us());
       left += x.has_ended ? 0u : 1u;
     });
     return left;
@@ -254,9 +264,12 @@ private:
       report.number = run.number;
       report.ending = run.ending;
       report.note = run.note;
+      // A lease that has lapsed in an outage looks like a crash at first.
+      auto is_lost = run.ending == run_ending::lost
+                     || (run.ending == run_ending::crashed
+                         && is_recent(steps_.returned_us()));
       x.has_ended
-        = is_success(run.ending)
-          || (is_failure(run.ending) && run.ending != run_ending::lost);
+        = is_success(run.ending) || (is_failure(run.ending) && !is_lost);
     }
   }
 

@@ -43,11 +43,9 @@ list_audit::take(const backend::listing& page,
       auto found = list_status_of(lines);
       if (found.pool != self_.pool || found.list == 0 || found.is_removed)
         continue;
-      auto first = std::find_if(lines.rbegin(), lines.rend(), [&](auto& line) {
-        return line.note.list == found.list;
-      });
-      dropped_units_.push_back(
-        {x.work_id, found.list, found.holder_id, first->began_us});
+      for (auto& line : lines)
+        extend_span(line);
+      dropped_units_.push_back({x.work_id, found.list, found.holder_id});
     }
   }
   is_done_ = page.rows.size() < audit_page_rows;
@@ -58,15 +56,21 @@ list_audit::take(const backend::listing& page,
   return marked;
 }
 
+void list_audit::extend_span(const run_record& x) {
+  auto& span = spans_.try_emplace(x.note.list, x.began_us, 0).first->second;
+  span = {std::min(span.first, x.began_us), std::max(span.second, x.seen_us)};
+}
+
 void list_audit::take_own(const backend::row& record, std::int64_t now_us) {
-  auto is_newest = true;
   for (auto& x : lines_of(record, now_us)) {
+    // A history has its times in milliseconds.
     if (x.note.list == 0 || x.note.pool != self_.pool
-        || x.began_us >= self_.started_us)
+        || x.began_us / 1000 >= self_.started_us / 1000)
       continue;
     predecessors_.insert(x.note.list);
-    if (std::exchange(is_newest, false) && x.note.list == self_.list)
-      known_us_ = std::max(known_us_, x.began_us);
+    extend_span(x);
+    if (x.holder_id == self_.holder_id)
+      own_last_ = std::max(own_last_, {x.began_us, x.note.list});
   }
 }
 
@@ -74,16 +78,22 @@ void list_audit::take_own(const backend::row& record, std::int64_t now_us) {
 /// `x`, so that `x` was removed on purpose. If not, `x` belongs to members with
 /// a different list, even if they no longer run.
 bool list_audit::is_replaced(const dropped_unit& x) const {
-  if (x.holder_id == self_.holder_id || x.list == self_.list)
+  if (x.holder_id == self_.holder_id)
     return true;
-  // If the unit last ran on this machine, compare the times. The list that had
-  // the unit counts as replaced if it got the unit after the last run under
-  // this member's list (`known_us_`). That is also true after a rollback, when
-  // this member's list is the older one.
-  if (internal::machine_of(x.holder_id)
-      == internal::machine_of(self_.holder_id))
-    return x.since_us > known_us_;
-  return known_us_ == 0 && predecessors_.contains(x.list);
+  // The return of a list may be a rollback, or the restart of one of several
+  // lists. Only a holder that has had the other list can tell.
+  if (x.list == self_.list || predecessors_.contains(self_.list))
+    return x.list != self_.list && x.list == own_last_.second;
+  if (predecessors_.contains(x.list))
+    return true;
+  // The lists have run no unit in common. The new one replaces that of its
+  // machine, unless their units have run side by side.
+  return internal::machine_of(x.holder_id)
+           == internal::machine_of(self_.holder_id)
+         && std::ranges::none_of(predecessors_, [&](auto list) {
+              return spans_.at(list).first < spans_.at(x.list).second
+                     && spans_.at(x.list).first < spans_.at(list).second;
+            });
 }
 
 std::vector<list_audit::dropped_unit> list_audit::take_dropped_units() {

@@ -2,8 +2,10 @@
 #pragma once
 
 #include "leasehold/fleet/view.hpp"
+#include "leasehold/run_history.hpp"
 
 #include <functional>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -19,10 +21,8 @@ public:
     std::string work_id;
     /// The ID of the list that had the unit last: see member::list.
     std::uint32_t list = 0;
-    /// The holder that ran the unit last, and when that list first had the
-    /// unit.
+    /// The holder that ran the unit last.
     std::string holder_id;
-    std::int64_t since_us = 0;
   };
 
   /// In `self`, only `pool`, `holder_id`, `list` and `started_us` are needed.
@@ -51,6 +51,8 @@ public:
   std::vector<dropped_unit> take_dropped_units();
 
 private:
+  void extend_span(const run_record& x);
+
   void take_own(const backend::row& record, std::int64_t now_us);
 
   bool is_replaced(const dropped_unit& x) const;
@@ -59,10 +61,10 @@ private:
   std::string cursor_;
   std::set<std::uint32_t> predecessors_;
   std::vector<dropped_unit> dropped_units_;
-  /// The latest start of a run under this member's list, among the units that
-  /// no other list has had since. 0 if there is none, which means that the list
-  /// is new.
-  std::int64_t known_us_ = 0;
+  /// The first and the last time at which each list is known to have run.
+  std::map<std::uint32_t, std::pair<std::int64_t, std::int64_t>> spans_;
+  /// The start and the list of the last run under this member's holder ID.
+  std::pair<std::int64_t, std::uint32_t> own_last_;
   bool is_done_ = false;
 };
 

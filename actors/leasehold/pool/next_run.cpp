@@ -237,8 +237,7 @@ private:
       x_.is_named = true;
       x_.is_triggered = x_.is_triggered || x_.attempts == 0;
     }
-    x_.schedule = x_.owed_us = x_.covered_us = 0;
-    x_.settled.clear();
+    clear_schedule(x_);
     if (auto time_us = named_time(false))
       return aim_at_named_time(time_us);
     x_.tried_us = x_.missed_us = 0;

@@ -408,7 +408,8 @@ private:
     if (pos == calls_.end() || !pos->second.actor)
       return;
     auto& x = pos->second;
-    if (what.state == 0 || x.request.places != 0)
+    if ((what.state == 0 && (what.is_new || !policy_.keeps_schedule))
+        || x.request.places != 0)
       return admit(x, {{what.number}});
     io_->list(fleet::past_query(x.request.work_id),
               [this, what, asker = x.actor.id()](const backend::listing& got) {
@@ -417,8 +418,8 @@ private:
                     || own->second.actor.id() != asker)
                   return;
                 auto& whom = own->second;
-                auto plan
-                  = plan_start(whom.request, what, options_->afresh, got);
+                auto plan = plan_start(whom.request, what, options_->afresh,
+                                       policy_, got);
                 if (plan.refusal.code == ec::none)
                   admit(whom, plan);
                 else

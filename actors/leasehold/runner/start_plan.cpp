@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/runner/start_plan.hpp"
 
+#include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/schedule/due_text.hpp"
 
@@ -9,7 +10,7 @@ namespace leasehold::internal {
 namespace {
 
 fleet::veto refuse_named_time(const run_work& call, const slot_asks& grant,
-                              const backend::listing& got) {
+                              bool runs_again, const backend::listing& got) {
   // Only the unit's history shows whether this due time has been run already. A
   // store without a history forgets each run when the next one begins.
   if (got.rows.empty() || !got.rows.front().history
@@ -18,6 +19,8 @@ fleet::veto refuse_named_time(const run_work& call, const slot_asks& grant,
             "a due time needs the history of " + printable(call.work_id)
               + ", which the store has not kept; apply its schema, leave "
                 "history= at 2 or more, and run it once without a due time"};
+  if (runs_again)
+    return {};
   return fleet::refuse_if_done(got.rows.front(), call.due_us, got.now_us);
 }
 
@@ -42,21 +45,26 @@ std::string warn_of_old_state(const run_work& call, const slot_start& start,
 } // namespace
 
 start_plan plan_start(const run_work& call, const slot_asks& grant, bool afresh,
-                      const backend::listing& got) {
+                      const run_policy& policy, const backend::listing& got) {
   start_plan result{{grant.number}};
   if (is_outage(got.code))
     result.refusal = {got.code, got.detail};
   else if (call.due_us != 0)
-    result.refusal = refuse_named_time(call, grant, got);
+    result.refusal = refuse_named_time(call, grant, policy.runs_again, got);
   if (result.refusal.code != ec::none || got.rows.empty())
     return result;
   auto& start = result.start;
   auto past = fleet::past_of(got.rows.front(), got.now_us);
   auto& standing = past.standing;
+  // The schedule of a removed unit must not outlast the mark of its removal.
+  if (fleet::list_status_of(lines_of(got.rows.front(), got.now_us)).is_removed)
+    fleet::clear_schedule(standing);
   fleet::note_progress(standing, grant.state);
   start.note.discarded_us = past.time_of_state();
   if (call.due_us != 0) {
-    start.has_spent_state = afresh && standing.tried_us != call.due_us;
+    start.has_spent_state = afresh
+                            && (standing.tried_us != call.due_us
+                                || (policy.runs_again && past.has_spent_state));
     fleet::set_named_time(standing, start.note.due_us = call.due_us,
                           past.failed_us != 0);
     // `is_named` says that the caller chose this due time. It stays false if a

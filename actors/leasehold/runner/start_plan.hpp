@@ -4,7 +4,7 @@
 #pragma once
 
 #include "leasehold/fleet/wishes.hpp"
-#include "leasehold/messages.hpp"
+#include "leasehold/runner.hpp"
 
 #include <string>
 
@@ -24,6 +24,6 @@ struct start_plan {
 /// are copied into its history entry. `got` is the unit's record with its
 /// history, read under the lease.
 start_plan plan_start(const run_work& call, const slot_asks& grant, bool afresh,
-                      const backend::listing& got);
+                      const run_policy& policy, const backend::listing& got);
 
 } // namespace leasehold::internal

@@ -86,8 +86,12 @@ void slot::note_start(run_note start, bool follows_spent_state) {
     note.rerun = pace.has_schedule ? duration{0} : pace.rerun;
   }
   auto standing = std::exchange(note.standing, {}).value_or(unit_standing{});
-  if (standing != unit_standing{} || x.policy.attempts != 0
-      || x.policy.quarantine_after != 0) {
+  // A LEADER counts no failures, but the digest shows when it has recovered.
+  auto leads_after_failure = single_ && !options_->failures && found.state
+                             && found.exit == exit_mode::abandoned
+                             && found.reason == release_reason::none;
+  if (standing != unit_standing{} || leads_after_failure
+      || x.policy.attempts != 0 || x.policy.quarantine_after != 0) {
     note.attempt = single_ ? 0 : standing.attempts + 1;
     standing.is_open = true;
     standing.state = fleet::state_digest(found.state);

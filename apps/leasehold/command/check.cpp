@@ -7,7 +7,8 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/absent_units.hpp"
-#include "leasehold/fleet/counting.hpp"
+#include "leasehold/fleet/lateness.hpp"
+#include "leasehold/fleet/records.hpp"
 #include "leasehold/session/source_parts.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/fleet.hpp"
@@ -35,20 +36,17 @@ namespace leasehold::app {
 
 namespace {
 
-/// Returns when the unit last succeeded, or 0. A run that an operator started
-/// for a specific scheduled time does not count if a later scheduled run is
-/// still missed.
-std::int64_t timely_success_us(const fleet::unit_report& x) {
-  auto result = x.success_us();
-  for (auto& run : x.runs) {
-    if (!is_success(run.ending))
-      continue;
-    if (!fleet::is_for_named_time(run.note)
-        || run.note.due_us >= x.standing.missed_us)
-      return result == 0 ? run.ended_us : result;
-    result = 0;
-  }
-  return result;
+/// Judges a row that was listed without its state. It reads the state of a unit
+/// that runs after a failure, since a new state shows a recovery.
+fleet::unit_report judge_row(const fleet::unit_judge& judge,
+                             backend::store& from, backend::row record,
+                             std::int64_t now_us) {
+  auto has_state = record.state_bytes && fleet::is_held(record, now_us);
+  auto unit = judge.judge(std::move(record), now_us);
+  if (has_state && unit.condition <= fleet::unit_condition::failing)
+    if (auto got = list_one(from, unit.work_id, true); !got.rows.empty())
+      return judge.judge(std::move(got.rows.front()), got.now_us);
+  return unit;
 }
 
 /// Whether a unit has a record only because of grants without work, such as dry
@@ -98,7 +96,8 @@ public:
                        options.warn, options.within));
   }
 
-  void take(const fleet::unit_report& x, const fleet::view& all) {
+  void take(const fleet::unit_report& x, const fleet::view& all,
+            const fleet::unit_judge& judge) {
     auto [code, text] = within_.count() != 0 || warn_.count() != 0
                           ? by_age(x, all)
                           : by_condition(x, all);
@@ -118,6 +117,13 @@ public:
       text += "; its pool is not running, so start it, or run: leasehold "
               "remove --pool "
               + shell_word(as_name(x.pool));
+    } else if (code == plugin_critical && !has_no_members
+               && (!x.pool.empty() || x.standing.owed_us != 0)
+               && x.condition >= fleet::unit_condition::uncovered
+               && !(x.is_unlisted && is_trouble(x.condition))
+               && !judge.named().contains(x.work_id)) {
+      text += "; if it has left its pool, run: "
+              + unit_command("remove", x.work_id);
     }
     add(code, x.work_id, text);
     if (auto type = std::string{fleet::type_in(x.work_id)};
@@ -128,9 +134,9 @@ public:
     }
     if (pools_.insert(x.pool).second)
       warn(failing_members(all)[x.pool]);
-    if (x.success_us() != 0 && !x.is_removed)
+    if (auto success_us = counted_us(x); success_us != 0 && !x.is_removed)
       oldest_ = std::max(oldest_.value_or(duration{0}),
-                         duration{all.now_us - x.success_us()});
+                         duration{all.now_us - success_us});
   }
 
   /// Appends a warning to the result, unless `text` is empty.
@@ -247,6 +253,13 @@ private:
 
   using verdict = std::pair<plugin_code, std::string>;
 
+  /// The end of the last success that counts for the stricter limit.
+  std::int64_t counted_us(const fleet::unit_report& x) const {
+    auto limit = warn_.count() != 0 ? warn_ : within_;
+    return limit.count() == 0 ? x.success_us()
+                              : fleet::timely_success(x, limit).ended_us;
+  }
+
   static std::string state_text(const fleet::unit_report& x,
                                 const fleet::view& all) {
     auto text = condition_text(x, all);
@@ -268,16 +281,17 @@ private:
   verdict by_age(const fleet::unit_report& x, const fleet::view& all) const {
     if (x.is_removed)
       return by_condition(x, all);
-    auto success_us = timely_success_us(x);
     auto is_older = [&](duration limit) {
+      auto success_us = fleet::timely_success(x, limit).ended_us;
       return limit.count() != 0 && x.condition != fleet::unit_condition::retired
              && (success_us == 0 || x.is_misdated
                  || all.now_us - success_us > limit.count());
     };
-    auto text
-      = success_us != 0 ? "last succeeded " + time_ago(success_us, all.now_us)
-        : x.success_us() != 0 ? "has lately succeeded only for earlier times"
-                              : "has never succeeded";
+    auto text = x.success_us() == 0 ? "has never succeeded"
+                : counted_us(x) != x.success_us()
+                    && (is_older(within_) || is_older(warn_))
+                  ? "has lately succeeded only for earlier times"
+                  : "last succeeded " + time_ago(counted_us(x), all.now_us);
     if (x.condition != fleet::unit_condition::idle)
       text += ", and " + state_text(x, all);
     return {is_older(within_) || x.condition <= fleet::unit_condition::failed
@@ -363,11 +377,12 @@ void check_named(const backend::store_source& source,
     all.now_us = got.now_us;
     std::optional<fleet::unit_report> unit;
     if (!got.rows.empty())
-      unit = judge.judge(std::move(got.rows.front()), got.now_us);
+      unit
+        = judge_row(judge, *session, std::move(got.rows.front()), got.now_us);
     else if (judge.named().contains(work_id))
       unit = judge.judge_absent(work_id);
     if (unit && !is_only_probed(*unit, judge))
-      result.take(*unit, all);
+      result.take(*unit, all, judge);
     else
       result.add(plugin_critical, work_id,
                  "has never run, or its record was deleted");
@@ -394,12 +409,12 @@ void check_all(const backend::store_source& source, const std::string& prefix,
       if (!judge.is_work(x, true))
         continue;
       absent.before(x.work_id, miss);
-      auto unit = judge.judge(std::move(x), page.now_us);
+      auto unit = judge_row(judge, *session, std::move(x), page.now_us);
       if (is_only_probed(unit, judge))
         continue;
       has_work = true;
       if (!unit.is_lock)
-        result.take(unit, all);
+        result.take(unit, all, judge);
     }
     return true;
   };
@@ -414,7 +429,7 @@ void check_all(const backend::store_source& source, const std::string& prefix,
     require_ok(source, own);
     result.take(own.rows.empty() ? judge.judge_absent(work_id)
                                  : judge.judge(own.rows.front(), own.now_us),
-                all);
+                all, judge);
   }
   result.take_entity_types(source, *session, all.now_us);
   result.take_problems(judge, prefix.empty() || result.total() == 0);
@@ -498,12 +513,14 @@ void add_check(CLI::App& app, globals& flags, chosen& run) {
 Prints one line and exits as Nagios plugins do: 0 OK, 1 WARNING, 2 CRITICAL,
 3 UNKNOWN (also for a usage error or a store that does not answer).
 
-With --within or --warn, the end of the last success decides; retired and
-removed work is always OK. Without, a unit is CRITICAL if it is quarantined,
-failing, uncovered or late, and a WARNING if it is paused. Either way it is
-CRITICAL from its last attempt until a success. It is a WARNING if members
-disagree about its schedule, one of them fails what others complete, or one
-reports a problem such as a failing work.command.
+With --within or --warn, the end of the last success decides, unless it has only
+made up an old night. Retired and removed work is always OK.
+
+Without them, a unit is CRITICAL if it is quarantined, failing, uncovered or
+late, and a WARNING if it is paused. Either way it is CRITICAL from its last
+attempt until a success. It is a WARNING if members disagree about its schedule,
+one of them fails what others complete, or one reports a problem such as a
+failing work.command.
 
 With any of its shards, a type of entities is checked too. It is CRITICAL if
 alarms are overdue, or if callers report that a holder fails their requests.

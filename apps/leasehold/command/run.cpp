@@ -2,6 +2,7 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/config/load_part.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/fleet_actor/named_time.hpp"
 #include "leasehold/globals.hpp"
 #include "leasehold/process/start_failure.hpp"
 #include "leasehold/run/run_program.hpp"
@@ -308,17 +309,42 @@ backend::failure prepare(const backend::store_source& source,
                                                        : found;
 }
 
-/// As `prepare`, but waits out an outage; that time counts against `--wait`.
+/// Sets the due time that `date` names, which depends on the unit's schedule.
+backend::failure read_date(const backend::store_source& source,
+                           const std::string& date, run_settings& settings) {
+  auto session = source.open();
+  auto members = session->list(fleet::view_query());
+  auto own
+    = members.code == ec::none ? list_one(*session, settings.work_id) : members;
+  if (own.code != ec::none)
+    return {own.code, own.also, own.detail};
+  if (own.rows.empty())
+    own.rows.emplace_back().work_id = settings.work_id;
+  auto got = fleet::read_date(date, fleet::to_view(members), own.rows.front());
+  if (auto* why = std::get_if<std::string>(&got))
+    fail(exit_code::usage, fmt::format("--due {}: {}", date, *why));
+  settings.due_us = std::get<std::int64_t>(got);
+  return {};
+}
+
+/// Calls `prepare`, and `read_date` if `due` is a date. Waits out an outage;
+/// that time counts against `--wait`.
 backend::failure prepare_in_time(const backend::store_source& source,
                                  std::optional<config::schema_policy> policy,
-                                 run_settings& settings, bool has_wait_option) {
+                                 const std::string& due, run_settings& settings,
+                                 bool has_wait_option) {
   using std::chrono::steady_clock;
   auto begin = steady_clock::now();
   auto limit = settings.wait.value_or(max_duration);
   auto allowance
     = has_wait_option ? limit : restart_allowance(source, settings.ttl);
-  auto ready = prepare_within(limit, allowance, settings.quiet,
-                              [&] { return prepare(source, policy); });
+  auto ready = prepare_within(limit, allowance, settings.quiet, [&] {
+    auto found = prepare(source, policy);
+    if (found.ok() && internal::parse_date(due) != 0)
+      if (auto why = read_date(source, due, settings); !why.ok())
+        return why;
+    return found;
+  });
   settings.waited
     = std::chrono::duration_cast<duration>(steady_clock::now() - begin);
   return ready;
@@ -350,7 +376,7 @@ int run_words_of(const globals& flags, const run_words& words) {
   // While an unused session exists, the check leaves a SQLite file open for the
   // one that takes the lease.
   auto unused = source.single_writer() ? source.open() : nullptr;
-  auto ready = prepare_in_time(source, policy, settings,
+  auto ready = prepare_in_time(source, policy, words.due, settings,
                                words.wait_option->count() > 0 || is_timed);
   require_ok(source, ready);
   if (is_timed)
@@ -512,6 +538,10 @@ leasehold schema apply once. With --config, store.schema decides.)");
     "--due", words.due,
     "The date or time that the run is for. Exit with 0 instead of running if "
     "it has succeeded; with --afresh, resume only a checkpoint of that time");
+  cmd
+    .add_flag("--again", words.settings.runs_again,
+              "Run even if the time in --due has succeeded")
+    ->needs("--due");
   cmd.add_option("--late-after", words.late_after,
                  "Show the work as late if no success follows within this time "
                  "(default: twice --at-most-every)");

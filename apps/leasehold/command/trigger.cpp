@@ -6,6 +6,7 @@
 #include "leasehold/process/interrupt.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/store/entities.hpp"
+#include "leasehold/store/first_contact.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/runs.hpp"
@@ -157,9 +158,18 @@ int trigger_units(const globals& flags, const trigger_options& options) {
   request.timeout = duration_flag("--start-within", options.start_within,
                                   std::chrono::seconds{1}, max_duration);
   auto source = sign_and_open(flags, request, "trigger");
+  auto store = source.open();
+  // The URL may be wrong, so this first wait is announced.
+  if (request.wait)
+    require_ok(source,
+               prepare_within(
+                 request.timeout, restart_allowance(source, request.timeout),
+                 flags.quiet, [&] {
+                   auto got = store->list(fleet::view_query());
+                   return backend::failure{got.code, got.also, got.detail};
+                 }));
   catch_interrupts();
-  auto answer
-    = fleet::trigger(*source.open(), request, wait_unless_interrupted);
+  auto answer = fleet::trigger(*store, request, wait_unless_interrupted);
   if (answer.matches(ec::cancelled))
     fail(interrupted_exit, "interrupted; a run that has started goes on");
   auto got = require_value(source, std::move(answer));

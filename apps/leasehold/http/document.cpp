@@ -16,14 +16,16 @@ constexpr std::string_view fleet_css =
 #include "fleet.css.inc"
   ;
 
-void add_header(html& to, const process_status& x, bool ready) {
+void add_header(html& to, const process_status& x, bool ready,
+                const html& fleet_condition) {
   auto store_good = x.store.known && x.store.code == ec::none && !x.outage;
   to += markup(
     "<header><div><h1>leasehold<small>{}</small></h1><nav><a href=./>Fleet</a>"
     "<a href=process>This process: {}</a></nav><span class=soft>up {}</span>"
     "<span class=right>",
     x.version, x.holder_id, elapsed(x.now - x.started));
-  to += ready        ? markup("<span class=good>● ready</span>")
+  to += !fleet_condition.empty() ? fleet_condition
+        : ready                  ? markup("<span class=good>● ready</span>")
         : x.draining ? markup("<span class=warn>▲ draining</span>")
                      : markup("<span class=bad>✗ not ready</span>");
   if (store_good)
@@ -50,7 +52,7 @@ std::string make_document(const process_status& x, const page_parts& page) {
   auto checks = check_health(x);
   auto ready = is_ready(checks);
   html body;
-  add_header(body, x, ready);
+  add_header(body, x, ready, page.fleet_condition);
   body += markup("<main>");
   if (!ready)
     add_problems(body, checks);
@@ -70,9 +72,9 @@ std::string make_document(const process_status& x, const page_parts& page) {
     : page.has_trouble ? "▲"
                        : "●",
     page.title);
-  return fmt::format("{}<style>{}{}</style></head><body>\n{}", head.source(),
-                     document_css, page.shows_fleet ? fleet_css : "",
-                     body.source());
+  return fmt::format(
+    "{}<style>{}{}</style></head><body>\n{}", head.source(), document_css,
+    page.fleet_condition.empty() ? "" : fleet_css, body.source());
 }
 
 } // namespace leasehold::app::http

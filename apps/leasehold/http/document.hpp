@@ -16,8 +16,9 @@ struct page_parts {
 
   html body;
 
-  /// Whether the page needs fleet.css.
-  bool shows_fleet = false;
+  /// The fleet's condition, for the header of a page that shows the fleet. Such
+  /// a page gets fleet.css.
+  html fleet_condition{};
 
   /// Whether the title warns, even if the process is ready.
   bool has_trouble = false;

@@ -3,6 +3,7 @@
 
 #include "leasehold/overview/summary.hpp"
 #include "leasehold/text/fleet.hpp"
+#include "leasehold/text/remedy.hpp"
 #include "leasehold/text/runs.hpp"
 
 #include <nlohmann/json.hpp>

@@ -6,9 +6,11 @@
 #include "leasehold/http/timeline.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
+#include "leasehold/text/remedy.hpp"
 #include "leasehold/text/runs.hpp"
 
 #include <algorithm>
+#include <set>
 
 namespace leasehold::app::http {
 
@@ -21,6 +23,7 @@ using fleet::unit_report;
 // on the first screen even if the fleet is large.
 constexpr std::size_t crashes_shown = 3;
 constexpr std::size_t troubles_shown = 3;
+constexpr std::size_t errors_shown = 8;
 constexpr std::size_t past_failures_shown = 2;
 constexpr std::size_t loads_shown = 3;
 constexpr std::size_t members_shown = 8;
@@ -44,7 +47,7 @@ public:
     if (query_.is_filtered() || query_.is_searching || query_.page > 1)
       return tiles() + runs(units);
     return markup("{}<div class=halves><div>{}</div><div>{}</div></div>{}",
-                  tiles(), attention(units), failures(units) + members(),
+                  tiles(), attention(units) + failures(units), members(),
                   runs(units) + schedules());
   }
 
@@ -62,15 +65,12 @@ private:
           only.condition == query_.condition ? markup(" class=chosen") : "",
           only.link(), counts.at(i), badge(condition));
     }
-    // Add links to the cards that a phone shows only far down the page.
+    // Add a link to the card that a phone shows only far down the page.
     if (auto count = std::ranges::count_if(all_.units, [this](auto& x) {
           return past_failure(x, now_us_) != nullptr;
         }))
       result
         += markup("<a href=./#failures><b>{}</b>went wrong earlier</a>", count);
-    if (holds_most())
-      result += markup("<a href=./#members><b>{}</b>on {}, the most</a>",
-                       loads_[0].held, shown_id(loads_[0].holder_id));
     return result + markup("</div>\n");
   }
 
@@ -89,18 +89,37 @@ private:
     unit_refs units;
     html mark;
     page_query link;
+    /// How many of the first units have errors that differ.
+    std::size_t distinct = 1;
     std::size_t shown = 0;
   };
 
-  /// Lists the first unit of each group, and further ones while fewer than
-  /// `most` are listed in all. A link leads to the rest of each group.
+  /// Moves one unit for each error to the front, and returns their number.
+  static std::size_t put_errors_first(unit_refs& units) {
+    std::set<std::string> errors;
+    auto front = units.begin();
+    for (auto x = front; x != units.end() && errors.size() < errors_shown; ++x)
+      if (const auto* run = trouble_run(**x);
+          errors
+            .insert(run == nullptr ? ""
+                                   : run->note.detail + error_of(*run).source())
+            .second)
+        std::rotate(front++, x, x + 1);
+    return errors.size();
+  }
+
+  /// Lists the first unit of each group, then those with other errors, and
+  /// further ones while fewer than `most` are listed in all. A link leads to
+  /// the rest of each group.
   template <class Describe>
   static html items(std::vector<group> groups, std::size_t most,
                     Describe describe) {
     std::size_t count = 0;
-    for (std::size_t round = 0; round < most; ++round)
+    for (std::size_t round = 0; round < errors_shown; ++round)
       for (auto& x : groups)
-        if (x.shown < x.units.size() && (round == 0 || count < most)) {
+        if (x.shown < x.units.size()
+            && (round == 0
+                || count < (round < x.distinct ? errors_shown : most))) {
           ++x.shown;
           ++count;
         }
@@ -120,11 +139,7 @@ private:
 
   html missing_members() const {
     html rows;
-    auto has_pools = std::ranges::any_of(all_.units, [](auto& x) {
-      return !x.pool.empty() && x.condition != unit_condition::retired
-             && !x.is_removed;
-    });
-    if (all_.fleet.members.empty() && has_pools)
+    if (lacks_members(all_))
       rows += item(badge("no members", tone::bad), "No pool is running.");
     for (auto& [pool, text] : failing_members(all_.fleet))
       rows += item(badge("member", tone::bad), text);
@@ -172,9 +187,11 @@ private:
                            unit_condition::late}) {
       auto some = units;
       std::erase_if(some, [&](auto* x) { return x->condition != condition; });
+      auto distinct = put_errors_first(some);
       groups.push_back({std::move(some),
                         badge(condition),
-                        {.condition = to_string(condition)}});
+                        {.condition = to_string(condition)},
+                        distinct});
     }
     auto rows = items(std::move(groups), troubles_shown,
                       [this](auto& x) { return trouble_of(x); })
@@ -277,10 +294,29 @@ private:
     return result + markup("</div>\n");
   }
 
+  /// The last success of periodic work, and its next run if a pool will start
+  /// one.
+  html timing_of(const unit_report& x) const {
+    auto text = x.success_us() == 0 ? html{"no success yet"}
+                                    : markup("last success {}",
+                                             time_ago(x.success_us(), now_us_));
+    auto next_us = std::max(x.due_us, x.retry_us);
+    if (x.awaits_place)
+      text += markup("<br>waits for a place");
+    else if (next_us > now_us_ && has_running_pool(x, all_.fleet)
+             && x.condition != unit_condition::paused
+             && x.condition != unit_condition::quarantined)
+      text += markup("<br>next run in {}",
+                     approximate(duration{next_us - now_us_}));
+    return markup("<div class=\"soft small\">{}</div>", text);
+  }
+
   html unit_row(const unit_report& x, const timeline& axis) const {
     auto holder = present_holder(x);
     auto progress = progress_bar(x);
-    if (progress.empty() && x.condition == unit_condition::idle)
+    if (x.due_us != 0 && (x.standing.owed_us != 0 || holder.empty()))
+      progress += timing_of(x);
+    else if (progress.empty() && x.condition == unit_condition::idle)
       progress = markup("<span class=\"soft small\">{}</span>",
                         condition_text(x, all_.fleet));
     auto result = markup(
@@ -381,7 +417,7 @@ std::string make_fleet_page(const process_status& server,
      .body
      = warnings_of(seen)
        + (seen.is_known() ? fleet_page{*seen.all, colors, plain}.body() : ""),
-     .shows_fleet = true,
+     .fleet_condition = fleet_badge(seen),
      .has_trouble = trouble > 0,
      .refreshes = !query.is_searching});
 }

@@ -36,6 +36,37 @@ html badge(fleet::unit_condition x) {
   return badge(to_string(x), tone_of(x));
 }
 
+bool lacks_members(const fleet::overview& all) {
+  return all.fleet.members.empty()
+         && std::ranges::any_of(all.units, [](auto& x) {
+              return !x.pool.empty()
+                     && x.condition != fleet::unit_condition::retired
+                     && !x.is_removed;
+            });
+}
+
+html fleet_badge(const fleet_snapshot& x) {
+  if (!x.failure.ok() || !x.is_known())
+    return badge("fleet unknown", tone::bad);
+  auto& all = *x.all;
+  if (auto count = std::ranges::count_if(all.units, fleet::is_trouble,
+                                         &fleet::unit_report::condition))
+    return badge(
+      fmt::format("{} unit{} in trouble", count, count == 1 ? "" : "s"),
+      tone::bad);
+  if (std::ranges::any_of(all.types,
+                          [](auto& y) { return y.overdue + y.troubled != 0; }))
+    return badge("entities in trouble", tone::bad);
+  if (!all.problems.empty() || lacks_members(all)
+      || !failing_members(all.fleet).empty()
+      || !schedule_conflicts(all.fleet).empty())
+    return badge("members need attention", tone::attention);
+  if (auto count = std::ranges::count(all.units, fleet::unit_condition::paused,
+                                      &fleet::unit_report::condition))
+    return badge(fmt::format("{} paused", count), tone::attention);
+  return badge("fleet in order", tone::good);
+}
+
 html unit_link(const fleet::unit_report& x) {
   return markup("<a class=name href=\"{}\">{}</a>",
                 page_query{.id = x.work_id}.link(), shown_id(x.work_id));

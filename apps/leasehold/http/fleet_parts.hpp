@@ -16,6 +16,12 @@ html badge(std::string_view text, tone color);
 
 html badge(fleet::unit_condition x);
 
+/// The worst that can be said of the whole fleet.
+html fleet_badge(const fleet_snapshot& x);
+
+/// Whether units belong to pools, and no pool is running.
+bool lacks_members(const fleet::overview& all);
+
 /// The ID of a unit, as a link to its page.
 html unit_link(const fleet::unit_report& x);
 

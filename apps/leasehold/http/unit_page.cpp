@@ -63,8 +63,9 @@ html past_runs(const fleet::unit_report& x, std::int64_t now_us,
 response make_unit_page(const process_status& server,
                         const fleet_snapshot& seen, const holder_colors& colors,
                         const page_query& query) {
-  page_parts page{
-    .title = query.id, .body = warnings_of(seen), .shows_fleet = true};
+  page_parts page{.title = query.id,
+                  .body = warnings_of(seen),
+                  .fleet_condition = fleet_badge(seen)};
   auto name = shown_id(query.id);
   auto* x = find_unit(*seen.all, query.id);
   if (x != nullptr) {

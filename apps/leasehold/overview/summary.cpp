@@ -4,6 +4,7 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/records.hpp"
+#include "leasehold/text/remedy.hpp"
 #include "leasehold/text/runs.hpp"
 
 #include <fmt/format.h>

@@ -260,6 +260,9 @@ private:
       .repeat = [this](auto&, auto& run, bool) { return on_term(run); },
       .on_old_state = [](auto& text) { print_diagnostic(text); },
       .slowest_poll = poll_interval,
+      .runs_again = settings_.runs_again,
+      .keeps_schedule
+      = plan.has_tokens && !settings_.is_lock && !settings_.is_election,
     };
     return options;
   }

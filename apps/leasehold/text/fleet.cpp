@@ -69,29 +69,6 @@ std::map<std::string, std::string> failing_members(const fleet::view& all) {
   return result;
 }
 
-std::string remedy_of(const fleet::unit_report& x, const fleet::view& all) {
-  if (auto* paused = pause_of(all, x.work_id))
-    return paused->subject.empty() ? "leasehold resume --all"
-                                   : unit_command("resume", paused->subject);
-  if (!is_trouble(x.condition))
-    return {};
-  if (x.record && state_of(*x.record, all.now_us) == "held")
-    return x.is_late || x.condition == fleet::unit_condition::quarantined
-             ? unit_command(
-               fmt::format("break --expect-token {} --wait --reason stuck",
-                           x.record->number),
-               x.work_id)
-             : unit_command("history", x.work_id);
-  if (x.is_unlisted)
-    return unit_command("remove", x.work_id);
-  if (x.is_misdated && x.standing.owed_us != 0)
-    return unit_command("reset", x.work_id);
-  if (std::ranges::count(all.members, x.pool, &fleet::member::pool) > 0)
-    return unit_command("trigger", x.work_id);
-  return x.pool.empty() ? unit_command("run", x.work_id) + " -- COMMAND"
-                        : "leasehold pool -c FILE";
-}
-
 std::string wish_text(const fleet::wish& x) {
   auto what = x.kind == wish_kind::pause   ? paused_text(x)
               : x.kind == wish_kind::drain ? "holder " + printable(x.subject)

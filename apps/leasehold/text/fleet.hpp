@@ -41,10 +41,6 @@ std::map<std::string, std::string> schedule_conflicts(const fleet::view& all);
 /// members can run. The texts are safe to print.
 std::map<std::string, std::string> failing_members(const fleet::view& all);
 
-/// The command to suggest to an operator for a unit that is paused or in
-/// trouble; empty for any other unit.
-std::string remedy_of(const fleet::unit_report& x, const fleet::view& all);
-
 /// One line that says what an operator's request applies to, who made it, why
 /// and until when.
 std::string wish_text(const fleet::wish& x);

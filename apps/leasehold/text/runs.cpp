@@ -5,6 +5,7 @@
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
+#include "leasehold/text/remedy.hpp"
 
 #include <fmt/format.h>
 
@@ -22,13 +23,25 @@ std::string time_span(std::int64_t from_us, std::int64_t to_us) {
   return approximate(duration{std::max<std::int64_t>(to_us - from_us, 0)});
 }
 
-std::string failing_text(const fleet::unit_report& x, std::int64_t now_us) {
+/// Formats a due time from the note `x` as `local_time` does. Without a
+/// schedule, midnight in UTC stands for a date, which is the same in every
+/// zone.
+std::string night_text(const run_note& x, std::int64_t time_us,
+                       const char* format = "%Y-%m-%d %H:%M") {
+  auto is_date = time_us != 0
+                 && (duration{time_us} % std::chrono::days{1}).count() == 0
+                 && x.next_us == 0 && (!x.standing || x.standing->owed_us == 0);
+  return is_date ? rfc3339(time_us).substr(0, 10) : local_time(time_us, format);
+}
+
+std::string failing_text(const fleet::unit_report& x, const fleet::view& all) {
+  auto now_us = all.now_us;
   const auto* run = trouble_run(x);
   auto text = run == nullptr ? "it has failed" : run_text(*run, now_us);
   if (x.standing.failures > 1 && x.condition == unit_condition::failing)
     text += fmt::format("; {} times in a row", x.standing.failures);
   if (auto next_us = std::max(x.retry_us, x.due_us);
-      next_us > now_us + 1'000'000)
+      next_us > now_us + 1'000'000 && has_running_pool(x, all))
     text += "; next run in " + time_span(now_us, next_us);
   return text;
 }
@@ -59,14 +72,16 @@ std::string late_text(const fleet::unit_report& x, std::int64_t now_us) {
       x.has_skipped && run != x.runs.end())
     return why_text(*run);
   auto is_running = !x.runs.empty() && x.runs.front().ended_us == 0;
-  return fmt::format("was due {}, and {}; {}", time_ago(x.due_us, now_us),
+  auto success = std::ranges::find_if(x.runs, is_success, &run_record::ending);
+  auto night = success == x.runs.end() ? "" : due_time_text(*success);
+  return fmt::format("was due {}, and {}; {}{}", time_ago(x.due_us, now_us),
                      is_running       ? "is still running"
                      : x.awaits_place ? "waits for a place in its semaphore"
                                       : "nobody works on it",
-                     x.success_us() == 0
-                       ? "it has never succeeded"
-                       : "its last success was "
-                           + time_ago(x.success_us(), now_us));
+                     x.success_us() == 0 ? "it has never succeeded"
+                                         : "its last success was "
+                                             + time_ago(x.success_us(), now_us),
+                     night.empty() ? "" : ", for " + night);
 }
 
 std::string exit_code_text(const run_note& x) {
@@ -127,7 +142,7 @@ std::string text_by_condition(const fleet::unit_report& x,
       [[fallthrough]];
     case unit_condition::failed:
     case unit_condition::failing:
-      return failing_text(x, now_us);
+      return failing_text(x, all);
     case unit_condition::uncovered:
       return uncovered_text(x, now_us);
     case unit_condition::late:
@@ -202,8 +217,8 @@ std::string why_text(const run_record& x) {
   auto text = ending_reason(x);
   if (x.note.discarded_us != 0 && !is_mark(x.ending))
     text += (text.empty() ? "" : "; ")
-            + local_time(x.note.discarded_us,
-                         "discarded the checkpoint of %Y-%m-%d %H:%M");
+            + ("discarded the checkpoint of "
+               + night_text(x.note, x.note.discarded_us));
   if (x.note.skipped == 0)
     return text;
   if (x.ending == run_ending::skipped)
@@ -270,8 +285,9 @@ const run_record* trouble_run(const fleet::unit_report& x) {
 }
 
 std::string due_time_text(const run_record& x) {
-  return x.note.due_us == 0 ? ""
-                            : local_time(x.note.due_us, "%a %Y-%m-%d %H:%M %Z");
+  return x.note.due_us == 0
+           ? ""
+           : night_text(x.note, x.note.due_us, "%a %Y-%m-%d %H:%M %Z");
 }
 
 const run_record* past_failure(const fleet::unit_report& x,
@@ -342,7 +358,7 @@ std::string runs_table(const std::vector<unit_run>& all, std::int64_t now_us,
        {std::to_string(x.number)},
        {exit_code_text(x.note)},
        {x.state_bytes == 0 ? "-" : short_size(x.state_bytes)},
-       {has_due ? local_time(x.note.due_us,
+       {has_due ? night_text(x.note, x.note.due_us,
                              on.width > 0 ? "%m-%d %H:%M" : "%Y-%m-%d %H:%M")
                 : ""},
        {x.note.attempt != 0 ? std::to_string(x.note.attempt)

@@ -65,7 +65,8 @@ std::string brief_text(const fleet::unit_report& x, const fleet::view& all);
 const run_record* trouble_run(const fleet::unit_report& x);
 
 /// The time for which a run was scheduled, such as "Mon 2027-03-01 02:00 CET",
-/// in this machine's time zone; empty if it has none.
+/// in this machine's time zone, or the date that it was for; empty if it has
+/// neither.
 std::string due_time_text(const run_record& x);
 
 /// The last failure of a unit, if it is at most seven days old and its

@@ -66,11 +66,16 @@ std::string due_text(std::int64_t due_us) {
   return text.substr(0, text.find('.')) + 'Z';
 }
 
+std::int64_t parse_date(std::string_view text) {
+  text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
+  return read_time("%Y-%m-%d", std::string{text}, cctz::utc_time_zone());
+}
+
 std::variant<std::int64_t, std::string>
 parse_due(std::string_view text, const fleet::schedule* times) {
   auto words = to_upper(text);
   words.erase(0, words.find_first_not_of(" \t"));
-  if (auto day_us = read_time("%Y-%m-%d", words, cctz::utc_time_zone())) {
+  if (auto day_us = parse_date(words)) {
     if (times != nullptr)
       return due_on_day(words, day_us, *times);
     return day_us;

@@ -15,6 +15,9 @@ namespace leasehold::internal {
 /// Formats a due time, as in "2027-03-01T02:00:00Z".
 std::string due_text(std::int64_t due_us);
 
+/// Parses a date such as "2027-03-01" as midnight in UTC; 0 if `text` is none.
+std::int64_t parse_date(std::string_view text);
+
 /// Parses a time such as "2027-03-01T02:00:00Z". A space may replace the T, and
 /// seconds or minutes may be left out. Without an offset, the time is in this
 /// machine's zone. With `times`, it must be a due time of that schedule, and a

@@ -233,6 +233,24 @@ class Page(troubles.TroubledFleet):
     def test_five_hundred_units_and_failed_nights(self):
         self.show_failed_nights(500)
 
+    def test_each_error_has_a_row_and_the_head_counts_them(self):
+        job = self.world.script(
+            'case $LEASEHOLD_WORK_ID in t1) exit 0;; t[6-9]) '
+            'echo "no file for $LEASEHOLD_WORK_ID" >&2;;\n'
+            '*) echo "password expired" >&2;; esac; exit 3')
+        path = self.config([job], run={"keep-stderr": True}, pool={
+            "work": {"range": "t{1..9}"}, "schedule": "0 2 29 2 *"})
+        self.world.pool(path, holder="node-a")
+        self.await_members("node-a")
+        self.call("trigger", "--prefix", "t", "--wait", code=3)
+        self.visit(self.serve(), "errors")
+        self.find("header .bad", "8 units in trouble")
+        self.assertEqual(self.look("header .good"), [])
+        for error in "password expired", "for t6", "for t7", "for t9":
+            self.assertLess(self.find("#attention .item", error)["bottom"],
+                            DESKTOP[1])
+        self.find(".unit", "^t1 .*last success .* ago next run in ")
+
     def test_a_thousand_units_and_odd_names(self):
         odd = "<b>" + "überlang/&?#+%41" * 12
         self.call("run", odd, "--holder", "h" * 200, "--", "false", code=1)

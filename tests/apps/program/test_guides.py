@@ -173,6 +173,7 @@ class Repairs(Tour, worlds.ProgramTest):
         reader.until_succeeds("[ $(leasehold members -o json | grep -c "
                               "holder_id) = 2 ]")
         self.assertIn("row 3 has no address", reader.through("history"))
+        self.assertIn("invoice 5 for", reader.through("--again"))
         reader.finish()
         log = self.world.read("nights.log").decode()
         rows = re.findall(r"invoice (\d) for", log)

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/text/remedy.hpp"
+
+#include "leasehold/fleet/lateness.hpp"
+#include "leasehold/schedule/due_text.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/records.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+namespace leasehold::app {
+
+namespace {
+
+bool is_of_pool(const fleet::unit_report& x) {
+  auto end
+    = std::ranges::find(x.runs, run_ending::removed, &run_record::ending);
+  return !x.pool.empty() || x.standing.owed_us != 0 || x.runs.empty()
+         || std::any_of(x.runs.begin(), end, [](auto& run) {
+              return run.note.list != 0 || run.note.rerun.count() != 0;
+            });
+}
+
+/// The latest night that a late job should have run for, given the run for its
+/// newest night. Only a job that must run for each date shows that; else 0.
+std::int64_t missing_night(const run_record& newest, duration limit,
+                           std::int64_t now_us) {
+  constexpr duration day = std::chrono::days{1};
+  duration night{newest.note.due_us};
+  if ((night % day).count() != 0 || limit < day || limit >= 2 * day)
+    return 0;
+  auto began = std::min(duration{newest.began_us}, night + fleet::date_margin);
+  return (night + (duration{now_us} - began) / day * day).count();
+}
+
+/// The options with which a job outside of pools has run, for the due time that
+/// it needs now.
+std::string options_of_job(const fleet::unit_report& x, std::int64_t now_us) {
+  const run_record* last = nullptr;
+  const run_record* newest = nullptr;
+  duration limit{0};
+  // A run on its own day shows at what hour the job runs, and a make-up does
+  // not.
+  auto rank = [](const run_record& run) {
+    return std::pair{duration{run.began_us - run.note.due_us}
+                       <= fleet::date_margin,
+                     run.note.due_us};
+  };
+  for (auto& run : x.runs) {
+    if (is_mark(run.ending) || run.note.is_lock)
+      continue;
+    if (last == nullptr)
+      last = newest = &run;
+    if (rank(run) > rank(*newest))
+      newest = &run;
+    if (limit.count() == 0)
+      limit = run.note.late_after;
+  }
+  if (last == nullptr)
+    return {};
+  std::string text = newest->note.is_afresh ? " --afresh" : "";
+  if (newest->note.due_us != 0) {
+    auto due_us
+      = !is_success(last->ending) && last->note.due_us != 0 ? last->note.due_us
+        : x.standing.missed_us != 0 ? x.standing.missed_us
+                                    : missing_night(*newest, limit, now_us);
+    text += " --due " + (due_us == 0 ? "TIME" : internal::due_text(due_us));
+    if (due_us != 0 && std::ranges::any_of(x.runs, [due_us](auto& run) {
+          return is_success(run.ending) && run.note.due_us == due_us;
+        }))
+      text += " --again";
+  }
+  return limit.count() == 0 ? text
+                            : text + " --late-after " + format_duration(limit);
+}
+
+} // namespace
+
+bool has_running_pool(const fleet::unit_report& x, const fleet::view& all) {
+  return is_of_pool(x) && !x.is_unlisted
+         && std::ranges::count(all.members, x.pool, &fleet::member::pool) > 0;
+}
+
+std::string remedy_of(const fleet::unit_report& x, const fleet::view& all) {
+  if (auto* paused = pause_of(all, x.work_id))
+    return paused->subject.empty() ? "leasehold resume --all"
+                                   : unit_command("resume", paused->subject);
+  if (!is_trouble(x.condition))
+    return {};
+  if (x.record && state_of(*x.record, all.now_us) == "held")
+    return x.is_late || x.condition == fleet::unit_condition::quarantined
+             ? unit_command(
+               fmt::format("break --expect-token {} --wait --reason stuck",
+                           x.record->number),
+               x.work_id)
+             : unit_command("history", x.work_id);
+  if (x.is_unlisted)
+    return unit_command("remove", x.work_id);
+  if (x.is_misdated && x.standing.owed_us != 0)
+    return unit_command("reset", x.work_id);
+  if (has_running_pool(x, all))
+    return unit_command("trigger", x.work_id);
+  if (!x.pool.empty())
+    return "leasehold pool -c FILE";
+  return unit_command("run", x.work_id) + options_of_job(x, all.now_us)
+         + " -- COMMAND";
+}
+
+} // namespace leasehold::app

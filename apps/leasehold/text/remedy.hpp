@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The command line that an operator is advised to run for a unit.
+#pragma once
+
+#include "leasehold/fleet/overview.hpp"
+
+#include <string>
+
+namespace leasehold::app {
+
+/// Whether a pool is running that will start the unit.
+bool has_running_pool(const fleet::unit_report& x, const fleet::view& all);
+
+/// The command to suggest to an operator for a unit that is paused or in
+/// trouble; empty for any other unit.
+std::string remedy_of(const fleet::unit_report& x, const fleet::view& all);
+
+} // namespace leasehold::app

@@ -1,0 +1,201 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What `check` says after missed nights, runs by hand and failures, and
+whether its advice works."""
+
+import datetime
+import glob
+import json
+import os
+import re
+import shlex
+import time
+import zoneinfo
+
+import fleets
+from test_monitor import Endpoint
+from worlds import wait_for
+
+LOG = ["sh", "-c", 'echo "$LEASEHOLD_DUE" >>"$OUT/runs"']
+
+
+class InNewYork(fleets.FleetTest):
+    """Each process gets the zone, and the time in March 2027 that was set."""
+
+    stores = ("sqlite",)
+    zone = "America/New_York"
+
+    def setUp(self):
+        super().setUp()
+        found = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+        if not found:
+            self.skipTest("needs Debian's faketime")
+        self.env = {"LD_PRELOAD": found[0], "TZ": self.zone,
+                    "FAKETIME_DONT_FAKE_MONOTONIC": "1"}
+        plain = self.world.environment
+        self.world.environment = lambda *more: {**plain(*more), **self.env}
+
+    def moment(self, day, hour):
+        return datetime.datetime(
+            2027, 3, day, hour, tzinfo=zoneinfo.ZoneInfo(self.zone)
+        ).astimezone(datetime.timezone.utc)
+
+    def night(self, day):
+        return self.moment(day, 2).strftime("%Y-%m-%dT%H:%M:%SZ")
+
+    def set_clock(self, day, hour):
+        ahead = self.moment(day, hour).timestamp() - time.time()
+        self.env["FAKETIME"] = f"{ahead + 1:+.0f}"
+
+    def cron(self, day, *more, job=LOG, code=0):
+        return self.call("run", "w", "--afresh", "--due", f"2027-03-{day:02}",
+                         "--late-after", "26h", *more, "--", *job, code=code)
+
+    def check(self, code):
+        self.call("check", "w", "--within", "26h", code=code)
+        return self.call("check", "w", code=code).out
+
+    def last_run(self):
+        return self.world.lines("runs")[-1].strip()
+
+    def follow_remedy(self):
+        pool = self.pool("viewer", ["true"], work=["other"], rerun="1000h",
+                         top={"http": "127.0.0.1:0"})
+        web = Endpoint(pool)
+        wait_for(lambda: "1 unit in trouble" in web.text("/"), 10, self.told)
+        units = json.loads(web.text("/fleet.json"))["units"]
+        pool.stop()
+        remedy, = [x["remedy"] for x in units if x["remedy"]]
+        self.call(*shlex.split(remedy)[1:-1], *LOG)
+
+    def start_pool(self):
+        pool = self.pool("a", [self.world.script(LOG[2])], pool={
+            "schedule": {"cron": "0 2 * * *", "timezone": self.zone},
+            "afresh": True})
+        self.await_members("a")
+        self.call("trigger", "w", "--wait")
+        return pool
+
+    def test_the_cron_line_is_never_late(self):
+        for hour, days in (3, (2, 3)), (23, (13, 14, 15)):
+            for day in days:
+                self.set_clock(day, hour)
+                if day != days[0]:
+                    self.check(0)
+                self.cron(day)
+                self.check(0)
+        self.assertRegex(self.call("history", "w").out, " 2027-03-02 +-\n")
+
+    # contract 467
+    def test_an_old_night_is_no_timely_success(self):
+        self.set_clock(1, 23)
+        self.cron(1)
+        self.set_clock(8, 9)
+        self.cron(2)
+        self.assertIn("for 2027-03-02", self.check(2))
+        self.follow_remedy()
+        self.assertEqual(self.last_run(), "2027-03-07T00:00:00Z")
+        self.cron(3)
+        self.check(0)
+
+    # contract 332
+    def test_a_night_runs_again_only_on_request(self):
+        self.set_clock(1, 3)
+        self.cron(1)
+        self.cron(1, job=["false"])
+        self.cron(1, "--again", job=["false"], code=1)
+        self.assertNotIn("next run", self.call("check", "w", code=2).out)
+        self.follow_remedy()
+        self.check(0)
+        self.assertEqual(len(self.world.lines("runs")), 2)
+        self.call("run", "w", "--again", "--", "true", code=64)
+
+    # contract 468
+    def test_a_date_names_the_night_of_the_schedule_or_is_refused(self):
+        self.set_clock(5, 9)
+        pool = self.start_pool()
+        self.cron(4)
+        self.assertEqual(self.last_run(), self.night(4))
+        self.call("trigger", "w", "--due", "2027-03-04", code=77)
+        pool.stop()
+        self.set_clock(6, 9)
+        told = self.cron(6, code=64).err
+        self.assertIn(self.night(4), told)
+        due = re.search(r"(\S+) \(not run", told)[1]
+        self.assertEqual(due, self.night(6))
+        self.call("run", "w", "--afresh", "--due", due, "--", "true")
+        self.check(0)
+        self.call("remove", "w")
+        for day in range(7, 20):
+            self.set_clock(day, 3)
+            self.cron(day)
+        self.assertEqual(self.last_run(), "2027-03-19T00:00:00Z")
+        self.check(0)
+
+    # contract 467
+    def test_no_number_of_runs_by_hand_hides_the_schedule(self):
+        self.set_clock(1, 9)
+        self.start_pool().stop()
+        self.set_clock(3, 9)
+        for _ in range(12):
+            self.call("run", "w", "--", "true")
+        self.check(0)
+        self.set_clock(4, 4)
+        self.assertIn("leasehold remove w", self.call("check", code=2).out)
+        self.call("remove", "w")
+        for _ in range(12):
+            self.call("run", "w", "--", "true")
+        self.set_clock(9, 4)
+        self.call("check")
+
+
+class InTokyo(InNewYork):
+    zone = "Asia/Tokyo"
+
+
+#: Stores a large state of one size for each file "step", and fails at "fail".
+CONSUMER = """
+echo >>"$OUT/starts"
+until rm "$OUT/fail" 2>/dev/null; do
+  if [ -e "$OUT/step" ]; then
+    printf %09000d "$LEASEHOLD_TOKEN" | leasehold checkpoint put --progress 1/2
+    rm "$OUT/step"
+  fi
+  sleep 0.05
+done
+exit 3
+"""
+
+
+# contract 469
+class Recovery(fleets.FleetTest):
+    def order(self, name):
+        self.world.write(name, "")
+        wait_for(lambda: not os.path.exists(self.world.path(name)), 10, name)
+
+    def recovers_once(self, restart=lambda: None):
+        self.order("step")
+        for starts, code in (2, 0), (3, 2):
+            self.order("fail")
+            restart()
+            wait_for(lambda: len(self.world.read("starts")) == starts, 10,
+                     self.told)
+            self.call("check", code=2)
+            self.order("step")
+            self.call("check", code=code)
+            self.call("check", "w", code=code)
+
+    def test_in_a_pool(self):
+        self.pool("a", [self.world.script(CONSUMER)])
+        self.recovers_once()
+
+    def test_of_a_leader(self):
+        self.start("a", "lead", "w", "--", self.world.script(CONSUMER))
+        self.recovers_once()
+
+    def test_of_single_runs(self):
+        job = self.world.script(CONSUMER)
+
+        def start():
+            self.start("a", "run", "w", "--wait", "--late-after=1h", "--", job)
+        start()
+        self.recovers_once(start)
