@@ -140,7 +140,11 @@ endfunction()
 # Runs the executable of test `name` on the SOCI store, in each of the databases.
 function(leasehold_test_through_soci name filter)
   foreach(database IN LISTS ARGN)
-    set(server "${PROJECT_SOURCE_DIR}/tests/support/${database}_server" run)
+    string(REPLACE .unlocked "" kind ${database})
+    set(server "${PROJECT_SOURCE_DIR}/tests/support/${kind}_server" run)
+    if(NOT kind STREQUAL database)
+      list(APPEND server "${PROJECT_SOURCE_DIR}/tests/support/without_locks")
+    endif()
     if(database STREQUAL sqlite)
       set(server)
     endif()
@@ -148,7 +152,7 @@ function(leasehold_test_through_soci name filter)
       COMMAND ${server} $<TARGET_FILE:${name}_test> --run_test=${filter}
               --report_level=short --color_output=no)
     set_tests_properties(${name}.soci.${database} PROPERTIES
-      ENVIRONMENT "LEASEHOLD_TEST_SOCI=${database}"
+      ENVIRONMENT "LEASEHOLD_TEST_SOCI=${kind}"
       LABELS "sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
   endforeach()
 endfunction()

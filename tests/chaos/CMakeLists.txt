@@ -22,6 +22,16 @@ leasehold_test(chaos.long
 set_tests_properties(chaos chaos.long PROPERTIES
   LABELS "chaos;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77 RUN_SERIAL ON)
 
+foreach(store postgres mysql)
+  string(REPLACE mysql mariadb server ${store})
+  leasehold_test(chaos.soci.${server}.unlocked
+    COMMAND "${support}/${server}_server" run "${support}/without_locks"
+            ${run_chaos} --units 2 --processes 6 ${store})
+  set_tests_properties(chaos.soci.${server}.unlocked PROPERTIES
+    ENVIRONMENT LEASEHOLD_TEST_SOCI=${server}
+    LABELS "chaos;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77 RUN_SERIAL ON)
+endforeach()
+
 set(run_one_offs "${support}/postgres_server" run "${Python3_EXECUTABLE}" -B
   "${CMAKE_CURRENT_SOURCE_DIR}/one_offs.py" $<TARGET_FILE:leasehold>)
 leasehold_test(chaos.one_offs

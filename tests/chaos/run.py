@@ -150,6 +150,10 @@ class Server:
         port = self.direct.rpartition(":")[2].partition("/")[0]
         self.proxy = Proxy(chaos.program, port)
         self.url = self.direct.replace(f":{port}/", f":{self.proxy.port}/")
+        if os.environ.get("LEASEHOLD_TEST_SOCI"):
+            start = (f"soci:{self.url.partition(':')[0]}://host=127.0.0.1 "
+                     "dbname=lease user=lease password=lease port=")
+            self.direct, self.url = start + port, start + str(self.proxy.port)
         self.random = chaos.random
 
     def control(self, *command):

@@ -53,7 +53,8 @@ leasehold_add_test(conformance_soci
   SOURCES soci_test.cpp
   LINK leasehold::sql SOCI::core
   LABELS conformance sql realtime)
-leasehold_test_through_soci(conformance_soci * postgres mariadb firebird odbc)
+leasehold_test_through_soci(conformance_soci * postgres mariadb firebird odbc
+  postgres.unlocked mariadb.unlocked)
 
 # Again, on the newer servers that tests/support/fetch_servers brings.
 set(servers "${PROJECT_SOURCE_DIR}/build/servers")

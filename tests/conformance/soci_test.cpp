@@ -67,7 +67,7 @@ BOOST_AUTO_TEST_CASE(a_function_opens_the_same_store_as_the_url) {
 BOOST_AUTO_TEST_CASE(a_call_that_waits_for_a_lock_ends_in_time_and_for_good) {
   auto hasty = world.table.with_timeout(500ms).open();
   world.side->begin(true);
-  world.side->counter(true);
+  world.side->put_counter(world.side->counter(true));
   auto start = std::chrono::steady_clock::now();
   BOOST_TEST(run(*hasty, operation::acquire("job", "ann", 1h)).code
              == ec::unavailable);
@@ -76,6 +76,62 @@ BOOST_AUTO_TEST_CASE(a_call_that_waits_for_a_lock_ends_in_time_and_for_good) {
     (std::chrono::steady_clock::now() - start < 500ms + test::longest_stall));
   world.side->sql->rollback();
   BOOST_TEST(run(*st, operation::acquire("job", "bob", 1h)).ok());
+}
+
+// contract 471
+BOOST_AUTO_TEST_CASE(no_write_replaces_what_has_changed_since_its_read) {
+  if (test::soci_test_table::is_file())
+    return;
+  auto& side = *world.side;
+  side.dialect.lock.clear();
+  using write
+    = std::function<void(backend::record, const internal::sealable_counter&)>;
+  auto renew = [&](auto rec, auto&) {
+    ++rec.expires_us;
+    side.put("job", rec, false);
+  };
+  BOOST_TEST(run(*st, operation::acquire("job", "ann", -1s)).ok());
+  for (auto& each : std::vector<write>{
+         renew, [&](const auto&rec, auto&) { side.put("job", rec, false); },
+         [&](const auto&, auto&) { side.put("job", {}, false); },
+         [&](const auto&, auto&) { side.touch("job"); },
+         [&](const auto&, auto&x) { side.put_counter(x); },
+         [&](const auto&, auto&x) {
+           side.put_counter({"", x.number + 1});
+         }})
+    for (auto is_overtaken : {true, false}) {
+      side.begin(true);
+      auto rec = side.get({"job"}, true).at("job");
+      auto counter = side.counter(true);
+      if (is_overtaken) {
+        BOOST_TEST(run(*st, operation::acquire("job", "bob", -1s)).ok());
+        BOOST_CHECK_THROW(each(rec, counter), soci::soci_error);
+      } else {
+        BOOST_CHECK_NO_THROW(each(rec, counter));
+      }
+      side.roll_back();
+      BOOST_TEST(!side.relies_on_locks);
+    }
+}
+
+// contract 471
+BOOST_AUTO_TEST_CASE(a_driver_that_counts_no_rows_relies_on_locks) {
+  if (!world.table.address.starts_with("odbc"))
+    return;
+  // This trigger makes each update itself, so the statement reports no row.
+  auto& name = world.table.name;
+  world.run(
+    "create function " + name
+    + "_f() returns trigger language plpgsql as 'begin update " + name
+    + " set lease_size = new.lease_size, lease_record = new.lease_record, "
+      "lease_state = new.lease_state where lease_key = old.lease_key and "
+      "lease_part = old.lease_part; return null; end'");
+  world.run("create trigger silent before update on " + name
+            + " for each row when (pg_trigger_depth() = 0) execute function "
+            + name + "_f()");
+  BOOST_TEST(run(*st, operation::acquire("job", "ann", -1s)).number == 1);
+  BOOST_TEST(run(*st, operation::acquire("job", "bob", 1h)).number == 2);
+  BOOST_TEST(run(*st, operation::acquire("job", "ann", 1h)).holder_id == "bob");
 }
 
 BOOST_AUTO_TEST_CASE(a_session_opens_although_the_file_is_locked_for_a_moment) {

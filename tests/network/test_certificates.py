@@ -134,7 +134,11 @@ class Life(NodeTest):
         script, = re.findall(r"```sh\n([^`]*-revoke[^`]*)```", page)
         overdue = script.replace("-crldays 30",
                                  "-crl_nextupdate 20200101000000Z")
-        subprocess.run(["sh", "-ec", overdue], cwd=self.world.folder,
+        # An older list that is still valid must not hide the new one.
+        older = re.sub(".*-revoke .*", "", script).replace(
+            "-gencrl", "-gencrl -crl_lastupdate 20190101000000Z")
+        both = f"{older}\nmv revoked.pem old\n{overdue}\ncat old >>node-ca.pem"
+        subprocess.run(["sh", "-ec", both], cwd=self.world.folder,
                        check=True, capture_output=True)
         self.expect(0, "", url, "list")
         self.join("ca", "node-ca")

@@ -26,6 +26,7 @@ PARTS = {
         r"|program)\.(.*\.)?mysql",
         r".*\.(firebird|odbc|pooled|pooler)",
         r"(busy|order|outage|sql_faults)\.soci\.mariadb",
+        r"chaos\..*\.unlocked", r".*\.postgres\.unlocked",
         r"full_disk\.soci\.postgres",
         r"(busy|conformance_redis)\.redis_(cluster|tls_sentinel)",
         r"program\.browser",

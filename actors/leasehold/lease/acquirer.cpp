@@ -298,6 +298,10 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
   auto would_go_on = is_outage(got.code) && !x.outage.is_in_doubt()
                      && x.request.repeats > acquire_repeats::in_doubt;
   if (got.ok()) {
+    // The expiry dates the token, even if a repeated attempt has recovered it.
+    jumps_.on_grant(
+      got.number, got.expires_us - attempted.ttl.count(),
+      std::chrono::ceil<duration>(self_->clock().now() - sent.actor).count());
     if (auto queue = queues_.find(work_id);
         queue != queues_.end() && !local_handoff)
       queue->second.turn_began = self_->clock().now();

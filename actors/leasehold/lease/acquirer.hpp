@@ -6,6 +6,7 @@
 #include "leasehold/lease/state_fetcher.hpp"
 #include "leasehold/lease/turns.hpp"
 #include "leasehold/protocol/alarms.hpp"
+#include "leasehold/session/token_jump.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -206,6 +207,7 @@ private:
   std::unordered_map<std::string, wait_queue> queues_;
   /// By work ID, for the calls that take turns with other processes.
   std::unordered_map<std::string, streak> streaks_;
+  jump_watch jumps_;
   /// Maps the ticket of a request to the ID of its acquisition, for `cancel`.
   std::unordered_multimap<std::uint64_t, std::uint64_t> tickets_;
   /// Scheduled poll times, which waiters with a `spread` may join.

@@ -3,19 +3,11 @@
 
 #include "leasehold/identifier.hpp"
 
-#include <cstdio>
 #include <cstdlib>
 
 namespace leasehold::internal {
 
 std::function<void(const std::string&)> on_broken_invariant;
-
-std::atomic<bool (*)(const std::string&)> log_taker{nullptr};
-
-void log_line(const std::string& text) {
-  if (auto take = log_taker.load(); take == nullptr || !take(text))
-    std::fprintf(stderr, "leasehold: %s\n", text.c_str());
-}
 
 std::string broken(std::string_view invariant, std::string_view work_id) {
   auto text = "the work on " + printable(work_id)

@@ -3,19 +3,13 @@
 // Reports broken invariants, which are checked where a bug would cost a lease.
 #pragma once
 
-#include <atomic>
+#include "leasehold/support/log_line.hpp"
+
 #include <functional>
 #include <string>
 #include <string_view>
 
 namespace leasehold::internal {
-
-/// Writes one line to standard error.
-void log_line(const std::string& text);
-
-/// If set, log_line offers each line to this function first, which returns
-/// whether it has taken the line.
-extern std::atomic<bool (*)(const std::string&)> log_taker;
 
 /// Reports that `invariant` does not hold for a unit, and returns the text of
 /// the report. The caller ends the work at stake, with that as the reason.

@@ -15,6 +15,7 @@
 #include "leasehold/process/signals.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/quota_watch.hpp"
+#include "leasehold/support/log_line.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/worker/child_worker.hpp"
 #include "leasehold/worker/holder.hpp"
@@ -274,6 +275,9 @@ private:
   // `children_` may still run callbacks while it is destroyed, so it must be
   // declared after all members that those callbacks use.
   process::supervisor children_{folder_, options_};
+  internal::token_jump_log jumps_{[this](auto& text) {
+    log_.write(log_level::warning, "tokens_jumped", {{"detail", text}});
+  }};
   running_pools pools_;
   certificate_watch certificates_{
     source_, settings_.network, log_,

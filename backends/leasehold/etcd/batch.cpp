@@ -201,6 +201,7 @@ private:
                        .if_revision_is(key, offset_revision_)
                        .put(key, std::to_string(wanted)));
       take_offset(session_.get(std::vector{key}).front());
+      log_token_jump();
     }
   }
 

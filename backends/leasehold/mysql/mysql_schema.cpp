@@ -221,9 +221,9 @@ mysql_reply check_version(mysql_connection& connection,
   result.state = mysql_reply::status::refused;
   result.number = unfit_number;
   result.message = "the server is version " + version
-                   + ", which is too old for leases: they need MySQL 8.0.21, "
-                     "MariaDB 10.6 or later; plain locks (?layout=locks) do "
-                     "not";
+                   + ", and lacks JSON_TABLE, which leases need; use MySQL "
+                     "8.0.21, MariaDB 10.6 or later, or a soci:mysql: URL; "
+                     "plain locks (?layout=locks) work without it";
   return result;
 }
 
@@ -241,7 +241,8 @@ failure apply_mysql_schema(mysql_options options) {
   auto before = schema_check{connection, options, end}.run();
   if (before.is_clean())
     return upgrade(connection, options, before, false, end);
-  if (auto found = before.result(); found.also != ec::schema_missing)
+  if (auto found = before.result_before_apply();
+      found.also != ec::schema_missing)
     return found;
   auto seconds = std::chrono::duration_cast<std::chrono::seconds>(
     options.connection.timeout * 7 / 10);

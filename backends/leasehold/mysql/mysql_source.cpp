@@ -7,6 +7,7 @@
 #include "leasehold/transaction/routines.hpp"
 #include "leasehold/url/url_reader.hpp"
 
+#include <dlfcn.h>
 #include <soci/mysql/soci-mysql.h>
 #include <soci/soci.h>
 
@@ -112,7 +113,25 @@ std::string libmariadb_version() {
   return mysql_get_client_info();
 }
 
+/// Whether a SOCI backend is a library that uses Oracle's client, as on Ubuntu.
+/// Its connections have another layout than those of libmariadb.
+bool uses_other_client(const soci::details::session_backend& backend) {
+  Dl_info place{};
+  auto* library = ::dladdr(&typeid(backend), &place) == 0
+                    ? nullptr
+                    : ::dlopen(place.dli_fname, RTLD_LAZY | RTLD_NOLOAD);
+  if (library == nullptr)
+    return false;
+  auto result = ::dlsym(library, "mysql_init") != nullptr
+                && ::dlsym(library, "mariadb_get_infov") == nullptr;
+  ::dlclose(library);
+  return result;
+}
+
 std::string mysql_url_of(soci::session& sql) {
+  if (uses_other_client(*sql.get_backend()))
+    throw invalid_url{"the SOCI session uses libmysqlclient, whose login "
+                      "leasehold cannot read; use a store URL"};
   std::string database;
   sql << "select coalesce(database(), '')", soci::into(database);
   auto& conn

@@ -104,8 +104,9 @@ private:
     };
     // Errors are ignored here, because the first acquire will report them.
     if (options_.issued.get() != 0)
-      if (auto found = send("is_behind"); found.ok() && found.rows().size() > 0)
-        send("catch_up");
+      if (auto found = send("is_behind");
+          found.ok() && found.rows().size() > 0 && send("catch_up").ok())
+        log_token_jump();
     return result;
   }
 
@@ -300,6 +301,8 @@ private:
       result.number = granted.integer("fencing_token");
       if (result.number < implausible_token)
         options_.issued.note(result.number);
+      if (granted.integer("is_behind") != 0)
+        log_token_jump();
       result.expires_us = granted.integer("expires_at");
       result.free_since_us = granted.integer("free_since");
       // A state that the reply omits is fetched later. It is omitted if it is

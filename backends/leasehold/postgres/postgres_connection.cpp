@@ -259,7 +259,7 @@ reply postgres_connection::refuse(std::string_view sqlstate, std::string why) {
 
 reply postgres_connection::exchange(const std::string& sql,
                                     limit_clock::time_point end) {
-  if (PQsendQuery(conn(), sql.c_str()) == 0)
+  if (PQsendQuery(conn(), (to_primary + sql).c_str()) == 0)
     return lost(false, PQerrorMessage(conn()));
   return finish(end);
 }
@@ -334,12 +334,15 @@ reply postgres_connection::finish(limit_clock::time_point end) {
       && (state.empty() || state.starts_with("57P") || state.starts_with("08")
           || state == "40003"))
     return lost(true, result.message);
+  if (is_pooled_ && is_one_of(state, {"42P01", "3F000"}))
+    result.message += search_path_advice;
   return result;
 }
 
 reply postgres_connection::prepare(const prepared_statement& stmt,
                                    limit_clock::time_point end) {
-  if (PQsendPrepare(conn(), stmt.name.c_str(), stmt.text.c_str(), 0, nullptr)
+  if (PQsendPrepare(conn(), stmt.name.c_str(), (to_primary + stmt.text).c_str(),
+                    0, nullptr)
       == 0)
     return lost(false, PQerrorMessage(conn()));
   auto result = finish(end);
@@ -359,7 +362,9 @@ reply postgres_connection::run(const prepared_statement& stmt,
   // missing.
   auto is_denied = is_one_of(result.sqlstate, {"42501", "42704"})
                    || (result.sqlstate == "42P01" && has_succeeded_);
-  if (!is_denied || !options_.login->renews_after_denial(denied_at_))
+  // A prepared statement is also "not supported" if its table was altered.
+  if (result.sqlstate != "0A000"
+      && (!is_denied || !options_.login->renews_after_denial(denied_at_)))
     return result;
   drop();
   return run_once(stmt, params, end);
@@ -386,15 +391,16 @@ reply postgres_connection::run_once(const prepared_statement& stmt,
   if (is_pooled_)
     // All commands before a sync form one transaction, so the settings apply to
     // this statement alone.
-    is_sent
-      = PQenterPipelineMode(conn()) != 0
-        && PQsendQueryParams(conn(), settings(left_until(end)).c_str(), 0,
-                             nullptr, nullptr, nullptr, nullptr, 1)
-             != 0
-        && PQsendQueryParams(conn(), stmt.text.c_str(), count, nullptr,
-                             values.data(), lengths.data(), formats.data(), 1)
-             != 0
-        && PQpipelineSync(conn()) != 0;
+    is_sent = PQenterPipelineMode(conn()) != 0
+              && PQsendQueryParams(
+                   conn(), (to_primary + settings(left_until(end))).c_str(), 0,
+                   nullptr, nullptr, nullptr, nullptr, 1)
+                   != 0
+              && PQsendQueryParams(conn(), (to_primary + stmt.text).c_str(),
+                                   count, nullptr, values.data(),
+                                   lengths.data(), formats.data(), 1)
+                   != 0
+              && PQpipelineSync(conn()) != 0;
   else
     is_sent
       = PQsendQueryPrepared(conn(), stmt.name.c_str(), count, values.data(),

@@ -64,7 +64,7 @@ public:
   /// Runs `sql` if the check finds something missing. Otherwise this takes no
   /// lock and needs no privileges.
   failure apply(bool with_clock_function, const std::string& sql) {
-    if (auto found = check(with_clock_function).result();
+    if (auto found = check(with_clock_function).result_before_apply();
         found.also != ec::schema_missing)
       return found;
     auto why = change(sql);
@@ -179,8 +179,12 @@ private:
     auto is_shared = std::none_of(own_columns.begin(), own_columns.end(),
                                   [&](auto x) { return found.contains(x); });
     auto count = lease_columns.size() - (is_shared ? own_columns.size() : 0);
-    report.compare(options_.table.plain(), {lease_columns.data(), count},
-                   found);
+    if (found.empty() && connection_.is_pooled())
+      report.add_difference("table " + options_.table.plain()
+                            + " does not exist" + search_path_advice);
+    else
+      report.compare(options_.table.plain(), {lease_columns.data(), count},
+                     found);
     // Detects the table of an old version of worklease, the Go library whose
     // table we can share. Applying the schema would add our columns to it, but
     // would not make it usable.

@@ -40,6 +40,8 @@ failure postgres_sequence::catch_up(std::int64_t number) {
               + " is far behind its tokens, so they would repeat, and this "
                 "user may not update it; run `leasehold after-restore` as the "
                 "owner of the sequence"};
+  if (row.integer("is_behind") != 0)
+    log_token_jump();
   owed_ = 0;
   return {};
 }

@@ -126,7 +126,7 @@ local function later(expires, ttl)
   return tonumber(expires) > till and expires or till_text
 end
 
-local server_is_known = false
+local server_is_known, has_jumped = false, false
 local function is_other_server()
   if server_is_known then return false end
   server_is_known = true
@@ -152,6 +152,7 @@ local function catch_up(last, owner)
   if last >= known or known >= 2^53 then return false end
   redis.call('SET', KEYS[1], text(math.max(known, now + clock_lead) + 1e6))
   keep_lead(KEYS[1])
+  has_jumped = true
   return true
 end
 
@@ -175,7 +176,10 @@ local function draw(owner)
   else
     redis.call('INCR', KEYS[1])
   end
-  if other and lead == 0 then redis.pcall('INCRBY', KEYS[1], '86400000000') end
+  if other and lead == 0 then
+    redis.pcall('INCRBY', KEYS[1], '86400000000')
+    has_jumped = last > 0
+  end
   return redis.call('GET', KEYS[1])
 end
 
@@ -186,9 +190,12 @@ local function found(key, expires, owner, free_since)
   if size > 0 and size <= tonumber(ARGV[2]) then
     state = redis.call('HGET', key, 'state')
   end
+  local jumped = has_jumped and 1 or 0
+  has_jumped = false
   return {'ok', owner, expires, before[1], before[2], size, state,
     free_since or '0',
-    before[3] and before[3] == string.match(owner, '^%d+') and before[4]}
+    before[3] and before[3] == string.match(owner, '^%d+') and before[4],
+    jumped}
 end
 
 -- Wakes those who wait for the lease.

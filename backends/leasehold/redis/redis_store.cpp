@@ -346,6 +346,8 @@ private:
         result.previous.state = state;
       result.previous.reason = reason_from_store(from[8].text());
       result.free_since_us = from[7].integer();
+      if (from[9].integer() != 0)
+        log_token_jump();
     }
     return result;
   }

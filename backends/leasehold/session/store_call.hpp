@@ -141,6 +141,9 @@ struct statement_fault {
   /// The wait for a row lock timed out.
   bool locked_row = false;
 
+  /// The server lacks a feature, unless a new connection succeeds.
+  bool is_unsupported = false;
+
   /// Whether this looks like a missing privilege, which is the usual reason for
   /// a permanent failure without a known cause.
   bool is_denial() const noexcept {

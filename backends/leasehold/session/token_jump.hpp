@@ -5,6 +5,8 @@
 // microseconds is above all lost tokens, however often a backup is restored.
 #pragma once
 
+#include "leasehold/support/log_line.hpp"
+
 #include <algorithm>
 #include <cstdint>
 
@@ -53,5 +55,31 @@ constexpr std::int64_t jump_after_restore(std::int64_t last,
   // Otherwise each repeated call would add another margin to the counter.
   return jump_past(last < clock_us + jump_margin ? 0 : last, clock_us);
 }
+
+/// Logs a jump that another process has made. It shows as a token that has
+/// reached the clock, and has grown faster than the clock.
+class jump_watch {
+public:
+  /// Takes a token that was drawn at most `took_us` after the store's time
+  /// `now_us`.
+  void on_grant(std::int64_t token, std::int64_t now_us, std::int64_t took_us) {
+    if (token <= token_)
+      return;
+    now_us = std::max(now_us, at_us_);
+    // No jump goes as far as the random numbers of a table of locks.
+    if (at_us_ != 0 && token >= at_us_ && token < std::int64_t{1} << 53
+        && logged_ == logged_token_jumps
+        && token - token_ > now_us - at_us_ + took_us + 2 * jump_margin)
+      log_token_jump();
+    token_ = token;
+    at_us_ = now_us;
+    logged_ = logged_token_jumps;
+  }
+
+private:
+  std::int64_t token_ = 0;
+  std::int64_t at_us_ = 0;
+  unsigned logged_ = 0;
+};
 
 } // namespace leasehold::internal

@@ -2,7 +2,8 @@
 //
 // A transaction locks its rows in the byte order of their keys, and then the
 // row of the token counter if it may grant a lease. The counter's lock makes
-// grants exclude each other, even if the lease has no row yet.
+// grants exclude each other, even if the lease has no row yet. Where locks do
+// nothing, the conditional writes of the same rows, in the same order, do that.
 #include "leasehold/soci/soci_batch.hpp"
 
 namespace leasehold::internal {
@@ -40,15 +41,18 @@ public:
     now_ = table_.now();
     if (writes_)
       lock_counter(ops, ids);
-    auto first = counter_.number;
     std::vector<std::optional<outcome>> results;
     results.reserve(ops.size());
     for (auto& op : ops)
       results.push_back(busy_.contains(op.work_id)
                           ? std::nullopt
                           : std::optional{apply_one(op)});
-    if (counter_.number != first)
+    if (needs_counter_)
       table_.put_counter(counter_);
+    if (deleted_ != 0)
+      table_.keep_counter_ahead(deleted_);
+    if (has_jumped_)
+      log_token_jump();
     return results;
   }
 
@@ -76,7 +80,7 @@ private:
     }
     counter_ = table_.counter(true);
     if (!table_.get(missing, false).empty())
-      throw soci::soci_error{"others keep changing the record"};
+      throw_soci_conflict();
   }
 
   outcome apply_one(const operation& op) {
@@ -98,8 +102,10 @@ private:
       return got;
     if (op.kind == op_kind::acquire)
       add_state(op, before, got);
+    needs_counter_ |= draws_token(op) || revives(op);
     if (!rec.exists())
-      table_.keep_counter_ahead(before.number);
+      deleted_ = std::max(
+        deleted_, before.number < implausible_token ? before.number : 0);
     if (rec == before)
       table_.touch(op.work_id);
     else
@@ -108,8 +114,10 @@ private:
     // accident.
     if (draws_token(op)
         && (before.number < implausible_token
-            || before.number <= counter_.number))
+            || before.number <= counter_.number)) {
+      has_jumped_ |= last - counter_.number > jump_margin;
       counter_.number = last;
+    }
     return got;
   }
 
@@ -122,7 +130,7 @@ private:
     auto whole
       = std::move(table_.get({op.work_id}, false, INT32_MAX)[op.work_id]);
     if (whole.number != rec.number)
-      throw soci::soci_error{"others keep changing the record"};
+      throw_soci_conflict();
     to.previous.state = std::move(whole.state);
   }
 
@@ -136,6 +144,11 @@ private:
   std::set<std::string> busy_;
   std::int64_t now_ = 0;
   sealable_counter counter_;
+  /// Whether a write depends on the counter or its seal.
+  bool needs_counter_ = false;
+  bool has_jumped_ = false;
+  /// The highest token of the deleted records.
+  std::int64_t deleted_ = 0;
 };
 
 } // namespace

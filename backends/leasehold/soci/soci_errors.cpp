@@ -15,6 +15,10 @@ namespace leasehold::internal {
 
 namespace {
 
+struct soci_conflict : soci::soci_error {
+  using soci_error::soci_error;
+};
+
 /// The codes in an error. At most one kind is set.
 struct error_codes {
   std::string postgres = {};
@@ -140,6 +144,10 @@ std::optional<statement_fault> classify_odbc(const std::string& state) {
 
 } // namespace
 
+void throw_soci_conflict() {
+  throw soci_conflict{"others keep changing the record"};
+}
+
 std::string soci_message(const std::exception& error) {
   auto* own = dynamic_cast<const soci::soci_error*>(&error);
   auto text = own != nullptr ? own->get_error_message() : error.what();
@@ -172,8 +180,9 @@ classify_soci_error(const std::exception& error) {
   } else if (!codes.odbc.empty()) {
     result = classify_odbc(codes.odbc);
   }
-  // Another session has inserted the row first.
-  if (codes.postgres == "23505" || codes.odbc == "23505" || codes.mysql == 1062)
+  // Another session has written the row first.
+  if (codes.postgres == "23505" || codes.odbc == "23505" || codes.mysql == 1062
+      || dynamic_cast<const soci_conflict*>(&error) != nullptr)
     result = transient_conflict();
   if (result)
     result->why.detail = std::move(text);

@@ -17,6 +17,10 @@ struct soci_failure : session_error {
   statement_fault fault;
 };
 
+/// Throws the error after which a transaction is repeated, because another has
+/// changed what it has read.
+[[noreturn]] void throw_soci_conflict();
+
 /// The message of an error as one line, without the values that it may quote.
 std::string soci_message(const std::exception& error);
 

@@ -48,12 +48,15 @@ public:
     auto is_old = session_ != nullptr;
     auto fault = attempt(writes, own);
     auto& why = fault.why;
-    // Tries once more in two cases. After access was denied, a new login may
+    // Tries once more in three cases. After access was denied, a new login may
     // help. After a connection from an earlier call failed, a new one may help,
     // because only a call reveals that an idle connection was closed.
+    // And an altered table can make a statement "not supported" in old
+    // sessions.
     if (fault.is_denial()
           ? login_->renews_after_denial(denied_at_)
-          : is_old && fault.reconnect && why.code == ec::unavailable) {
+          : fault.is_unsupported
+              || (is_old && fault.reconnect && why.code == ec::unavailable)) {
       fault = attempt(writes, own);
       opener_.end_pause();
     }

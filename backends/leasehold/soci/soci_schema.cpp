@@ -141,9 +141,10 @@ void add_missing_promises(const soci_table& x, std::vector<std::string>& to) {
                  + " cannot tell a replica from its primary, so `verify` "
                    "may confirm an old token there; name only the primary");
   if (server.skips_locked.empty())
-    to.push_back(of
-                 + " cannot skip locked rows, so one of them holds up the "
-                   "other leases of its batch");
+    to.push_back(
+      of
+      + " cannot skip locked rows on this server, so one of them holds up the "
+        "other leases of its batch");
   auto limits_waits
     = [](auto& text) { return text.find("{lock_") != text.npos; };
   if (server.transaction_setup.empty()

@@ -22,7 +22,8 @@ soci_server postgres_through_soci() {
       "set_config('synchronous_commit', 'on', true) where "
       "current_setting('synchronous_commit') = 'off'",
     .is_replica = "select 1 where pg_is_in_recovery()",
-    .skips_locked = "select 1 for update skip locked",
+    .skips_locked = "select 1 where version() ~ '^PostgreSQL [0-9a-z.]+[ ,]' "
+                    "for update skip locked",
     .has_row_security
     = "select 1 where row_security_active(to_regclass('{table}'))",
     .flaws
@@ -49,7 +50,10 @@ soci_server mysql_through_soci() {
     = "set innodb_lock_wait_timeout = {lock_s}, lock_wait_timeout = {lock_s}, "
       "sql_select_limit = 18446744073709551615",
     .is_replica = "select 1 from dual where @@read_only",
-    .skips_locked = "select 1 from dual for update skip locked",
+    // MySQL has the version of its InnoDB. MariaDB reads a comment there.
+    .skips_locked
+    = "select 1 from dual where version() like '%MariaDB%' /*!80000 or "
+      "version() like concat(@@innodb_version, '%') */ for update skip locked",
     .flaws
     = {{"select 1 from information_schema.tables" + of_table
           + " and engine <> 'InnoDB'",
@@ -76,7 +80,7 @@ soci_server soci_server_of(const std::string& backend) {
             .warnings = {{"select 1 from rdb$database", frozen_process}}};
   if (backend == "sqlite3")
     return {.warnings = {{"select 1", frozen_process}}};
-  return {};
+  return {.counts_rows = false};
 }
 
 } // namespace leasehold::internal

@@ -22,7 +22,8 @@ struct soci_server {
   std::string transaction_setup = {};
   /// A query that returns a row on a replica.
   std::string is_replica = {};
-  /// A query that succeeds if the server supports skipping locked rows.
+  /// A query that returns a row if the server is known to skip locked rows.
+  /// Some others accept that clause, and then lock nothing.
   std::string skips_locked = {};
   /// A query that returns a row if row level security applies to this user.
   std::string has_row_security = {};
@@ -30,6 +31,8 @@ struct soci_server {
   std::vector<soci_finding> flaws = {};
   /// What `schema check` warns of.
   std::vector<soci_finding> warnings = {};
+  /// Whether the server is known to compare records and to count changed rows.
+  bool counts_rows = true;
 };
 
 /// What is known of the server behind a SOCI backend. Empty for a backend, such

@@ -3,6 +3,7 @@
 
 #include "leasehold/session/kept_signals.hpp"
 #include "leasehold/session/text_file.hpp"
+#include "leasehold/sql/server_errors.hpp"
 #include "leasehold/sql/sqlite_file.hpp"
 
 namespace leasehold::internal {
@@ -57,10 +58,34 @@ soci_session::soci_session(soci_options given) : options(std::move(given)) {
     refuse_unfit_server();
   } catch (const soci::soci_error& e) {
     auto fault = classify_soci_error(e);
+    if (fault && fault->is_unsupported)
+      throw session_error{ec::store_failed, ec::config_invalid,
+                          fault->why.detail + unsupported_advice};
     if (!fault || fault->why.also != ec::not_a_store)
       throw std::runtime_error{soci_message(e)};
     throw session_error{ec::store_failed, ec::not_a_store,
                         fault->why.detail + "; check the path"};
+  }
+}
+
+bool soci_session::execute(soci::statement& stmt, const std::string& text) {
+  if (limit_clock::now() > end)
+    throw std::runtime_error{std::string{too_late}};
+  stmt.alloc();
+  stmt.prepare((dialect.backend == "postgresql" ? to_primary : "") + text,
+               soci::details::st_one_time_query);
+  stmt.define_and_bind();
+  return stmt.execute(true);
+}
+
+long long soci_session::count_changes(const std::string& text) {
+  const std::unique_ptr<soci::statement, closer> stmt{
+    new soci::statement{*sql}};
+  execute(*stmt, text);
+  try {
+    return stmt->get_affected_rows();
+  } catch (const soci::soci_error&) {
+    return -1;
   }
 }
 
@@ -87,6 +112,12 @@ void soci_session::learn_server() {
                   &known.skips_locked, &known.has_row_security})
     if (!x->empty() && !accepts(*x))
       x->clear();
+  if (!has_row(known.skips_locked))
+    known.skips_locked.clear();
+  const std::string no_rows = "select 1 from {table} where 1 = 0";
+  relies_on_locks = !known.counts_rows
+                    && !accepts(no_rows + " and lease_record = '0'")
+                    && accepts(no_rows);
   no_wait = firebird_no_wait{*sql};
   server = std::move(known);
   server.transaction_setup = filled(server.transaction_setup);
@@ -150,10 +181,13 @@ void soci_session::roll_back() noexcept try {
 
 statement_fault soci_session::diagnose(const std::exception& error) {
   roll_back();
-  sql->begin();
-  now();
-  sql->commit();
   auto fault = classify_soci_error(error);
+  // This tests the connection, unless the server may lack this very query.
+  if (!fault || !fault->is_unsupported) {
+    sql->begin();
+    now();
+    sql->commit();
+  }
   // The error has no known code, so a query must show whether the table exists.
   if (!fault) {
     fault = {.why = {ec::unavailable, ec::none, soci_message(error)},
@@ -177,7 +211,10 @@ std::string soci_session::advice_on(statement_fault& fault) {
     return "; use the URL that its other users have, or add table=NAME";
   }
   if (why.also == ec::schema_missing)
-    return "; run " + apply_command(options.display);
+    return (dialect.backend == "postgresql" ? search_path_advice : "")
+           + ("; run " + apply_command(options.display));
+  if (fault.is_unsupported)
+    return unsupported_advice;
   if (fault.locked_row)
     return "; look for an open transaction, or a backup that locks the table";
   if (fault.reconnect && has_row(server.is_replica))

@@ -44,18 +44,17 @@ public:
   template <class... Values>
   bool run(const std::string& text, const std::function<void()>& on_row = {},
            const Values&... values) {
-    if (limit_clock::now() > end)
-      throw std::runtime_error{std::string{too_late}};
     std::unique_ptr<soci::statement, closer> stmt{new soci::statement{*sql}};
     (stmt->exchange(values), ...);
-    stmt->alloc();
-    stmt->prepare(text, soci::details::st_one_time_query);
-    stmt->define_and_bind();
-    auto has_row = stmt->execute(true);
+    auto has_row = execute(*stmt, text);
     for (auto more = has_row && on_row; more; more = stmt->fetch())
       on_row();
     return has_row;
   }
+
+  /// Runs a statement, and returns how many rows it has changed, as far as the
+  /// driver tells.
+  long long count_changes(const std::string& text);
 
   /// Runs a query that selects one number, such as those of `server`, and
   /// returns whether it has a row. An empty query returns false.
@@ -93,11 +92,16 @@ public:
   /// The quoted name of the table.
   std::string name;
   firebird_no_wait no_wait;
+  /// Whether only locks protect a write, because a user's dialect cannot
+  /// compare records, or its driver does not count rows.
+  bool relies_on_locks = false;
   /// The caller's deadline. After it, `run` throws, so that an abandoned
   /// transaction frees its locks.
   limit_clock::time_point end = limit_clock::time_point::max();
 
 private:
+  bool execute(soci::statement& stmt, const std::string& text);
+
   /// Runs a statement in a transaction of its own. Returns whether the server
   /// takes it, and throws in an outage.
   bool accepts(const std::string& statement);

@@ -120,7 +120,10 @@ private:
 
   void change(const std::function<void(soci_table&)>& body) {
     link_.begin_call().run(true, [body, word = known_seal_](auto& x) {
-      require_seal(x.counter(true).seal == word);
+      auto found = x.counter(true);
+      require_seal(found.seal == word);
+      // The write keeps the seal as it is, also where locks do nothing.
+      x.put_counter(found);
       body(x);
       return true;
     });

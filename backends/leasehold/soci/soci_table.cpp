@@ -53,6 +53,8 @@ std::optional<sealable_counter> soci_table::find_counter(bool locks) {
   run("select lease_record from " + name + " where lease_key = '0' "
         + (locks ? dialect.lock : ""),
       {}, soci::into(text));
+  if (locks)
+    seen_["0"].record = text;
   if (auto found = sealable_counter::parse(text))
     return found;
   now(); // throws if the connection was lost
@@ -76,15 +78,21 @@ bool soci_table::try_to_lock_counter() {
 }
 
 void soci_table::put_counter(const sealable_counter& x) {
-  run("update " + name + " set lease_record = '" + x.text()
-      + "' where lease_key = '0'");
+  auto& before = seen_.at("0").record;
+  if (x.text() == before)
+    return touch_key("0");
+  change_first_row("update " + name + " set lease_record = '" + x.text() + "'",
+                   "0");
+  before = x.text();
 }
 
 void soci_table::keep_counter_ahead(std::int64_t token) {
   if (token >= implausible_token || counter(false).number >= token)
     return;
-  if (auto found = counter(true); found.number < token)
+  if (auto found = counter(true); found.number < token) {
     put_counter({found.seal, jump_past(token, now())});
+    log_token_jump();
+  }
 }
 
 std::map<std::pair<std::string, int>, soci_table::piece>
@@ -137,7 +145,7 @@ soci_table::records soci_table::select(const std::string& rest,
                                  + std::to_string(state_limit) + ")",
                                state_limit);
       if (parts.empty())
-        throw soci::soci_error{"others keep changing the record"};
+        throw_soci_conflict();
       x = {parts.begin()->second.size, "", ""};
       for (auto& each : parts) {
         x.record += each.second.record;
@@ -158,6 +166,8 @@ soci_table::records soci_table::select(const std::string& rest,
       rec->external_state_bytes = static_cast<std::uint64_t>(x.size);
     else if (x.size > 0)
       rec->state = from_hex(x.state);
+    if (writes_)
+      seen_.emplace(at.first, piece{x.size, std::move(x.record), {}});
     result[from_hex(at.first)] = std::move(*rec);
   }
   return result;
@@ -201,18 +211,47 @@ soci_table::records soci_table::scan(const std::string& first,
                 state_limit);
 }
 
+void soci_table::change_first_row(const std::string& statement,
+                                  const std::string& key) {
+  auto where = " where lease_key = '" + key + "' and lease_part ";
+  if (relies_on_locks)
+    return void(run(statement + where + "= 0"));
+  auto& before = seen_.at(key);
+  auto record = before.record.substr(0, dialect.piece);
+  if (count_changes(statement + where
+                    + "= 0 and lease_size = " + std::to_string(before.size)
+                    + " and lease_record = '" + record + "'")
+      != 1) {
+    // This change of one row, which is rolled back, tests an unknown driver.
+    relies_on_locks
+      = !server.counts_rows
+        && count_changes(
+             "update " + name
+             + " set lease_size = lease_size + 1 where lease_key = '0'")
+             != 1;
+    throw_soci_conflict();
+  }
+  // Each writer begins with the first row, so the others cannot change any
+  // more.
+  if (record.size() == dialect.piece)
+    for (auto& each :
+         read_pieces("lease_key = '" + key + "' and lease_part > 0", 0))
+      record += each.second.record;
+  if (record != before.record)
+    throw_soci_conflict();
+}
+
 void soci_table::put(const std::string& work_id, backend::record rec,
                      bool is_new) {
   auto key = to_hex(work_id);
   auto where = " where lease_key = '" + key + "'";
   auto keeps_state = rec.external_state_bytes != 0;
-  if (!rec.exists())
-    return void(run("delete from " + name + where));
-  // The "+ 0" prevents a range scan, with which MySQL would also lock the next
-  // row.
-  if (long_keys_.contains(key))
-    run("delete from " + name + where + " and lease_part + 0 "
-        + (keeps_state ? "> 0" : "<> 0"));
+  if (!rec.exists()) {
+    change_first_row("delete from " + name, key);
+    if (long_keys_.contains(key))
+      run("delete from " + name + where);
+    return;
+  }
   auto state = to_hex(std::exchange(rec.state, {}).value_or(""));
   auto bytes = to_hex(to_bytes(rec));
   auto size = std::to_string(state.size() / 2);
@@ -223,14 +262,27 @@ void soci_table::put(const std::string& work_id, backend::record rec,
     run("insert into " + name + " values ('" + key + "', " + join(values)
         + ")");
   };
-  if (is_new)
+  auto update = "update " + name + " set lease_record = " + part(bytes, 0)
+                + (keeps_state ? ""
+                               : ", lease_size = " + size
+                                   + ", lease_state = " + part(state, 0));
+  if (is_new) {
     insert({"0", size, part(bytes, 0), part(state, 0)});
-  else
-    run("update " + name + " set lease_record = " + part(bytes, 0)
-        + (keeps_state
-             ? ""
-             : ", lease_size = " + size + ", lease_state = " + part(state, 0))
-        + where + " and lease_part = 0");
+  } else if (seen_.at(key).record.compare(0, dialect.piece, bytes, 0,
+                                          dialect.piece)
+             != 0) {
+    change_first_row(update, key);
+  } else {
+    // MySQL counts no row whose values stay the same.
+    touch_key(key);
+    run(update + where + " and lease_part = 0");
+  }
+  seen_.erase(key);
+  // The "+ 0" prevents a range scan, with which MySQL would also lock the next
+  // row.
+  if (long_keys_.contains(key))
+    run("delete from " + name + where + " and lease_part + 0 "
+        + (keeps_state ? "> 0" : "<> 0"));
   for (std::size_t i = 1; i * dialect.piece < bytes.size(); ++i)
     insert({std::to_string(i), size, part(bytes, i), "''"});
   for (std::size_t i = 1; i * dialect.piece < state.size(); ++i)
@@ -238,9 +290,13 @@ void soci_table::put(const std::string& work_id, backend::record rec,
 }
 
 void soci_table::touch(const std::string& work_id) {
-  for (const auto* step : {"+ 1", "- 1"})
-    run("update " + name + " set lease_size = lease_size " + step
-        + " where lease_key = '" + to_hex(work_id) + "' and lease_part = 0");
+  touch_key(to_hex(work_id));
+}
+
+void soci_table::touch_key(const std::string& key) {
+  auto update = "update " + name + " set lease_size = lease_size ";
+  change_first_row(update + "+ 1", key);
+  run(update + "- 1 where lease_key = '" + key + "' and lease_part = 0");
 }
 
 bool soci_table::keeps_full_rows() {

@@ -13,7 +13,8 @@ std::vector<std::string> soci_schema(const backend::soci_dialect& of,
                                      const table_name& table);
 
 /// A session that reads and writes the records and the token counter in the
-/// rows of the table.
+/// rows of the table. A write is conditional on what its transaction has read,
+/// and otherwise calls `throw_soci_conflict`.
 class soci_table : public soci_session {
 public:
   using records = std::map<std::string, backend::record>;
@@ -22,6 +23,8 @@ public:
 
   void begin(bool writes) {
     long_keys_.clear();
+    seen_.clear();
+    writes_ = writes;
     soci_session::begin(writes);
   }
 
@@ -36,11 +39,12 @@ public:
   /// returns true.
   bool try_to_lock_counter();
 
+  /// Writes the counter that this transaction has read with `locks`.
   void put_counter(const sealable_counter& x);
 
   /// Advances the token counter if it is behind `token`, the token of a record.
-  /// Call this before that record is deleted, because afterwards only the
-  /// counter keeps the token from being issued again.
+  /// Call this in the transaction that deletes that record, because afterwards
+  /// only the counter keeps the token from being issued again.
   void keep_counter_ahead(std::int64_t token);
 
   records get(const std::vector<std::string>& work_ids, bool locks,
@@ -81,6 +85,15 @@ private:
 
   records select(const std::string& rest, std::int64_t state_limit);
 
+  /// Runs an update or a deletion on the first row of `key`, which it must
+  /// change.
+  void change_first_row(const std::string& statement, const std::string& key);
+
+  void touch_key(const std::string& key);
+
+  bool writes_ = false;
+  /// By key, the size and the record that this transaction has read.
+  std::map<std::string, piece> seen_;
   /// The keys read in this transaction whose record or state may span several
   /// rows.
   std::set<std::string> long_keys_;

@@ -128,6 +128,13 @@ failure schema_report::result() const {
   return why;
 }
 
+failure schema_report::result_before_apply() const {
+  auto why = result();
+  if (why.heals)
+    log_token_jump();
+  return why;
+}
+
 failure schema_report::result_after_apply() const {
   auto why = summary();
   if (differs_ && aborted_.ok()) {

@@ -84,6 +84,9 @@ public:
   /// One line per problem, and the advice to apply the schema if that may help.
   failure result() const;
 
+  /// As `result`, and logs the jump that a counter which is behind will make.
+  failure result_before_apply() const;
+
   /// As `result`, for a check just after the schema was applied. It advises
   /// altering the table or choosing another, instead of applying the schema.
   failure result_after_apply() const;

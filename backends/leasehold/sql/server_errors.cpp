@@ -12,11 +12,14 @@ statement_fault classify_sqlstate(std::string_view sqlstate) {
   if (is("40P01") || is("40001")) {
     result.code = ec::unavailable;
     fault.retry = true;
-  } else if (is("26000") || is("42P05") || is("0A000")) {
-    // A prepared statement is missing, a duplicate, or its table was altered.
+  } else if (is("26000") || is("42P05")) {
+    // A prepared statement is missing, or a duplicate.
     result.code = ec::unavailable;
     fault.retry = true;
     fault.reconnect = true;
+  } else if (is("0A000")) {
+    result.also = ec::config_invalid;
+    fault.is_unsupported = true;
   } else if (is("25006")) {
     result.code = ec::unavailable;
     fault.reconnect = true;
@@ -121,6 +124,11 @@ statement_fault classify_mysql_error(unsigned number, bool& shows_values) {
     case 3024: // time limit, MySQL
     case 3044: // memory
       result.code = ec::unavailable;
+      break;
+    case 1235: // not supported
+      result.also = ec::config_invalid;
+      result.detail = std::string_view{unsupported_advice}.substr(2);
+      fault.is_unsupported = true;
       break;
     case unfit_number:
       result.also = ec::config_invalid;

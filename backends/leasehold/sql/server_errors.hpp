@@ -13,6 +13,18 @@ inline constexpr std::string_view unfit_state = "unfit";
 /// Classifies an SQLSTATE of PostgreSQL. The result has no `detail`.
 statement_fault classify_sqlstate(std::string_view sqlstate);
 
+inline constexpr const char* unsupported_advice
+  = "; leasehold needs that feature, so choose a server that "
+    "docs/reference/stores.md lists as tested";
+
+inline constexpr const char* search_path_advice
+  = " (if it exists, check search_path: pg_dump and pg_restore leave it empty "
+    "in a pooler's sessions, until you restart the pooler)";
+
+/// Pgpool sends a query to a standby, which may lag, unless it begins with
+/// this.
+inline constexpr const char* to_primary = "/*NO LOAD BALANCE*/ ";
+
 /// A pseudo error number: the server is too old, or its settings could lose
 /// leases. Real numbers start at 1000.
 inline constexpr unsigned unfit_number = 1;

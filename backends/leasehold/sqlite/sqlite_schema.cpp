@@ -125,7 +125,7 @@ failure apply_sqlite_schema(const sqlite_options& options) {
     sqlite_connection connection{
       options, true, limit_clock::now() + apply_timeout(options.timeout)};
     auto& sql = connection.sql();
-    found = before.emplace(check_tables(sql, options)).result();
+    found = before.emplace(check_tables(sql, options)).result_before_apply();
     if (found.also != ec::schema_missing && found.also != ec::schema_outdated
         && (!found.ok() || has_routines(sql, options.table)))
       return found;

@@ -326,6 +326,8 @@ private:
     sql_->issued = options_.issued.get();
     if (sql_->next_token.run()) {
       sql_->draw_token.run();
+      if (sql_->row.count != 0)
+        log_token_jump();
       return sql_->number != 0;
     }
     sql_->prepare("count_counters").run();

@@ -104,9 +104,33 @@ void trust_the_system(SSL_CTX* ctx) {
   ERR_clear_error();
 }
 
+/// Whether any list of its issuer revokes the current certificate. OpenSSL
+/// reads only one list, and prefers an older one to a newer one that has
+/// expired.
+bool is_on_any_list(X509_STORE_CTX* check) {
+  auto* own = X509_STORE_CTX_get_current_cert(check);
+  auto* issuer = X509_STORE_CTX_get0_current_issuer(check);
+  if (issuer == nullptr)
+    return false;
+  auto* all = X509_STORE_CTX_get1_crls(check, X509_get_issuer_name(own));
+  auto result = false;
+  for (int i = 0; i < sk_X509_CRL_num(all); ++i) {
+    auto* list = sk_X509_CRL_value(all, i);
+    result |= X509_CRL_get0_by_cert(list, nullptr, own) == 1
+              && X509_CRL_verify(list, X509_get0_pubkey(issuer)) == 1;
+    X509_CRL_free(list);
+  }
+  sk_X509_CRL_free(all);
+  return result;
+}
+
 /// A verification callback that accepts an issuer without a revocation list. A
 /// list that is out of date is still applied.
-int forgive_missing_lists(int is_ok, X509_STORE_CTX* check) {
+int apply_revocation_lists(int is_ok, X509_STORE_CTX* check) {
+  if (is_ok != 0 && is_on_any_list(check)) {
+    X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
+    return 0;
+  }
   auto error = X509_STORE_CTX_get_error(check);
   if (is_ok != 0
       || (error != X509_V_ERR_UNABLE_TO_GET_CRL
@@ -154,7 +178,7 @@ std::shared_ptr<SSL_CTX> load_files(const tls_files& files, tls_role role) {
                                 X509_V_FLAG_CRL_CHECK
                                   | X509_V_FLAG_CRL_CHECK_ALL);
     SSL_CTX_set_verify(ctx, SSL_CTX_get_verify_mode(ctx),
-                       forgive_missing_lists);
+                       apply_revocation_lists);
   }
   if (!files.certificate.empty())
     load_identity(ctx, files, role == tls_role::server);

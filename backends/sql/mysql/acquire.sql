@@ -138,7 +138,9 @@ commit;
 select g.o as ord, @lh_now as now, @lh_last + g.n as fencing_token,
     g.e as expires_at, g.x as prev_exit_mode, unhex(g.p) as prev_holder_id,
     g.b as state_bytes, if(g.b <= 65536, l.checkpoint, null) as state,
-    g.f as free_since, unhex(g.r) as prev_reason
+    g.f as free_since, unhex(g.r) as prev_reason,
+    g.n = 1 and @lh_last - 1000000
+      = greatest(@lh_most, 0, @lh_now) as is_behind
   from json_table(@lh_out, '$[*]' columns (n for ordinality,
     o int path '$[0]', i varchar(1024) character set latin1 path '$[1]',
     e bigint path '$[3]', x varchar(16) character set latin1 path '$[5]',

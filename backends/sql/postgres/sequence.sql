@@ -56,7 +56,8 @@ select case when s.last >= s.wanted then s.last
     then (select max(nextval('leasehold_leases_seq'::regclass)) from (
       select generate_series(s.last, s.wanted + 1000000)) draws)
     else s.last
-  end as last_number, s.wanted as highest
+  end as last_number, s.wanted as highest,
+  (s.last < s.wanted)::int as is_behind
 from s;
 
 -- redraw

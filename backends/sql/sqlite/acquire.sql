@@ -61,7 +61,8 @@ from "leasehold_leases" as l where work_id = :work_id;
 -- Has no row at the maximum, beyond which SQLite would switch to floats. The
 -- counter jumps if it is behind :issued or the lease's last token.
 select case when last_number < known then max(known, :now) + 1000000
-  else last_number + 1 end as next_number
+  else last_number + 1 end as next_number,
+  last_number < known as found
 from "leasehold_leases_seq", (select max(:issued, coalesce((select fencing_token
   from "leasehold_leases" where work_id = :work_id
     and fencing_token < 4611686018427387904), 0)) as known)

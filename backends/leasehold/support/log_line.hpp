@@ -1,0 +1,34 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What the library says without an observer.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <string>
+
+namespace leasehold::internal {
+
+/// Writes one line to standard error.
+void log_line(const std::string& text);
+
+/// If set, log_line offers each line to this function first, which returns
+/// whether it has taken the line.
+extern std::atomic<bool (*)(const std::string&)> log_taker;
+
+/// Logs that the fencing tokens jump.
+void log_token_jump();
+
+/// How many jumps this process has logged.
+extern std::atomic<unsigned> logged_token_jumps;
+
+/// While it exists, its function logs the jumps in place of `log_line`.
+class token_jump_log {
+public:
+  explicit token_jump_log(std::function<void(const std::string&)> write);
+  token_jump_log(const token_jump_log&) = delete;
+  token_jump_log& operator=(const token_jump_log&) = delete;
+  ~token_jump_log();
+};
+
+} // namespace leasehold::internal
