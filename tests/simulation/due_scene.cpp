@@ -146,7 +146,8 @@ private:
     auto who = luck_.below(members);
     auto lasts = luck_.between(second, 40 * second);
     auto event = luck_.below(10);
-    is_quiet_ = event > 7;
+    // Members that have only just returned may not know of each other.
+    is_quiet_ = event > 7 && outside().now() > all_return_at_ + 10 * second;
     switch (event) {
       case 0:
         wanted_.fleet.schedule.emplace(
@@ -158,6 +159,7 @@ private:
           stage_->restart(i);
         return;
       case 2:
+        all_return_at_ = outside().now() + 3 * lasts;
         for (std::size_t i = 0; i < members; ++i)
           stage_->begin({fault_kind::crash, 0, 3 * lasts, i});
         return;
@@ -461,8 +463,8 @@ private:
                          "a loss has used up an attempt for "
                            + rfc3339(due_us));
       if (is_quiet_ && most > 1 && holders.count(broken_) == most)
-        stage_->complain("cause", x.work_id,
-                         "only the broken member tried " + rfc3339(due_us));
+        complain_of("cause", {x.work_id, due_us},
+                    "was tried only by the broken member");
     }
   }
 
@@ -561,6 +563,8 @@ private:
   /// Whether tonight has had no fault that would allow a broken member to use
   /// up all attempts.
   bool is_quiet_ = true;
+  /// When the members start again after the last crash of them all.
+  ticks all_return_at_ = 0;
   /// `settled_` has each unit's days that ended in a success, a final failure
   /// or a cancellation. `reported_` has those that its history reports as
   /// skipped, or as affected by a change of the schedule.

@@ -280,16 +280,16 @@ BUGS = {
         "if (!BUG && first->pool != x.pool &&"),
     "make_up_is_timely": (
         "actors/leasehold/fleet/lateness.cpp",
-        "else if (due_us != 0",
-        "else if (!BUG && due_us != 0"),
+        "else if (is_old_night(",
+        "else if (!BUG && is_old_night("),
     "hand_run_drops_schedule": (
         "actors/leasehold/runner/runner.cpp",
         "!policy_.keeps_schedule",
         "BUG || !policy_.keeps_schedule"),
     "named_night_runs_twice": (
         "actors/leasehold/fleet/counting.cpp",
-        "note.attempt == 0 ?",
-        "note.attempt == 0 && !(BUG && note.due_us != 0) ?"),
+        "(note.attempt == 0 &&",
+        "(note.attempt == 0 && !(BUG && note.due_us != 0) &&"),
     "restart_removes_others": (
         "actors/leasehold/pool/list_audit.cpp",
         "if (x.holder_id == self_.holder_id)\n    return",

@@ -104,8 +104,9 @@ void add_success(unit_standing& x, const run_record& run) {
     settle(x, note.due_us, note.next_us);
   else if (auto time_us = note.due_us != 0 ? note.due_us : run.began_us;
            x.owed_us != 0
-           && (note.attempt == 0 ? time_us >= x.owed_us
-                                 : note.due_us == x.owed_us))
+           && (note.due_us == x.owed_us
+               || (note.attempt == 0 && x.owed_us <= time_us
+                   && time_us <= run.began_us)))
     x.covered_us = std::max(x.covered_us, time_us);
 }
 

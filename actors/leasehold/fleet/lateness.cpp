@@ -43,8 +43,7 @@ success_time timely_success(const unit_report& x, duration limit) {
       continue;
     if (is_for_named_time(run.note) && due_us < x.standing.missed_us)
       made_up_us = made_up_us.value_or(0);
-    else if (due_us != 0
-             && duration{run.began_us - due_us} > limit + date_margin)
+    else if (is_old_night(due_us, run.began_us, limit))
       made_up_us = std::max(made_up_us.value_or(0), due_us);
     else if (made_up_us && run.began_us > *made_up_us)
       return {run.began_us, run.ended_us};
@@ -86,12 +85,14 @@ due_time due_time_of(const unit_report& x, const run_note& expected) {
       return {};
     return {x.runs.back().began_us, std::max(limit, least_lateness).count()};
   }
-  if (auto rerun = expected.rerun.count(); rerun != 0)
-    return {success.success_ended_us + rerun, slack(rerun)};
-  auto due_after = [&x](duration period, duration limit) {
-    auto began_us = timely_success(x, limit).began_us;
-    return began_us != 0 ? began_us + period.count() : x.standing.missed_us;
+  auto due_after = [&](duration period, duration limit) {
+    auto last = timely_success(x, limit);
+    auto from_us = expected.rerun.count() != 0 ? last.ended_us : last.began_us;
+    return from_us != 0 ? from_us + period.count() : x.standing.missed_us;
   };
+  if (auto rerun = expected.rerun; rerun.count() != 0)
+    return {due_after(rerun, rerun + expected.late_after),
+            slack(rerun.count())};
   if (auto limit = expected.late_after; limit.count() != 0) {
     auto period
       = expected.period.count() == 0 ? limit : std::min(expected.period, limit);

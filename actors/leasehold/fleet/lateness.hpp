@@ -21,6 +21,12 @@ due_time due_time_of(const unit_report& x, const run_note& expected);
 /// A date is stored as midnight in UTC, and its day ends up to this much later.
 inline constexpr duration date_margin = std::chrono::hours{36};
 
+/// Whether a run for `due_us` began too late to count within `limit`.
+inline bool is_old_night(std::int64_t due_us, std::int64_t began_us,
+                         duration limit) {
+  return due_us != 0 && duration{began_us - due_us} > limit + date_margin;
+}
+
 /// The times of a success; 0 if there is none.
 struct success_time {
   std::int64_t began_us = 0;

@@ -181,10 +181,10 @@ std::optional<run_record> success_for(const backend::row& record,
 veto refuse_if_done(const backend::row& record, std::int64_t due_us,
                     std::int64_t now_us) {
   if (auto run = success_for(record, due_us, now_us))
-    return {ec::not_due, printable(record.work_id)
-                           + " has already succeeded for "
-                           + internal::due_text(due_us) + ", on "
-                           + printable(run->holder_id)};
+    return {ec::not_due,
+            printable(record.work_id) + " has already succeeded for "
+              + internal::due_text(due_us) + ", on " + printable(run->holder_id)
+              + "; only run --again repeats it"};
   return {};
 }
 

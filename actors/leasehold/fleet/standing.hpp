@@ -63,7 +63,9 @@ struct unit_past {
   /// Identifies an unfinished checkpoint by its due time, or else by the start
   /// of its first run; 0 if there is none. See run_note::discarded_us.
   std::int64_t time_of_state() const {
-    return due_of_state() != 0 ? due_of_state() : unfinished_us;
+    return due_of_state() != 0 || (unfinished_us != 0 && standing.is_named)
+             ? standing.tried_us
+             : unfinished_us;
   }
 };
 

@@ -10,6 +10,7 @@
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/shards.hpp"
 #include "leasehold/fleet/standing.hpp"
+#include "leasehold/schedule/due_text.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -30,9 +31,9 @@ bool expects_runs(const run_note& x) {
          || (x.standing && x.standing->owed_us != 0 && !x.pool.empty());
 }
 
-bool is_timed_single_run(const run_note& x) {
-  return x.attempt == 0 && x.pool.empty() && x.next_us == 0
-         && (x.late_after.count() != 0 || x.period.count() != 0);
+bool is_run_from_cron(const run_note& x) {
+  return x.attempt == 0 && x.next_us == 0 && internal::is_midnight(x.due_us)
+         && x.late_after.count() != 0;
 }
 
 /// The schedule of a unit, as far as its record shows it: the pending due time,
@@ -266,10 +267,10 @@ std::optional<run_note> unit_judge::expectation(unit_report& x,
                           [](auto& each) { return expects_runs(each.note); });
   auto result = run == end ? run_note{.pool = x.pool} : run->note;
   // A run outside the schedule replaces it only if it has done the pending due
-  // time and says when the next run is expected, as after a move to cron.
+  // time, and has a date and a limit of its own, as after a move to cron.
   if (x.standing.owed_us != 0 && result.rerun.count() == 0
       && (x.standing.covered_us == 0 ? result.next_us == 0
-                                     : !is_timed_single_run(result)))
+                                     : !is_run_from_cron(result)))
     result = last_schedule(x);
   const auto* live = lister;
   if (auto pool = lister == nullptr ? pools_.find(result.pool) : pools_.end();

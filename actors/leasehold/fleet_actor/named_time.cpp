@@ -13,13 +13,34 @@ namespace {
 
 using internal::due_text;
 
-constexpr auto day_us = duration{std::chrono::days{1}}.count();
+/// The latest due time in a history; 0 if it has none.
+std::int64_t latest_due_time(const std::vector<run_record>& runs) {
+  std::int64_t result = 0;
+  for (auto& run : runs)
+    result = std::max(result, run.note.due_us);
+  return result;
+}
 
-/// For a unit without a schedule: returns the due time of its last run that was
-/// due on the day that begins at `time_us`, or else `time_us`. Such a unit gets
-/// due times from the scheduled job that triggers it.
-std::int64_t time_on_day(std::int64_t time_us,
+/// Reads a date for a unit without a schedule, which may have its due times
+/// from the scheduled job that triggers it. The published schedules that have
+/// its latest due time decide if they agree, and else its runs on that day in
+/// UTC.
+std::int64_t time_on_day(const std::string& date, const view& all,
                          const std::vector<run_record>& runs) {
+  auto last_us = latest_due_time(runs);
+  std::set<std::string_view> schedules{""};
+  std::set<std::int64_t> found;
+  for (auto& who : all.members)
+    if (last_us != 0 && !internal::is_midnight(last_us)
+        && schedules.insert(who.schedule).second)
+      if (auto times = schedule::from_text(who.schedule);
+          times && times->latest(last_us) == last_us)
+        if (auto got = internal::parse_due(date, &*times); got.index() == 0)
+          found.insert(std::get<std::int64_t>(got));
+  if (found.size() == 1)
+    return *found.begin();
+  constexpr auto day_us = duration{std::chrono::days{1}}.count();
+  auto time_us = internal::parse_date(date);
   for (auto& run : runs)
     if (run.note.due_us - run.note.due_us % day_us == time_us)
       return run.note.due_us;
@@ -32,15 +53,15 @@ std::string known_times(const backend::row& record, std::int64_t now_us) {
   for (auto& run : runs_of(record, now_us))
     if (run.note.due_us != 0 && !is_mark(run.ending) && times.size() < 10)
       times.emplace(run.note.due_us, to_string(run.ending));
-  if (auto x = past_of(record, now_us).standing;
-      x.owed_us != 0 && x.covered_us == 0)
-    times.emplace(x.owed_us, "not run");
-  else if (x.owed_us != 0)
-    times.emplace(x.owed_us, "covered by a later run");
+  if (auto x = past_of(record, now_us).standing; x.owed_us != 0)
+    times.emplace(x.owed_us, x.owed_us > now_us  ? "not due yet"
+                             : x.covered_us == 0 ? "not run"
+                                                 : "covered by a later run");
   std::string text;
   for (auto& [time_us, ending] : times)
     text.append(text.empty() ? "; its history knows " : ", ")
-      .append(due_text(time_us) + " (" + ending + ")");
+      .append(due_text(time_us) + " (" + ending + "; here "
+              + internal::local_due_text(time_us) + ")");
   return text;
 }
 
@@ -50,7 +71,7 @@ std::string lies_ahead(std::int64_t due_us, std::int64_t now_us) {
 }
 
 std::variant<std::int64_t, std::string>
-read_named_time(const std::string& text, const member& who,
+read_named_time(const std::string& text, const view& all, const member& who,
                 const std::vector<run_record>& runs) {
   auto plain = internal::parse_due(text);
   auto* time_us = std::get_if<std::int64_t>(&plain);
@@ -58,7 +79,7 @@ read_named_time(const std::string& text, const member& who,
     return plain;
   auto is_date = internal::parse_date(text) != 0;
   if (who.schedule.empty())
-    return is_date ? time_on_day(*time_us, runs) : *time_us;
+    return is_date ? time_on_day(text, all, runs) : *time_us;
   auto times = schedule::from_text(who.schedule);
   if (!times)
     return "this machine cannot read the schedule " + printable(who.schedule)
@@ -123,22 +144,21 @@ std::variant<std::int64_t, std::string> read_date(const std::string& date,
   auto owed_us = past_of(record, all.now_us).standing.owed_us;
   if (const auto* who = member_for(all, judge, record.work_id, &record);
       who != nullptr && (!who->schedule.empty() || owed_us == 0)) {
-    auto got = read_named_time(date, *who, runs);
+    auto got = read_named_time(date, all, *who, runs);
     if (auto* due_us = std::get_if<std::int64_t>(&got);
         due_us != nullptr && *due_us > all.now_us && !who->schedule.empty())
       return lies_ahead(*due_us, all.now_us);
     return got;
   }
-  auto last
-    = std::ranges::find_if(runs, [](auto& x) { return x.note.due_us != 0; });
-  auto last_us = last != runs.end() ? last->note.due_us : owed_us;
+  auto last_us = latest_due_time(runs) != 0 ? latest_due_time(runs) : owed_us;
   // A pool without a schedule has its due times from the job that triggers it.
-  if (last_us % day_us == 0 || (owed_us == 0 && !listed.is_of_pool))
+  if (last_us == 0 || internal::is_midnight(last_us)
+      || (owed_us == 0 && !listed.is_of_pool))
     return midnight_us;
   return printable(record.work_id)
-         + " has its due times from a pool that is not running, so a date "
-           "names none; start that pool or name an exact time (if the job has "
-           "left its pool, use leasehold remove first)"
+         + " has its due times from a pool that is not running, so the time of "
+           "that night is unknown; start the pool, or name an exact time (if "
+           "the job has left its pool for good, run leasehold remove first)"
          + known_times(record, all.now_us);
 }
 
@@ -148,17 +168,22 @@ veto name_time(const trigger_request& request, const view& all,
   auto title = printable(work_id);
   if (who == nullptr) {
     auto last = past_of(record, all.now_us).last;
+    auto due = internal::parse_due(request.due);
+    auto is_exact = due.index() == 0 && internal::parse_date(request.due) == 0;
     return {ec::invalid_argument,
             "no running pool is known to have " + title
               + "; start its pool, or use run"
-              + (last && last->note.is_afresh ? " --afresh" : "")
-              + " --due with an exact time" + known_times(record, all.now_us)};
+              + (last && last->note.is_afresh ? " --afresh" : "") + " --due "
+              + (is_exact
+                   ? due_text(std::get<0>(due))
+                   : "with an exact time" + known_times(record, all.now_us))};
   }
   require_recent_members(all, *who, "a run for a named time");
   if (record.number != 0 && !record.history)
     reject(
       "this store keeps no history, and so no due times; apply its schema");
-  auto got = read_named_time(request.due, *who, runs_of(record, all.now_us));
+  auto got
+    = read_named_time(request.due, all, *who, runs_of(record, all.now_us));
   if (auto* why = std::get_if<std::string>(&got))
     return {ec::invalid_argument, *why};
   call.due_us = std::get<std::int64_t>(got);

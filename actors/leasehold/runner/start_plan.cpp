@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/runner/start_plan.hpp"
 
+#include "leasehold/fleet/lateness.hpp"
 #include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/schedule/due_text.hpp"
@@ -71,6 +72,11 @@ start_plan plan_start(const run_work& call, const slot_asks& grant, bool afresh,
     // pool has to run that time anyway (`owed_us`), so that the count of
     // attempts for that time is kept.
     standing.is_named = call.due_us != standing.owed_us;
+    // Make-ups must not push a cron job's limit out of its history.
+    if (auto& last = past.last;
+        last && last->note.attempt == 0
+        && fleet::is_old_night(call.due_us, got.now_us, last->note.late_after))
+      start.note.late_after = last->note.late_after;
   } else {
     start.has_spent_state
       = afresh

@@ -75,7 +75,6 @@ void slot::note_start(run_note start, bool follows_spent_state) {
   auto& note = x.start = std::move(start);
   note.is_afresh = options_->afresh;
   auto pace = options_->pace();
-  note.late_after = pace.late_after;
   auto own = std::exchange(failed_, nullptr);
   if (!note.standing && own && !follows_success(found)) {
     fleet::set_tried_time(*own, note.due_us);
@@ -83,6 +82,7 @@ void slot::note_start(run_note start, bool follows_spent_state) {
   }
   if (!single_) {
     note.pool = options_->pool;
+    note.late_after = pace.late_after;
     note.rerun = pace.has_schedule ? duration{0} : pace.rerun;
   }
   auto standing = std::exchange(note.standing, {}).value_or(unit_standing{});

@@ -114,7 +114,8 @@ public:
     if (code == plugin_critical && has_no_members
         && !pools_gone_.contains(x.pool)) {
       pools_gone_.insert(x.pool);
-      text += "; its pool is not running, so start it, or run: leasehold "
+      text += "; its pool is not running, so start it, or if it is gone for "
+              "good, run: leasehold "
               "remove --pool "
               + shell_word(as_name(x.pool));
     } else if (code == plugin_critical && !has_no_members
@@ -263,6 +264,9 @@ private:
   static std::string state_text(const fleet::unit_report& x,
                                 const fleet::view& all) {
     auto text = condition_text(x, all);
+    if (const auto* run = trouble_run(x);
+        run != nullptr && run->note.due_us != 0)
+      text += "; the failed run was for " + due_time_text(*run);
     if (x.condition == fleet::unit_condition::paused)
       return "is " + text;
     if (x.condition == fleet::unit_condition::failed || x.is_removed)

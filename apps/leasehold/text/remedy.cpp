@@ -29,7 +29,7 @@ std::int64_t missing_night(const run_record& newest, duration limit,
                            std::int64_t now_us) {
   constexpr duration day = std::chrono::days{1};
   duration night{newest.note.due_us};
-  if ((night % day).count() != 0 || limit < day || limit >= 2 * day)
+  if (!internal::is_midnight(night.count()) || limit < day || limit >= 2 * day)
     return 0;
   auto began = std::min(duration{newest.began_us}, night + fleet::date_margin);
   return (night + (duration{now_us} - began) / day * day).count();

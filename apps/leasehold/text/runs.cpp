@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/text/runs.hpp"
 
+#include "leasehold/schedule/due_text.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
@@ -28,9 +29,8 @@ std::string time_span(std::int64_t from_us, std::int64_t to_us) {
 /// zone.
 std::string night_text(const run_note& x, std::int64_t time_us,
                        const char* format = "%Y-%m-%d %H:%M") {
-  auto is_date = time_us != 0
-                 && (duration{time_us} % std::chrono::days{1}).count() == 0
-                 && x.next_us == 0 && (!x.standing || x.standing->owed_us == 0);
+  auto is_date = internal::is_midnight(time_us) && x.next_us == 0
+                 && (!x.standing || x.standing->owed_us == 0);
   return is_date ? rfc3339(time_us).substr(0, 10) : local_time(time_us, format);
 }
 

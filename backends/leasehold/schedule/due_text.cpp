@@ -66,6 +66,12 @@ std::string due_text(std::int64_t due_us) {
   return text.substr(0, text.find('.')) + 'Z';
 }
 
+std::string local_due_text(std::int64_t due_us) {
+  return cctz::format("%Y-%m-%d %H:%M %Z",
+                      cctz::time_point<duration>{duration{due_us}},
+                      cctz::local_time_zone());
+}
+
 std::int64_t parse_date(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
   return read_time("%Y-%m-%d", std::string{text}, cctz::utc_time_zone());

@@ -15,6 +15,14 @@ namespace leasehold::internal {
 /// Formats a due time, as in "2027-03-01T02:00:00Z".
 std::string due_text(std::int64_t due_us);
 
+/// Formats a time in this machine's zone, as in "2027-03-01 11:00 JST".
+std::string local_due_text(std::int64_t due_us);
+
+/// Whether a due time is midnight in UTC, as which a date is stored.
+inline bool is_midnight(std::int64_t due_us) {
+  return due_us != 0 && due_us % 86'400'000'000 == 0;
+}
+
 /// Parses a date such as "2027-03-01" as midnight in UTC; 0 if `text` is none.
 std::int64_t parse_date(std::string_view text);
 

@@ -97,6 +97,19 @@ class InNewYork(fleets.FleetTest):
         self.cron(3)
         self.check(0)
 
+    # contract 467
+    def test_make_ups_end_neither_a_limit_nor_the_wait_for_a_rerun(self):
+        self.set_clock(1, 3)
+        self.cron(1)
+        pool = self.pool("a", ["true"], work=["v"], rerun="24h")
+        pool.await_event("released")
+        pool.stop()
+        self.set_clock(20, 9)
+        for work, days in ("w", range(2, 14)), ("v", [2]):
+            for day in days:
+                self.call("run", work, f"--due=2027-03-{day:02}", "--", "true")
+            self.call("check", work, code=2)
+
     # contract 332
     def test_a_night_runs_again_only_on_request(self):
         self.set_clock(1, 3)
@@ -116,6 +129,15 @@ class InNewYork(fleets.FleetTest):
         self.cron(4)
         self.assertEqual(self.last_run(), self.night(4))
         self.call("trigger", "w", "--due", "2027-03-04", code=77)
+        self.call("run", "w", "--due", "2027-02-01T00:00Z", "--", "true")
+        chained = self.pool("b", ["true"], work=["report"],
+                            pool={"name": "q", "only-triggered": True})
+        self.await_members("a", "b")
+        self.call("trigger", "report", "--due", self.night(4), "--wait")
+        self.call("trigger", "report", "--due", "2027-03-04", code=77)
+        self.call("run", "report", "--due", "2027-03-03", "--", *LOG)
+        self.assertEqual(self.last_run(), self.night(3))
+        chained.stop()
         pool.stop()
         self.set_clock(6, 9)
         told = self.cron(6, code=64).err
@@ -135,9 +157,12 @@ class InNewYork(fleets.FleetTest):
     def test_no_number_of_runs_by_hand_hides_the_schedule(self):
         self.set_clock(1, 9)
         self.start_pool().stop()
-        self.set_clock(3, 9)
+        self.set_clock(3, 20)
+        self.call("run", "w", "--due", self.night(4), "--", "true")
+        self.call("check", code=2)
         for _ in range(12):
             self.call("run", "w", "--", "true")
+        self.call("run", "w", "--late-after", "30d", "--", "true")
         self.check(0)
         self.set_clock(4, 4)
         self.assertIn("leasehold remove w", self.call("check", code=2).out)
