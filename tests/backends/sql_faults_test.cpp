@@ -51,6 +51,23 @@ struct fixture : test::sql_server {
 
 BOOST_FIXTURE_TEST_SUITE(sql_fault_suite, fixture)
 
+// contract 472
+BOOST_AUTO_TEST_CASE(not_supported_is_tried_once_more_and_then_final) {
+  if (side->get_backend_name() != "postgresql")
+    return;
+  run("create sequence TABLE_tries; grant all on TABLE_tries to public; create "
+      "function TABLE_refuse() returns "
+      "trigger language plpgsql as $$ begin if nextval('TABLE_tries') <= 3 "
+      "then raise feature_not_supported using message = 'no frobs'; end if; "
+      "return new; end $$; create trigger refuse before insert on TABLE for "
+      "each row execute function TABLE_refuse()");
+  auto got = acquire(*st, "job");
+  BOOST_TEST(got.code == ec::store_failed);
+  BOOST_TEST(got.also == ec::config_invalid);
+  BOOST_TEST(has(got.detail, "no frobs"), got.detail);
+  BOOST_TEST(acquire(*st, "job").detail == "");
+}
+
 // contract 448
 BOOST_AUTO_TEST_CASE(a_row_that_stays_locked_harms_no_other) {
   std::vector<operation> renewals;

@@ -4,8 +4,10 @@
 Run it inside the STORE's server from tests/support.
 """
 
+import glob
 import json
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -19,6 +21,8 @@ sys.path.insert(0, str(TESTS / "apps/program"))
 import worlds  # noqa: E402
 from readers import blocks_in, text_of  # noqa: E402
 from scene import Scene, sections  # noqa: E402
+
+NIGHT = "Keep a finished night from running again"
 
 
 def setting(name):
@@ -62,20 +66,18 @@ class Postgres(Scene):
             for x in ("admin:admin", "leasehold:secret", "pool:secret"))
         role, self.grants = sql_in("guides/stores").split("\n", 1)
         psql(admin, role)
+        self.export(direct=self.owner)
 
     def set_up(self):
         self.create(setting("POSTGRES_ADMIN"))
-        self.use(self.owner, self.worker)
+        self.use(self.owner + "?wake=poll&history=10", self.worker)
         self.reader.type("leasehold schema apply")
         psql(self.admin, self.grants)
 
     def restore(self, is_lost):
         if is_lost:
             self.create(setting("POSTGRES_ADMIN"))
-        self.export(LEASEHOLD_STORE=self.owner)
         super().restore(is_lost)
-        self.export(LEASEHOLD_STORE=self.owner if self.has_routines
-                    else self.world.url)
 
     def check_database(self):
         if self.has_routines:
@@ -89,25 +91,46 @@ class Postgres(Scene):
     def test_the_same_holds_through_soci(self):
         self.create(setting("POSTGRES_ADMIN"))
         self.has_routines = False
-        self.use(self.owner, f"soci:postgresql://host=127.0.0.1 "
+        self.use(f"soci:postgresql://host=127.0.0.1 "
                  f"port={self.port} dbname=leases user=leasehold "
                  "password=secret")
         self.call("schema", "apply")
         self.play()
 
-    def second_server(self):
-        """Starts another server, which ends with its input. Returns the URL of
-        its superuser."""
+    def test_twenty_backups_leave_a_fleet_behind_a_pooler_alone(self):
+        pooled = self.serve("POSTGRES", TESTS / "support/transaction_pooler")
+        self.use(pooled + "?history=5")
+        self.export(direct=setting("POSTGRES"))
+        self.call("schema", "apply")
+        self.start_fleet()
+        for _ in range(20):
+            self.reader.follow(sections()[self.section][0])
+            self.draw_tokens()
+        self.expect_no_loss()
+        self.stop_fleet()
+        for member in self.fleet:
+            self.assertEqual(member.having("checkpoint_refused"), [])
+
+    def test_an_empty_search_path_behind_a_pooler_is_named(self):
+        pooled = self.serve("POSTGRES", TESTS / "support/transaction_pooler")
+        self.use(pooled + "?table=hidden")
+        psql(pooled, "set search_path = ''")
+        for words in "schema check", "list", "after-restore", "run w -- true":
+            self.assertIn("search_path", self.world.run(*words.split()).err)
+
+    def serve(self, name, *wrapper):
+        """Starts a server, which ends with its input. Returns its URL from the
+        setting `name`."""
         process = self.enterContext(subprocess.Popen(
-            [setting("POSTGRES_SERVER"), "run", "sh", "-c",
-             'echo "$LEASEHOLD_TEST_POSTGRES_ADMIN"; cat'],
+            [*wrapper, "sh", "-c", f'echo "$LEASEHOLD_TEST_{name}"; cat'],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
         url = process.stdout.readline().strip()
         self.assertTrue(url, "The test's server did not start.")
         return url
 
     def test_a_restart_and_logical_replication_repeat_no_token(self):
-        new_server = self.second_server()
+        new_server = self.serve("POSTGRES_ADMIN", setting("POSTGRES_SERVER"),
+                                "run")
         self.set_up()
         self.fill()
         self.start_fleet()
@@ -212,9 +235,41 @@ class Sqlite(Scene):
     def test_the_same_holds_through_soci(self):
         self.play_on("soci:sqlite3://db=")
 
+    def test_a_night_that_is_marked_does_not_run_again(self):
+        self.use(self.world.url)
+        library, = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+        job = self.world.script('echo "$LEASEHOLD_WORK_ID" >>"$OUT/runs"')
+        config = self.world.config(
+            command=[job], work=["invoices", "unmarked"],
+            pool={"schedule": "0 2 * * *", "afresh": True})
+
+        def clock(hour):
+            return {"LD_PRELOAD": library, "FAKETIME_DONT_FAKE_MONOTONIC": "1",
+                    "FAKETIME": f"@2027-03-01 {hour}:00:00", "TZ": "UTC"}
+
+        def run_pool(hour):
+            def waits(unit):
+                told = self.world.run("check", unit, env=clock(hour)).out
+                records = self.world.run("export", env=clock(hour)).out
+                return "due in" in told and re.search(
+                    f'"work_id":"{unit}".*standing=', records)
+            self.fleet = [self.world.pool(config, env=clock(hour))]
+            self.until(lambda: waits("invoices") and waits("unmarked"))
+            self.stop_fleet()
+        run_pool(1)
+        self.back_up()
+        run_pool(3)
+        super().restore(False)
+        self.export(**clock(4))
+        for section in "Restore a backup", NIGHT:
+            self.reader.follow(*sections()[section])
+        run_pool(5)
+        self.assertEqual(sorted(self.world.lines("runs")),
+                         ["invoices", "unmarked", "unmarked"])
+
     def test_the_guide_has_no_block_that_these_tests_leave_out(self):
         expected = {x.section: 2 for x in STORES.values()}
-        expected |= {"Restore a backup": 1, "Upgrade the server": 2}
+        expected |= {"Restore a backup": 1, "Upgrade the server": 2, NIGHT: 1}
         self.assertEqual({x: len(y) for x, y in sections().items() if y},
                          expected)
 

@@ -90,9 +90,18 @@ BOOST_AUTO_TEST_CASE(no_write_replaces_what_has_changed_since_its_read) {
     ++rec.expires_us;
     side.put("job", rec, false);
   };
-  BOOST_TEST(run(*st, operation::acquire("job", "ann", -1s)).ok());
+  for (const auto* id : {"job", "other"})
+    BOOST_TEST(run(*st, operation::acquire(id, "ann", -1s)).ok());
+  auto renew_two = [&](const auto& rec, auto& counter) {
+    auto other = side.get({"other"}, true).at("other");
+    ++other.expires_us;
+    side.put("other", other, false);
+    renew(rec, counter);
+    side.flush();
+  };
   for (auto& each : std::vector<write>{
-         renew, [&](const auto&rec, auto&) { side.put("job", rec, false); },
+         renew, renew_two,
+         [&](const auto&rec, auto&) { side.put("job", rec, false); },
          [&](const auto&, auto&) { side.put("job", {}, false); },
          [&](const auto&, auto&) { side.touch("job"); },
          [&](const auto&, auto&x) { side.put_counter(x); },

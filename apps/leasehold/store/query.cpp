@@ -137,6 +137,13 @@ void warn_about(const globals& flags, const backend::store_source& source,
     print_diagnostic(source, got.detail);
 }
 
+void warn_of_search_path(const backend::store_source& source,
+                         const backend::listing& got) {
+  if (got.also == ec::schema_missing
+      && got.detail.find("search_path") != std::string::npos)
+    print_diagnostic(source, got.detail);
+}
+
 int report(const backend::store_source& source, ec code, ec also,
            const std::string& detail) {
   constexpr std::string_view remedy = "leasehold schema apply";

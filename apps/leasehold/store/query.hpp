@@ -73,6 +73,10 @@ void print_diagnostic(const backend::store_source& source,
 void warn_about(const globals& flags, const backend::store_source& source,
                 const backend::listing& got);
 
+/// Warns if the table that a listing has not found may only be hidden.
+void warn_of_search_path(const backend::store_source& source,
+                         const backend::listing& got);
+
 /// Prints a failure and returns its exit code.
 int report(const backend::store_source& source, ec code, ec also,
            const std::string& detail);

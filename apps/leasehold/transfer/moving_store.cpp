@@ -38,6 +38,7 @@ void refuse_store(const std::string& why) {
 
 backend::listing first_record(const backend::store_source& source) {
   auto got = source.open()->list({.limit = 1});
+  warn_of_search_path(source, got);
   if (got.also == ec::schema_missing)
     throw internal::session_error{got.code, ec::not_a_store,
                                   "it has no table " + source.table()

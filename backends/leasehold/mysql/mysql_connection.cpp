@@ -216,8 +216,14 @@ mysql_reply mysql_connection::connect(limit_clock::time_point end) {
     return ok_reply<mysql_reply>();
   drop();
   start_library(options_.encrypted);
-  auto problem
-    = opener_.connect(session_, end, [&] { return start_session(end); }).detail;
+  auto start = [&] {
+    auto got = start_session(end);
+    if (auto shows_values = false;
+        classify_mysql_error(got.number, shows_values).is_unsupported)
+      return refuse(got.number, got.message);
+    return got;
+  };
+  auto problem = opener_.connect(session_, end, start).detail;
   if (!problem.empty() && problem == refusal_)
     return refused_reply(refusal_number_, refusal_);
   if (!problem.empty())

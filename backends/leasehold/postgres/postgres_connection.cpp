@@ -137,8 +137,15 @@ reply postgres_connection::connect(limit_clock::time_point end) {
   if (session_ && is_alive())
     return ok_reply<reply>();
   drop();
-  auto problem
-    = opener_.connect(session_, end, [&] { return start_session(end); }).detail;
+  auto start = [&] {
+    auto got = start_session(end);
+    if (lacks_feature(got.sqlstate, got.message))
+      return refuse(unfit_state, "the server refuses the setup of a session: "
+                                   + got.message + " (SQLSTATE " + got.sqlstate
+                                   + ')' + unsupported_advice);
+    return got;
+  };
+  auto problem = opener_.connect(session_, end, start).detail;
   if (!problem.empty() && problem == refusal_.message) {
     auto result = make_reply<reply>(reply::status::refused, problem);
     result.sqlstate = refusal_.sqlstate;

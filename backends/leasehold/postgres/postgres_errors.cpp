@@ -20,7 +20,7 @@ std::string advice_on(const reply& res, const table_name& table) {
     return "; the server is read-only, probably a replica: name the primary in "
            "the URL, or list all servers and add "
            "?target_session_attrs=read-write";
-  if (res.sqlstate == "0A000")
+  if (lacks_feature(res.sqlstate, res.message))
     return unsupported_advice;
   if (res.sqlstate == "55P03")
     return "; look for an open transaction in pg_stat_activity";

@@ -135,8 +135,9 @@ local function is_other_server()
   local id = type(info) == 'string' and string.match(info, 'run_id:(%x+)')
   local key = KEYS[1] .. ':server'
   if not id or redis.call('GET', key) == id then return false end
+  local former = redis.call('GET', key)
   redis.call('SET', key, id)
-  return true
+  return true, former
 end
 
 -- Makes the counter jump if it is behind the token of `owner`. One that is far
@@ -164,7 +165,7 @@ local function draw(owner)
     error('the last token in key ' .. KEYS[1] .. ' is not a number', 0)
   end
   if last >= 9223372036854775807 then return nil end
-  local other = is_other_server()
+  local other, former = is_other_server()
   -- A jump would take the counter off the clock that others rely on.
   local mark = KEYS[1] .. ':clock'
   if other then lead = tonumber(redis.call('GET', mark) or lead) end
@@ -178,7 +179,7 @@ local function draw(owner)
   end
   if other and lead == 0 then
     redis.pcall('INCRBY', KEYS[1], '86400000000')
-    has_jumped = last > 0
+    has_jumped = former
   end
   return redis.call('GET', KEYS[1])
 end

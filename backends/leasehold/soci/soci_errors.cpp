@@ -166,7 +166,8 @@ classify_soci_error(const std::exception& error) {
   auto text = soci_message(error);
   std::optional<statement_fault> result;
   if (!trimmed(codes.postgres).empty()) {
-    result = classify_sqlstate(codes.postgres);
+    result = classify_sqlstate(
+      lacks_feature(codes.postgres, text) ? "0A000" : codes.postgres);
     text += " (SQLSTATE " + codes.postgres + ')';
   } else if (codes.mysql != 0) {
     auto shows_values = false;

@@ -104,7 +104,8 @@ private:
     for (int attempts = 1;; ++attempts) {
       try {
         x.begin(writes);
-        return body(x);
+        body(x);
+        return x.flush();
       } catch (const soci::soci_error& e) {
         auto fault = x.diagnose(e);
         auto until = start + (x.end - start) * (fault.locked_row ? 2 : 3) / 4;

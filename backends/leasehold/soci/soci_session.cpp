@@ -108,16 +108,18 @@ void soci_session::learn_server() {
   if (kind == "odbc" && accepts("select pg_backend_pid()"))
     kind = "postgresql";
   auto known = soci_server_of(kind);
+  known.counts_rows &= kind == dialect.backend;
   for (auto* x : {&known.transaction_setup, &known.is_replica,
                   &known.skips_locked, &known.has_row_security})
     if (!x->empty() && !accepts(*x))
       x->clear();
   if (!has_row(known.skips_locked))
     known.skips_locked.clear();
+  known.joins_updates = known.counts_rows && !known.skips_locked.empty();
   const std::string no_rows = "select 1 from {table} where 1 = 0";
-  relies_on_locks = !known.counts_rows
-                    && !accepts(no_rows + " and lease_record = '0'")
-                    && accepts(no_rows);
+  relies_on_locks = kind == "sqlite3"
+                    || (!known.counts_rows && accepts(no_rows)
+                        && !accepts(no_rows + " and lease_record = '0'"));
   no_wait = firebird_no_wait{*sql};
   server = std::move(known);
   server.transaction_setup = filled(server.transaction_setup);
@@ -156,6 +158,9 @@ bool soci_session::has_row(const std::string& query) {
 
 void soci_session::begin(bool writes) {
   no_wait.begin();
+  // PostgreSQL takes both statements in one round trip.
+  if (dialect.backend == "postgresql" && dialect.begin.empty())
+    return void(run("begin; " + server.transaction_setup));
   writes && !dialect.begin.empty() ? void(run(dialect.begin)) : sql->begin();
   if (!server.transaction_setup.empty())
     run(server.transaction_setup);

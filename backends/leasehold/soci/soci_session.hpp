@@ -92,8 +92,8 @@ public:
   /// The quoted name of the table.
   std::string name;
   firebird_no_wait no_wait;
-  /// Whether only locks protect a write, because a user's dialect cannot
-  /// compare records, or its driver does not count rows.
+  /// Whether only locks protect a write. SQLite locks its whole file, and a
+  /// user's dialect may be unable to compare records or to count rows.
   bool relies_on_locks = false;
   /// The caller's deadline. After it, `run` throws, so that an abandoned
   /// transaction frees its locks.

@@ -101,8 +101,10 @@ public:
   void write(std::span<const named_record> all, bool replaces) override {
     change(
       [replaces, own = std::vector(all.begin(), all.end())](soci_table& x) {
-        for (auto& [id, rec] : own)
+        for (auto& [id, rec] : own) {
           x.put(id, rec, !replaces || x.get({id}, false).empty());
+          x.flush();
+        }
       });
   }
 

@@ -12,6 +12,9 @@ namespace leasehold::internal {
 
 namespace {
 
+/// Only rows below this size share an update, which must fit into one packet.
+constexpr std::size_t most_joined_bytes = 16 << 10;
+
 /// The WHERE condition, with its ORDER BY, that selects these records.
 std::string with_keys(const std::vector<std::string>& work_ids) {
   std::string keys;
@@ -78,6 +81,7 @@ bool soci_table::try_to_lock_counter() {
 }
 
 void soci_table::put_counter(const sealable_counter& x) {
+  flush();
   auto& before = seen_.at("0").record;
   if (x.text() == before)
     return touch_key("0");
@@ -120,14 +124,15 @@ soci_table::read_pieces(const std::string& where, std::int64_t state_limit) {
   if (state_limit == 0)
     query(" from " + name);
   else
-    query(", small_state from " + name
-            + " left join (select lease_key as small_key, lease_part as "
-              "small_part, lease_state as small_state from "
-            + name
-            + ") s on small_key = lease_key and small_part = lease_part "
-              "and lease_size <= "
-            + std::to_string(state_limit),
-          soci::into(x.state, state_is));
+    query(
+      ", small_state from " + name
+        + " left join (select lease_key as small_key, lease_part as "
+          "small_part, lease_state as small_state from "
+        + name
+        + ") small_states on small_key = lease_key and small_part = lease_part "
+          "and lease_size <= "
+        + std::to_string(state_limit),
+      soci::into(x.state, state_is));
   return found;
 }
 
@@ -254,6 +259,17 @@ void soci_table::put(const std::string& work_id, backend::record rec,
   }
   auto state = to_hex(std::exchange(rec.state, {}).value_or(""));
   auto bytes = to_hex(to_bytes(rec));
+  // Short rows share a statement, which makes up for the cost of the
+  // conditions.
+  if (!is_new && server.joins_updates && seen_.size() > 2
+      && !long_keys_.contains(key)
+      && bytes.size() + state.size()
+           < std::min(dialect.piece, most_joined_bytes)
+      && bytes != seen_.at(key).record) {
+    updates_[key] = {keeps_state ? -1 : std::ssize(state) / 2, std::move(bytes),
+                     std::move(state)};
+    return;
+  }
   auto size = std::to_string(state.size() / 2);
   auto part = [this](const std::string& of, std::size_t i) {
     return "'" + of.substr(i * dialect.piece, dialect.piece) + "'";
@@ -287,6 +303,42 @@ void soci_table::put(const std::string& work_id, backend::record rec,
     insert({std::to_string(i), size, part(bytes, i), "''"});
   for (std::size_t i = 1; i * dialect.piece < state.size(); ++i)
     insert({'-' + std::to_string(i), size, "''", part(state, i)});
+}
+
+void soci_table::flush() {
+  auto all = std::exchange(updates_, {});
+  if (all.empty())
+    return;
+  // Each expression has a value for each key, or else keeps the column's.
+  std::string keys;
+  std::map<std::string, std::string> values;
+  std::map<std::string, std::string> conditions;
+  for (auto& [key, x] : all) {
+    auto when = " when '" + key + "' then ";
+    auto before = std::move(seen_.extract(key).mapped());
+    keys += ",'" + key + "'";
+    conditions["lease_size"] += when + std::to_string(before.size);
+    conditions["lease_record"] += when + "'" + before.record + "'";
+    values["lease_record"] += when + "'" + x.record + "'";
+    if (x.size >= 0) {
+      values["lease_size"] += when + std::to_string(x.size);
+      values["lease_state"] += when + "'" + x.state + "'";
+    }
+  }
+  auto equations = [](auto& columns, const char* separator) {
+    std::vector<std::string> parts;
+    parts.reserve(columns.size());
+    for (auto& [column, cases] : columns)
+      parts.push_back(substitute("@ = case lease_key? else @ end",
+                                 {{"@", column}, {"?", cases}}));
+    return join(parts, separator);
+  };
+  if (count_changes("update " + name + " set " + equations(values, ", ")
+                    + " where lease_part = 0 and lease_key in ("
+                    + keys.substr(1) + ") and "
+                    + equations(conditions, " and "))
+      != std::ssize(all))
+    throw_soci_conflict();
 }
 
 void soci_table::touch(const std::string& work_id) {

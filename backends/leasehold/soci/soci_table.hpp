@@ -24,6 +24,7 @@ public:
   void begin(bool writes) {
     long_keys_.clear();
     seen_.clear();
+    updates_.clear();
     writes_ = writes;
     soci_session::begin(writes);
   }
@@ -60,8 +61,12 @@ public:
                std::size_t count, std::int64_t state_limit);
 
   /// Writes a record, or deletes it unless `rec.exists()`. If `rec` has
-  /// `external_state_bytes`, the stored state is kept.
+  /// `external_state_bytes`, the stored state is kept. An update may wait for
+  /// `flush`.
   void put(const std::string& work_id, backend::record rec, bool is_new);
+
+  /// Sends the waiting updates as one statement. Call it before the commit.
+  void flush();
 
   /// Changes a record and changes it back. An operation that changes nothing
   /// calls this, because only a commit with a write waits for the replicas.
@@ -94,6 +99,8 @@ private:
   bool writes_ = false;
   /// By key, the size and the record that this transaction has read.
   std::map<std::string, piece> seen_;
+  /// By key, the updates that wait; a size of -1 keeps the state.
+  std::map<std::string, piece> updates_;
   /// The keys read in this transaction whose record or state may span several
   /// rows.
   std::set<std::string> long_keys_;

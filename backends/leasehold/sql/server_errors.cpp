@@ -50,6 +50,11 @@ statement_fault classify_sqlstate(std::string_view sqlstate) {
   return fault;
 }
 
+bool lacks_feature(std::string_view sqlstate, std::string_view message) {
+  return sqlstate == "0A000" || sqlstate == "42601" || sqlstate == "42883"
+         || (sqlstate == "42704" && message.find("parameter") != message.npos);
+}
+
 bool is_refused_login(unsigned number) noexcept {
   switch (number) {
     case 1044: // no right to the database
@@ -125,6 +130,7 @@ statement_fault classify_mysql_error(unsigned number, bool& shows_values) {
     case 3044: // memory
       result.code = ec::unavailable;
       break;
+    case 1193: // an unknown variable
     case 1235: // not supported
       result.also = ec::config_invalid;
       result.detail = std::string_view{unsupported_advice}.substr(2);

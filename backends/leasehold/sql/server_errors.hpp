@@ -13,6 +13,10 @@ inline constexpr std::string_view unfit_state = "unfit";
 /// Classifies an SQLSTATE of PostgreSQL. The result has no `detail`.
 statement_fault classify_sqlstate(std::string_view sqlstate);
 
+/// Whether an error says that the server lacks a feature, some syntax, a
+/// function or a setting of PostgreSQL.
+bool lacks_feature(std::string_view sqlstate, std::string_view message);
+
 inline constexpr const char* unsupported_advice
   = "; leasehold needs that feature, so choose a server that "
     "docs/reference/stores.md lists as tested";
