@@ -457,12 +457,17 @@ private:
             && run.note.due_us == due_us
             && !(run.note.ending == run_ending::lost && run.note.standing
                  && run.note.standing->is_open))
-          holders.insert(run.holder_id);
+          // A member leaves the last attempt to others for only ten minutes.
+          holders.insert(std::chrono::abs(duration{got.now_us - run.updated_us})
+                             < 10min
+                           ? run.holder_id
+                           : "");
       if (holders.size() < most)
         stage_->complain("cause", x.work_id,
                          "a loss has used up an attempt for "
                            + rfc3339(due_us));
-      if (is_quiet_ && most > 1 && holders.count(broken_) == most)
+      if (is_quiet_ && most > 1 && !broken_.empty()
+          && holders.count(broken_) == most)
         complain_of("cause", {x.work_id, due_us},
                     "was tried only by the broken member");
     }

@@ -140,6 +140,7 @@ soci_table::records soci_table::select(const std::string& rest,
                                        std::int64_t state_limit) {
   records result;
   for (auto& [at, x] : read_pieces("lease_part = 0 and " + rest, state_limit)) {
+    auto first_size = x.record.size();
     if (x.record.size() >= dialect.piece
         || std::cmp_greater(2 * x.size, dialect.piece)) {
       long_keys_.insert(at.first);
@@ -151,6 +152,7 @@ soci_table::records soci_table::select(const std::string& rest,
                                state_limit);
       if (parts.empty())
         throw_soci_conflict();
+      first_size = parts.begin()->second.record.size();
       x = {parts.begin()->second.size, "", ""};
       for (auto& each : parts) {
         x.record += each.second.record;
@@ -172,7 +174,9 @@ soci_table::records soci_table::select(const std::string& rest,
     else if (x.size > 0)
       rec->state = from_hex(x.state);
     if (writes_)
-      seen_.emplace(at.first, piece{x.size, std::move(x.record), {}});
+      seen_.emplace(at.first,
+                    seen_record{x.size, x.record.substr(0, first_size),
+                                x.record.substr(first_size)});
     result[from_hex(at.first)] = std::move(*rec);
   }
   return result;
@@ -222,10 +226,9 @@ void soci_table::change_first_row(const std::string& statement,
   if (relies_on_locks)
     return void(run(statement + where + "= 0"));
   auto& before = seen_.at(key);
-  auto record = before.record.substr(0, dialect.piece);
   if (count_changes(statement + where
                     + "= 0 and lease_size = " + std::to_string(before.size)
-                    + " and lease_record = '" + record + "'")
+                    + " and lease_record = '" + before.record + "'")
       != 1) {
     // This change of one row, which is rolled back, tests an unknown driver.
     relies_on_locks
@@ -236,13 +239,13 @@ void soci_table::change_first_row(const std::string& statement,
              != 1;
     throw_soci_conflict();
   }
-  // Each writer begins with the first row, so the others cannot change any
-  // more.
-  if (record.size() == dialect.piece)
+  // Each writer begins with the first row, so the others now stay as they are.
+  std::string rest;
+  if (before.record.size() >= dialect.piece)
     for (auto& each :
          read_pieces("lease_key = '" + key + "' and lease_part > 0", 0))
-      record += each.second.record;
-  if (record != before.record)
+      rest += each.second.record;
+  if (rest != before.rest)
     throw_soci_conflict();
 }
 
@@ -284,9 +287,7 @@ void soci_table::put(const std::string& work_id, backend::record rec,
                                    + ", lease_state = " + part(state, 0));
   if (is_new) {
     insert({"0", size, part(bytes, 0), part(state, 0)});
-  } else if (seen_.at(key).record.compare(0, dialect.piece, bytes, 0,
-                                          dialect.piece)
-             != 0) {
+  } else if (seen_.at(key).record != bytes.substr(0, dialect.piece)) {
     change_first_row(update, key);
   } else {
     // MySQL counts no row whose values stay the same.

@@ -83,6 +83,13 @@ private:
     std::string state;
   };
 
+  struct seen_record {
+    long long size = 0;
+    /// The record's text in its first row, and in all further ones.
+    std::string record;
+    std::string rest;
+  };
+
   /// Reads the matching rows, by key and part number. States larger than
   /// `state_limit` are left out.
   std::map<std::pair<std::string, int>, piece>
@@ -97,8 +104,8 @@ private:
   void touch_key(const std::string& key);
 
   bool writes_ = false;
-  /// By key, the size and the record that this transaction has read.
-  std::map<std::string, piece> seen_;
+  /// By key, what this transaction has read.
+  std::map<std::string, seen_record> seen_;
   /// By key, the updates that wait; a size of -1 keeps the state.
   std::map<std::string, piece> updates_;
   /// The keys read in this transaction whose record or state may span several
