@@ -82,45 +82,66 @@ BOOST_AUTO_TEST_CASE(a_call_that_waits_for_a_lock_ends_in_time_and_for_good) {
 BOOST_AUTO_TEST_CASE(no_write_replaces_what_has_changed_since_its_read) {
   if (test::soci_test_table::is_file())
     return;
-  auto& side = *world.side;
-  side.dialect.lock.clear();
+  auto& side = world.side;
   using write
     = std::function<void(backend::record, const internal::sealable_counter&)>;
   auto renew = [&](auto rec, auto&) {
     ++rec.expires_us;
-    side.put("job", rec, false);
+    side->put("job", rec, false);
   };
   for (const auto* id : {"job", "other"})
     BOOST_TEST(run(*st, operation::acquire(id, "ann", -1s)).ok());
   auto renew_two = [&](const auto& rec, auto& counter) {
-    auto other = side.get({"other"}, true).at("other");
+    auto other = side->get({"other"}, true).at("other");
     ++other.expires_us;
-    side.put("other", other, false);
+    side->put("other", other, false);
     renew(rec, counter);
-    side.flush();
+    side->flush();
   };
   for (auto& each : std::vector<write>{
          renew, renew_two,
-         [&](const auto&rec, auto&) { side.put("job", rec, false); },
-         [&](const auto&, auto&) { side.put("job", {}, false); },
-         [&](const auto&, auto&) { side.touch("job"); },
-         [&](const auto&, auto&x) { side.put_counter(x); },
+         [&](const auto&rec, auto&) { side->put("job", rec, false); },
+         [&](const auto&, auto&) { side->put("job", {}, false); },
+         [&](const auto&, auto&) { side->touch("job"); },
+         [&](const auto&, auto&x) { side->put_counter(x); },
          [&](const auto&, auto&x) {
-           side.put_counter({"", x.number + 1});
+           side->put_counter({"", x.number + 1});
          }})
     for (auto is_overtaken : {true, false}) {
-      side.begin(true);
-      auto rec = side.get({"job"}, true).at("job");
-      auto counter = side.counter(true);
+      side = world.table.open_side();
+      side->dialect.lock.clear();
+      side->begin(true);
+      auto rec = side->get({"job"}, true).at("job");
+      auto counter = side->counter(true);
       if (is_overtaken) {
         BOOST_TEST(run(*st, operation::acquire("job", "bob", -1s)).ok());
         BOOST_CHECK_THROW(each(rec, counter), soci::soci_error);
       } else {
         BOOST_CHECK_NO_THROW(each(rec, counter));
       }
-      side.roll_back();
-      BOOST_TEST(!side.relies_on_locks);
+      side->roll_back();
+      BOOST_TEST(!side->relies_on_locks);
     }
+}
+
+// contract 471
+BOOST_AUTO_TEST_CASE(a_slow_session_loses_the_race_for_the_counter_only_once) {
+  // Firebird refuses a write after another's by itself.
+  if (test::soci_test_table::is_file() || world.side->no_wait.works())
+    return;
+  auto& side = world.side;
+  side->dialect.lock.clear();
+  side->begin(true);
+  auto counter = side->counter(true);
+  BOOST_TEST(run(*st, operation::acquire("a", "bob", 1h)).ok());
+  BOOST_CHECK_THROW(side->put_counter(counter), soci::soci_error);
+  side->roll_back();
+  side->begin(true);
+  counter = side->counter(true);
+  auto hasty = world.table.with_timeout(500ms).open();
+  BOOST_TEST(!run(*hasty, operation::acquire("b", "bob", 1h)).ok());
+  BOOST_CHECK_NO_THROW(side->put_counter(counter));
+  side->roll_back();
 }
 
 // contract 471

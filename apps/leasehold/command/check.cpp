@@ -115,8 +115,7 @@ public:
         && !pools_gone_.contains(x.pool)) {
       pools_gone_.insert(x.pool);
       text += "; its pool is not running, so start it, or if it is gone for "
-              "good, run: leasehold "
-              "remove --pool "
+              "good, run: leasehold remove --pool "
               + shell_word(as_name(x.pool));
     } else if (code == plugin_critical && !has_no_members
                && (!x.pool.empty() || x.standing.owed_us != 0)

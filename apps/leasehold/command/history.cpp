@@ -135,8 +135,8 @@ int show_history(const globals& flags, const history_options& options) {
   auto got = is_one_unit
                ? list_work_or_entity(*session, query)
                : list_pages(*session, query, take, {.fits_histories = true});
-  // A missing table is no error here: it only means that nothing has run.
   warn_of_search_path(source, got);
+  // A missing table is no error here: it only means that nothing has run.
   if (got.also != ec::schema_missing) {
     require_ok(source, got);
     warn_about(flags, source, got);

@@ -206,8 +206,8 @@ int list(const globals& flags, const list_options& options) {
   };
   auto got
     = for_each_unit(source, options.prefix, options.with_reserved, view, take);
-  // The table may also have been dropped after some pages.
   warn_of_search_path(source, got);
+  // The table may also have been dropped after some pages.
   if (got.also == ec::schema_missing && view.now_us == 0)
     return print_nothing(flags, source, options.nul);
   if (got.code != ec::none)

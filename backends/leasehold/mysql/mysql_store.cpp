@@ -433,8 +433,10 @@ private:
       if (found.integer("answer") == counter_behind)
         kept.push_back(i);
     }
-    if (!kept.empty())
+    if (!kept.empty()) {
+      log_token_jump();
       isolate(op_kind::forget, kept, catch_up_and_forget(kept));
+    }
     return {};
   }
 
@@ -476,6 +478,8 @@ private:
     if (!res.ok())
       return fault_of(res).why;
     auto& found = res.first_row();
+    if (found.integer("is_behind") > 0)
+      log_token_jump();
     progress.is_done = found.integer("found") < sweep_page_rows;
     progress.deleted += static_cast<std::uint64_t>(found.integer("deleted"));
     progress.cursor = found.bytes("work_id");

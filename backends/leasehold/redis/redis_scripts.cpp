@@ -191,12 +191,9 @@ local function found(key, expires, owner, free_since)
   if size > 0 and size <= tonumber(ARGV[2]) then
     state = redis.call('HGET', key, 'state')
   end
-  local jumped = has_jumped and 1 or 0
-  has_jumped = false
   return {'ok', owner, expires, before[1], before[2], size, state,
     free_since or '0',
-    before[3] and before[3] == string.match(owner, '^%d+') and before[4],
-    jumped}
+    before[3] and before[3] == string.match(owner, '^%d+') and before[4]}
 end
 
 -- Wakes those who wait for the lease.
@@ -407,6 +404,7 @@ for i = 4, #KEYS do
   out[i - 2] = done and result or failure(result, KEYS[i])
   first = last + 1
 end
+if has_jumped then out[#KEYS - 1] = 1 end
 local writes = {}
 for key in pairs(changed) do
   writes[#writes + 1] = key

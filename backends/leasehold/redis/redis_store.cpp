@@ -236,6 +236,9 @@ private:
       else
         fetch_state(ops[i], results[i]);
     }
+    // An element after the results says that the counter has jumped.
+    if (got.view()[chunk.size() + 1].integer() != 0)
+      log_token_jump();
     if (is_moving(got))
       renew_during_move(ops, chunk, results);
   }
@@ -346,8 +349,6 @@ private:
         result.previous.state = state;
       result.previous.reason = reason_from_store(from[8].text());
       result.free_since_us = from[7].integer();
-      if (from[9].integer() != 0)
-        log_token_jump();
     }
     return result;
   }

@@ -51,7 +51,15 @@ std::vector<std::string> soci_schema(const backend::soci_dialect& of,
     "insert into " + name + " values ('0', 0, 0, '0', '')"};
 }
 
+void soci_table::lock_by_writing(const std::string& key) {
+  if (are_locks_ignored_)
+    run("update " + name + " set lease_size = lease_size where lease_key = '"
+        + key + "' and lease_part = 0");
+}
+
 std::optional<sealable_counter> soci_table::find_counter(bool locks) {
+  if (locks)
+    lock_by_writing("0");
   std::string text;
   run("select lease_record from " + name + " where lease_key = '0' "
         + (locks ? dialect.lock : ""),
@@ -192,6 +200,8 @@ soci_table::records soci_table::get(const std::vector<std::string>& work_ids,
 
 soci_table::records soci_table::lock(const std::vector<std::string>& work_ids,
                                      std::set<std::string>& busy) {
+  for (auto& id : work_ids)
+    lock_by_writing(to_hex(id));
   records result;
   if (!server.skips_locked.empty()) {
     result = select(with_keys(work_ids) + "for update skip locked", 0);
@@ -237,6 +247,7 @@ void soci_table::change_first_row(const std::string& statement,
              "update " + name
              + " set lease_size = lease_size + 1 where lease_key = '0'")
              != 1;
+    are_locks_ignored_ |= key == "0" && !relies_on_locks;
     throw_soci_conflict();
   }
   // Each writer begins with the first row, so the others now stay as they are.

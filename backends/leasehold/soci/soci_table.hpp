@@ -103,6 +103,12 @@ private:
 
   void touch_key(const std::string& key);
 
+  /// Locks a row by writing it unchanged, if locking clauses have failed to.
+  void lock_by_writing(const std::string& key);
+
+  /// Whether the counter has changed under its lock. A slow client would then
+  /// lose each race for it.
+  bool are_locks_ignored_ = false;
   bool writes_ = false;
   /// By key, what this transaction has read.
   std::map<std::string, seen_record> seen_;

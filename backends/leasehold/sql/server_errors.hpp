@@ -22,7 +22,8 @@ inline constexpr const char* unsupported_advice
     "docs/reference/stores.md lists as tested";
 
 inline constexpr const char* search_path_advice
-  = " (if it exists, check search_path: pg_dump and pg_restore leave it empty "
+  = " (if the table exists, check search_path: pg_dump and pg_restore leave it "
+    "empty "
     "in a pooler's sessions, until you restart the pooler)";
 
 /// Pgpool sends a query to a standby, which may lag, unless it begins with

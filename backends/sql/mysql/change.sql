@@ -370,12 +370,14 @@ select json_arrayagg(json_array(j.i)),
   for update /*!80020 of l */ skip locked into @lh_out, @lh_most;
 update `leasehold_leases_seq` set last_number = greatest(@lh_most, @lh_now) + 1000000
   where id = 1 and last_number < @lh_most;
+set @lh_last = row_count();
 delete l from json_table(@lh_out, '$[*]' columns (
     i varchar(1024) character set latin1 path '$[0]')) g
   straight_join `leasehold_leases` l force index (primary)
     on l.work_id = unhex(g.i);
 commit;
 select coalesce(json_length(@lh_in), 0) as found,
-    coalesce(json_length(@lh_out), 0) as deleted, max(unhex(j.i)) as work_id
+    coalesce(json_length(@lh_out), 0) as deleted, max(unhex(j.i)) as work_id,
+    @lh_last as is_behind
   from json_table(@lh_in, '$[*]' columns (
     i varchar(1024) character set latin1 path '$[0]')) j;

@@ -33,6 +33,13 @@ class Jumps(fleets.FleetTest):
         self.assertEqual(self.jumps("run", "w", "--", "true"), 1)
         self.assertEqual(self.jumps("run", "w", "--", "true"), 0)
 
+    def test_a_deletion_makes_none_in_silence(self):
+        token = str(self.world.show()["token"])
+        self.set_counter_back()
+        told = self.jumps("forget", "w", "--yes", "--expect-token", token)
+        self.call("run", "w", "--", "true")
+        self.assertEqual(told, int(self.world.show()["token"] > 10**15))
+
     def test_so_does_the_repair_of_a_schema(self):
         self.set_counter_back()
         self.assertEqual(self.jumps("schema", "apply", "-s", self.owner_url())
