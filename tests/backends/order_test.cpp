@@ -276,11 +276,13 @@ public:
           *time -= x.count();
         side->put(id, rec, false);
       }
+    side->flush();
     side->sql->commit();
   }
 
   void count_from(std::int64_t last) override {
     side->begin(true);
+    side->counter(true);
     side->put_counter({"", last});
     side->sql->commit();
   }
