@@ -192,7 +192,7 @@ BOOST_AUTO_TEST_CASE(may_be_switched_off) {
 BOOST_AUTO_TEST_CASE(listens_again_after_its_session_was_ended) {
   auto listener = listen();
   admin.run("select count(pg_terminate_backend(pid)) from pg_stat_activity"
-            " where query like 'listen %'");
+            " where query like '/*%*/ listen %'");
   // Whatever was announced meanwhile is lost: anything may be free.
   BOOST_TEST(told.next() == "*");
   release(*store, take(*store, "w"));
@@ -227,7 +227,7 @@ BOOST_AUTO_TEST_CASE(a_release_wakes_who_waits_in_another_process) {
   // So that it waits, and listens, before there is something to hear: its
   // listener begins with "anything may be free", which is a look, too.
   while (admin.run("select count(*) from pg_stat_activity"
-                   " where query like 'listen %'")
+                   " where query like '/*%*/ listen %'")
          == "0")
     std::this_thread::yield();
   BOOST_TEST(held->release(exit_mode::finished).ok());
