@@ -164,6 +164,15 @@ BOOST_AUTO_TEST_CASE(a_driver_that_counts_no_rows_relies_on_locks) {
   BOOST_TEST(run(*st, operation::acquire("job", "ann", 1h)).holder_id == "bob");
 }
 
+BOOST_AUTO_TEST_CASE(a_record_with_a_quote_is_damaged) {
+  BOOST_TEST(run(*st, operation::acquire("job", "www", -1s)).ok());
+  // A quote would be decoded as the digit 7.
+  world.run("update " + world.side->name
+            + " set lease_record = replace(lease_record, '777777', '77777''')");
+  BOOST_TEST(run(*st, operation::acquire("job", "bob", 1h)).also
+             == ec::not_a_store);
+}
+
 BOOST_AUTO_TEST_CASE(a_session_opens_although_the_file_is_locked_for_a_moment) {
   if (!test::soci_test_table::is_file())
     return;

@@ -168,7 +168,12 @@ soci_table::records soci_table::select(const std::string& rest,
       }
     }
     auto rec = backend::record_from(from_hex(x.record));
-    if (!rec || (x.size <= state_limit && std::ssize(x.state) != 2 * x.size))
+    // The text goes into the condition of a write, so it must not end a
+    // literal.
+    auto has_escape = x.record.find('\'') != std::string::npos
+                      || x.record.find('\\') != std::string::npos;
+    if (!rec || has_escape
+        || (x.size <= state_limit && std::ssize(x.state) != 2 * x.size))
       throw soci_failure{
         {.why = {ec::store_failed, ec::not_a_store,
                  "the record of " + printable(from_hex(at.first))
