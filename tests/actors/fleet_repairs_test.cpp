@@ -267,6 +267,25 @@ BOOST_AUTO_TEST_CASE(a_night_that_was_named_within_its_jitter_stays_cancelled) {
   BOOST_TEST(await_start() == 100);
 }
 
+// contract 379
+BOOST_AUTO_TEST_CASE(a_night_that_was_named_within_its_jitter_runs_once) {
+  next.fleet.jitter = 1h;
+  next.failures.attempts = 0;
+  next.timing.backoff = 48h;
+  join_all("a");
+  auto night_us = report_of("w").standing.owed_us + day_us;
+  // The night before fails, and is still pending when the operator acts.
+  store_skew += duration{night_us - data.list({}).now_us} - 23h;
+  BOOST_TEST_REQUIRE(await_start() < 100);
+  tell("w", failed("no"));
+  store_skew += duration{night_us - data.list({}).now_us};
+  BOOST_TEST(make_up(night_us).ok());
+  BOOST_TEST((starts == 2 && due() == night_us));
+  tell("w", succeeded());
+  store_skew += 1h;
+  BOOST_TEST(await_start() == 100);
+}
+
 BOOST_AUTO_TEST_CASE(work_that_would_start_again_is_not_cancelled) {
   next.fleet.schedule.reset();
   begin();

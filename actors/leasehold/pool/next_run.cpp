@@ -269,12 +269,11 @@ private:
         * static_cast<std::int64_t>(
           spread == 0 ? 0 : internal::digest_of(facts_.work_id) % spread);
     now_us_ = facts_.now_us - x_.offset.count();
-    // A trigger that names the pending due time cuts the unit's jitter delay
-    // short.
-    if (x_.owed_us <= facts_.now_us
-        && (facts_.named_us == x_.owed_us
-            || (x_.is_triggered && x_.tried_us == x_.owed_us)))
-      now_us_ = std::max(now_us_, x_.owed_us);
+    // A trigger that names a pending due time cuts the unit's jitter delay
+    // short, also if earlier due times are still pending.
+    for (auto time_us : {facts_.named_us, x_.is_triggered ? x_.tried_us : 0})
+      if (x_.owed_us <= time_us && time_us <= facts_.now_us)
+        now_us_ = std::max(now_us_, time_us);
     due_us_ = times.latest(now_us_);
     next_us_ = times.next(now_us_);
     if (rules_.pool.missed == missed_mode::once)
