@@ -173,6 +173,21 @@ BOOST_AUTO_TEST_CASE(a_record_with_a_quote_is_damaged) {
              == ec::not_a_store);
 }
 
+BOOST_AUTO_TEST_CASE(a_key_with_a_quote_is_damaged) {
+  BOOST_TEST(run(*st, operation::acquire("www", "ann", 1h)).ok());
+  world.run("update " + world.side->name
+            + " set lease_key = '77777''' where lease_key = '777777'");
+  BOOST_TEST(st->list({}).also == ec::not_a_store);
+}
+
+BOOST_AUTO_TEST_CASE(a_counter_with_a_quote_is_no_counter) {
+  BOOST_TEST(run(*st, operation::acquire("job", "ann", -1s)).ok());
+  world.run("update " + world.side->name
+            + " set lease_record = 'sealed '' 1' where lease_key = '0'");
+  BOOST_TEST(run(*st, operation::acquire("job", "bob", 1h)).also
+             == ec::schema_missing);
+}
+
 BOOST_AUTO_TEST_CASE(a_session_opens_although_the_file_is_locked_for_a_moment) {
   if (!test::soci_test_table::is_file())
     return;

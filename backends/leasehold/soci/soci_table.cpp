@@ -23,6 +23,12 @@ std::string with_keys(const std::vector<std::string>& work_ids) {
   return "lease_key in (" + keys.substr(1) + ") order by lease_key ";
 }
 
+/// Whether stored text could end a literal. Keys, records and the counter go
+/// back into statements as they were read, so such text counts as damaged.
+bool could_end_literal(std::string_view text) {
+  return text.find('\'') != text.npos || text.find('\\') != text.npos;
+}
+
 /// Runs a statement, and returns whether it failed at a lock. On Firebird the
 /// transaction stays usable after such a failure.
 bool meets_lock(const std::function<void()>& statement) try {
@@ -66,7 +72,8 @@ std::optional<sealable_counter> soci_table::find_counter(bool locks) {
       {}, soci::into(text));
   if (locks)
     seen_["0"].record = text;
-  if (auto found = sealable_counter::parse(text))
+  if (auto found = sealable_counter::parse(text);
+      found && !could_end_literal(text))
     return found;
   now(); // throws if the connection was lost
   return std::nullopt;
@@ -149,8 +156,9 @@ soci_table::records soci_table::select(const std::string& rest,
   records result;
   for (auto& [at, x] : read_pieces("lease_part = 0 and " + rest, state_limit)) {
     auto first_size = x.record.size();
-    if (x.record.size() >= dialect.piece
-        || std::cmp_greater(2 * x.size, dialect.piece)) {
+    auto is_long = x.record.size() >= dialect.piece
+                   || std::cmp_greater(2 * x.size, dialect.piece);
+    if (is_long && !could_end_literal(at.first)) {
       long_keys_.insert(at.first);
       // All parts are read in one statement, so that they come from the same
       // write.
@@ -168,11 +176,7 @@ soci_table::records soci_table::select(const std::string& rest,
       }
     }
     auto rec = backend::record_from(from_hex(x.record));
-    // The text goes into the condition of a write, so it must not end a
-    // literal.
-    auto has_escape = x.record.find('\'') != std::string::npos
-                      || x.record.find('\\') != std::string::npos;
-    if (!rec || has_escape
+    if (!rec || could_end_literal(at.first) || could_end_literal(x.record)
         || (x.size <= state_limit && std::ssize(x.state) != 2 * x.size))
       throw soci_failure{
         {.why = {ec::store_failed, ec::not_a_store,
