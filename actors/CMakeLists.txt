@@ -124,8 +124,9 @@ leasehold_shared_unit(blocking leasehold/blocking)
 leasehold_shared_unit(entities leasehold/entities)
 leasehold_shared_unit(fleet leasehold/fleet leasehold/fleet_actor
   leasehold/lock)
-leasehold_shared_unit(pools leasehold/codec leasehold/pool leasehold/runner
-  leasehold/settings leasehold/slot leasehold/vacuum leasehold/worker)
+leasehold_shared_unit(pools leasehold/codec leasehold/member leasehold/pool
+  leasehold/runner leasehold/settings leasehold/slot leasehold/vacuum
+  leasehold/worker)
 leasehold_unit_flags(leasehold_actors_base "${LEASEHOLD_HOT_FLAGS}" actors)
 leasehold_unit_flags(leasehold_actors "${LEASEHOLD_HOT_FLAGS}" blocking)
 set_source_files_properties(leasehold/protocol/type_ids.cpp PROPERTIES

@@ -34,7 +34,7 @@ leasehold_add_test(changes
 
 leasehold_add_test(worker_state
   SOURCES worker_state_test.cpp
-          "${PROJECT_SOURCE_DIR}/apps/leasehold/worker/worker_state.cpp"
+          "${PROJECT_SOURCE_DIR}/apps/leasehold/child_worker/worker_state.cpp"
   # Without the whole program, which would have to be built with sanitizers.
   LINK leasehold::backends
   LABELS unit)

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/child_worker/worker_state.hpp"
 #include "leasehold/random.hpp"
-#include "leasehold/worker/worker_state.hpp"
 
 #include <boost/test/unit_test.hpp>
 

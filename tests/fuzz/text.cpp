@@ -8,7 +8,7 @@
 #include "leasehold/etcd/entry.hpp"
 #include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/fleet/overview.hpp"
-#include "leasehold/pool/next_run.hpp"
+#include "leasehold/member/next_run.hpp"
 #include "leasehold/process/checkpoint/checkpoint_protocol.hpp"
 #include "leasehold/process/output/output_tail.hpp"
 #include "leasehold/redis/redis_info.hpp"

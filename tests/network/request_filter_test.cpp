@@ -10,12 +10,12 @@
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/roster.hpp"
+#include "leasehold/member/shares.hpp"
 #include "leasehold/network/client.hpp"
 #include "leasehold/network/connect.hpp"
 #include "leasehold/network/dialer.hpp"
 #include "leasehold/network/node.hpp"
 #include "leasehold/network/rules.hpp"
-#include "leasehold/pool/shares.hpp"
 
 #include "support/printing.hpp"
 

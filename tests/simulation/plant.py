@@ -88,19 +88,19 @@ BUGS = {
         "x.hold_id = x.hold.id();",
         "x.hold_id = BUG ? caf::actor_id(tok.number()) : x.hold.id();"),
     "weights_are_ignored": (
-        "actors/leasehold/pool/agent.cpp",
+        "actors/leasehold/member/agent.cpp",
         "self_.weight = ",
         "self_.weight = BUG ? 1u : "),
     "orphans_stay": (
-        "actors/leasehold/pool/free_unit_scan.cpp",
+        "actors/leasehold/member/free_unit_scan.cpp",
         "queue{.urgent = true}",
         "queue{.urgent = !BUG}"),
     "surplus_is_kept": (
-        "actors/leasehold/pool/shares.cpp",
+        "actors/leasehold/member/shares.cpp",
         "if (self.held <= own.share)",
         "if (BUG || self.held <= own.share)"),
     "units_move_for_ever": (
-        "actors/leasehold/pool/agent.cpp",
+        "actors/leasehold/member/agent.cpp",
         "void agent::give_surplus() {",
         "void agent::give_surplus() {"
         " if (BUG && io_.now() / 1s % 20 == 0)"
@@ -123,7 +123,7 @@ BUGS = {
         "op.reason = request.reason;",
         "if (!BUG) op.reason = request.reason;"),
     "due_time_is_overslept": (
-        "actors/leasehold/pool/next_run.cpp",
+        "actors/leasehold/member/next_run.cpp",
         "    return !is_forced()",
         "    if (BUG) until_us += next_us_ - due_us_;"
         "    return !is_forced()"),
@@ -182,7 +182,7 @@ BUGS = {
         "cursor_.clear();",
         "if (!BUG) cursor_.clear();"),
     "backoff_is_local": (
-        "actors/leasehold/pool/next_run.cpp",
+        "actors/leasehold/member/next_run.cpp",
         "if (!last || facts_.past",
         "if (!last || (BUG && last->holder_id != rules_.holder_id)"
         " || facts_.past"),
@@ -191,7 +191,7 @@ BUGS = {
         "add_to(x.attempts,",
         "if (!BUG || run.ending != run_ending::crashed) add_to(x.attempts,"),
     "night_inherits_a_state": (
-        "actors/leasehold/pool/next_run.cpp",
+        "actors/leasehold/member/next_run.cpp",
         "|= facts_.has_history",
         "|= !BUG && facts_.has_history"),
     "loss_stays_a_crash": (
@@ -199,19 +199,19 @@ BUGS = {
         "if (uncount_crash(",
         "if (!BUG && uncount_crash("),
     "broken_member_gives_up": (
-        "actors/leasehold/pool/next_run.cpp",
+        "actors/leasehold/member/next_run.cpp",
         "if (!facts_.has_other_member",
         "if (BUG || !facts_.has_other_member"),
     "skips_are_silent": (
-        "actors/leasehold/pool/next_run.cpp",
+        "actors/leasehold/member/next_run.cpp",
         "++note.skipped;",
         "if (BUG) { break; } ++note.skipped;"),
     "wrong_clock_is_final": (
-        "actors/leasehold/pool/next_run.cpp",
+        "actors/leasehold/member/next_run.cpp",
         "open_us < x_.owed_us",
         "!BUG && open_us < x_.owed_us"),
     "clock_repeats_a_night": (
-        "actors/leasehold/pool/next_run.cpp",
+        "actors/leasehold/member/next_run.cpp",
         "if (first <= time_us",
         "if (!BUG && first <= time_us"),
     "queue_is_jumped": (
@@ -271,7 +271,7 @@ BUGS = {
         "if (agent_ && former.state.phase",
         "if (!BUG && agent_ && former.state.phase"),
     "restart_removes_nothing": (
-        "actors/leasehold/pool/removals.cpp",
+        "actors/leasehold/member/removals.cpp",
         "if (list() == 0 ||",
         "if (BUG || list() == 0 ||"),
     "overlap_is_silent": (
@@ -291,7 +291,7 @@ BUGS = {
         "(note.attempt == 0 &&",
         "(note.attempt == 0 && !(BUG && note.due_us != 0) &&"),
     "restart_removes_others": (
-        "actors/leasehold/pool/list_audit.cpp",
+        "actors/leasehold/member/list_audit.cpp",
         "if (x.holder_id == self_.holder_id)\n    return",
         "if (BUG || x.holder_id == self_.holder_id)\n    return"),
     "loop_leaves_no_gap": (

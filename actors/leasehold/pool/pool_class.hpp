@@ -2,8 +2,8 @@
 #pragma once
 
 #include "leasehold/backend/actor_port.hpp"
+#include "leasehold/member/agent.hpp"
 #include "leasehold/pool.hpp"
-#include "leasehold/pool/agent.hpp"
 #include "leasehold/pool/retired_scan.hpp"
 #include "leasehold/protocol/alarms.hpp"
 #include "leasehold/slot/slot.hpp"

@@ -4,8 +4,8 @@
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/member/timetable.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
-#include "leasehold/pool/timetable.hpp"
 #include "leasehold/settings/overrides.hpp"
 
 #include <unordered_set>

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/bench/load.hpp"
+#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/process/interrupt.hpp"
@@ -10,7 +11,6 @@
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/table.hpp"
-#include "leasehold/worker/holder.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

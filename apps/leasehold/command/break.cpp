@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/standing.hpp"
@@ -9,7 +10,6 @@
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
-#include "leasehold/worker/holder.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

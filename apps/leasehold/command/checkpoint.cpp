@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/globals.hpp"
@@ -14,7 +15,6 @@
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/records.hpp"
-#include "leasehold/worker/holder.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

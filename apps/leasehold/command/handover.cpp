@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/catalogue.hpp"
+#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"
@@ -9,7 +10,6 @@
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/table.hpp"
-#include "leasehold/worker/holder.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `pause` and `resume`.
+#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"
@@ -11,7 +12,6 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/table.hpp"
-#include "leasehold/worker/holder.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

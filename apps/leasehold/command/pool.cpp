@@ -2,10 +2,10 @@
 //
 // `pool`, and `node`, which is the same process without pools.
 #include "leasehold/command/command.hpp"
+#include "leasehold/daemon/pool_program.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/globals.hpp"
 #include "leasehold/network/options.hpp"
-#include "leasehold/pool/pool_program.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/config_file.hpp"
 #include "leasehold/store/first_contact.hpp"

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/text/document.hpp"
-#include "leasehold/worker/holder.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/child_worker/child_environment.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/identifier.hpp"
@@ -9,7 +10,6 @@
 #include "leasehold/text/output.hpp"
 #include "leasehold/transaction/routines.hpp"
 #include "leasehold/transfer/moving_store.hpp"
-#include "leasehold/worker/child_environment.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `trigger` and `reset`.
+#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"
@@ -10,7 +11,6 @@
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/runs.hpp"
-#include "leasehold/worker/holder.hpp"
 
 #include <fmt/format.h>
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/child_worker/child_worker.hpp"
 #include "leasehold/run/foreground.hpp"
 #include "leasehold/run/run_settings.hpp"
 #include "leasehold/run/state_files.hpp"
 #include "leasehold/run/term_report.hpp"
 #include "leasehold/run/wait_display.hpp"
 #include "leasehold/runner.hpp"
-#include "leasehold/worker/child_worker.hpp"
 
 #include <memory>
 #include <mutex>

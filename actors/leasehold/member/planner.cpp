@@ -1,0 +1,421 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/member/planner.hpp"
+
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/row_finder.hpp"
+#include "leasehold/protocol/invariant.hpp"
+
+namespace leasehold::fleet {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+// If at most this many records are to be read, each gets a query of its own.
+// More are read in pages.
+constexpr std::size_t few_records = 8;
+// The pause between two polls of the waiting units is this long for each row
+// that was read, up to `longest_watch_pause`. It is never shorter than the
+// pool's `poll`.
+constexpr duration per_watched_row = 2ms;
+constexpr duration longest_watch_pause = 30s;
+// The planner assumes that the store's clock has gone back only if it seems to
+// go back by more than this. A smaller step may just be a slow answer.
+constexpr duration least_clock_step = 10s;
+// A holder that seems to have crashed gets one ttl, within these limits, to
+// report that it has only lost its lease (run_rules::report_time).
+constexpr duration least_report_time = 5s;
+constexpr duration most_report_time = 30s;
+
+/// Whether the unit's quarantine (its suspension after repeated failures) is
+/// stored only with the record's latest grant, and not yet in its history. A
+/// grant to a process that keeps no history would then erase it. So this
+/// process acquires the lease once without a run, which moves it into the
+/// history.
+bool has_unsaved_quarantine(const backend::row& record, std::int64_t now_us) {
+  auto lines = lines_of(record, now_us);
+  return !lines.empty() && lines[0].number == record.number
+         && record.exit != exit_mode::none
+         && (lines[0].ending == run_ending::quarantined
+             || lines[0].ending == run_ending::gave_up);
+}
+
+/// Adds to `facts` the operators' triggers that no run up to the token `last`
+/// has answered.
+void add_triggers(const view& all, std::int64_t last, unit_facts& facts) {
+  for (auto& each : all.wishes) {
+    auto pos = each.kind == wish_kind::trigger ? each.units.find(facts.work_id)
+                                               : each.units.end();
+    if (pos == each.units.end() || last > pos->second.number)
+      continue;
+    auto& call = pos->second;
+    // Ignore a trigger that asks for the run of a particular scheduled time if
+    // there is no history. Only the history could tell a successor which time
+    // the checkpoint is for.
+    if (call.due_us != 0 && !facts.has_history)
+      continue;
+    facts.has_trigger = true;
+    if (call.due_us != 0) {
+      facts.named_us = call.due_us;
+      facts.discards = call.discards;
+    }
+  }
+}
+
+} // namespace
+
+planner::planner(port& io, dispatcher& permits, settings how)
+  : io_(io), permits_(permits), how_(std::move(how)) {
+  // nop
+}
+
+bool planner::needs_entries() const {
+  return how_.pool.schedule || how_.pool.only_triggered
+         || how_.track.takes_work_last();
+}
+
+// -- calls from the agent -----------------------------------------------------
+
+bool planner::allows(const unit& x) {
+  if (!needs_entries() && !entries_.contains(*x.id))
+    return true;
+  auto stage = entries_[*x.id].state.stage;
+  if (stage == plan_stage::unknown)
+    queue_read(*x.id);
+  return stage == plan_stage::allowed;
+}
+
+bool planner::is_urgent(const unit& x) const {
+  auto pos = entries_.find(*x.id);
+  return pos != entries_.end() && pos->second.state.is_urgent;
+}
+
+backend::due_rule planner::rule_for(const unit& x) const {
+  auto pos = entries_.find(*x.id);
+  return pos != entries_.end() ? pos->second.rule
+                               : backend::due_rule{.since_end = how_.rerun};
+}
+
+void planner::check(const unit& x, const internal::slot_asks& grant) {
+  if (grant.state == 0 && !needs_entries() && !entries_.contains(*x.id))
+    return found_.checked.push_back({grant.index, {}, {grant.number}});
+  checks_.emplace(*x.id, [this, id = *x.id, grant](auto* record, auto& got) {
+    auto* own = permits_.find(id);
+    if (own == nullptr || is_outage(got.code))
+      return found_.checked.push_back(
+        {grant.index, {ec::unavailable, got.detail}, {grant.number}});
+    auto facts = facts_of(*own, record, &grant);
+    auto plan = plan_run(rules(), facts);
+    found_.checked.push_back(
+      {grant.index,
+       {plan.act == next_run::action::run ? ec::none : ec::handover},
+       {grant.number, std::move(plan.note), facts.past.found,
+        plan.has_spent_state, plan.discards_state}});
+  });
+  read_next();
+}
+
+void planner::on_start(const unit& x) {
+  if (auto pos = entries_.find(*x.id); pos != entries_.end()) {
+    pos->second.started = x.number;
+    pos->second.rests_until = long_ago;
+  }
+}
+
+bool planner::on_sleep(const unit& x, const internal::slot_sleeps& what) {
+  auto has_failed = what.cause == ec::work_failed;
+  if (!has_failed && !entries_.contains(*x.id))
+    return false;
+  auto& known = entries_[*x.id];
+  if (what.cause == ec::lease_held) {
+    step(*x.id, plan_event::refuse);
+    return false;
+  }
+  if (has_failed) {
+    known.rests_until = io_.now() + what.pause;
+    known.failed = x.number;
+  }
+  if (what.cause == ec::not_due && known.asked_us != 0)
+    known.refused_us = known.asked_us;
+  step(*x.id, plan_event::rest);
+  // Start a read of the record, which shows whether the unit has succeeded on
+  // another member after it failed here.
+  if (how_.track.follows(*x.id))
+    allows(x);
+  return has_failed || known.state.has_trigger;
+}
+
+void planner::on_blocked(const unit& x) {
+  if (entries_.contains(*x.id))
+    step(*x.id, plan_event::block);
+  else
+    allows(x);
+  if (how_.pool.schedule && pause_of(how_.fleet.seen(), *x.id) != nullptr)
+    entries_[*x.id].paused_us = store_now();
+}
+
+void planner::invalidate(const unit& x) {
+  auto rule = rule_for(x);
+  auto& known = entries_[*x.id];
+  known.rule = rule;
+  known.rests_until = long_ago;
+  step(*x.id, plan_event::call);
+}
+
+void planner::forget(const unit& x) {
+  step(*x.id, plan_event::rest);
+  entries_.erase(*x.id);
+}
+
+// -- time ---------------------------------------------------------------------
+
+std::int64_t planner::store_now() const {
+  return io_.now().count() + skew_us_.value_or(0);
+}
+
+void planner::note_time(std::int64_t now_us) {
+  auto went_back = skew_us_ && now_us < store_now() - least_clock_step.count();
+  skew_us_ = now_us - io_.now().count();
+  while (went_back && !alarms_.empty())
+    queue_read(std::string{alarms_.begin()->second});
+}
+
+void planner::tick() {
+  while (!alarms_.empty() && alarms_.begin()->first <= store_now())
+    queue_read(std::string{alarms_.begin()->second});
+  if (!is_reading_ && !watched_.empty() && io_.now() >= watch_at_) {
+    auto rows = static_cast<std::int64_t>(std::exchange(rows_read_, 0));
+    watch_at_ = io_.now()
+                + std::max(how_.pool.poll, std::min(per_watched_row * rows,
+                                                    longest_watch_pause));
+    for (auto& id : std::exchange(watched_, {}))
+      queue_read(id);
+  }
+  if (!alarms_.empty())
+    io_.wake_at(
+      io_.now()
+      + std::min(duration{alarms_.begin()->first - store_now()}, max_duration));
+  if (!is_reading_ && !watched_.empty())
+    io_.wake_at(watch_at_);
+}
+
+// -- decisions ----------------------------------------------------------------
+
+run_rules planner::rules() const {
+  return {how_.pool,
+          how_.holder_id,
+          how_.rerun,
+          how_.backoff,
+          how_.failures ? how_.failures() : failure_policy{},
+          head_start,
+          std::clamp(how_.ttl, least_report_time, most_report_time)};
+}
+
+unit_facts planner::facts_of(unit& x, const backend::row* record,
+                             const internal::slot_asks* grant) {
+  auto& known = entries_[*x.id];
+  unit_facts facts{*x.id, store_now()};
+  auto is_retired = false;
+  if (record != nullptr) {
+    facts.past = past_of(*record, facts.now_us);
+    how_.track.on_read(*x.id, facts.past, how_.holder_id);
+    is_retired = (grant != nullptr ? record->previous_exit : record->exit)
+                 == exit_mode::retired;
+    if (!is_retired)
+      facts.details = record->details;
+    lacks_history_ = !record->history;
+    // A record keeps its old entries after the store's history is turned off.
+    // So the store also counts as dropping history if the unit's last failure
+    // on this member has left no entry.
+    if (grant != nullptr && !grant->is_new)
+      drops_history_
+        = record->history
+          && (facts.past.lines == 0 || facts.past.newest < known.failed);
+    if (!drops_history_ && grant != nullptr)
+      known.failed = 0;
+  }
+  auto last = facts.past.last ? facts.past.last->number : 0;
+  if (lacks_history_ || drops_history_) {
+    if (how_.pool.schedule || how_.pool.only_triggered
+        || known.rests_until != long_ago)
+      found_.misses_history = true;
+    if (facts.past.last && is_success(facts.past.last->ending))
+      known.rests_until = long_ago;
+  }
+  // Treat a retired unit (one whose work is declared finished for good) as
+  // having no history. The planner then adds nothing to that history, such as a
+  // skipped run, and leaves it to the unit's next attempt to find the
+  // retirement.
+  facts.has_history = !lacks_history_ && !drops_history_ && !is_retired;
+  if (!facts.has_history)
+    facts.past = {};
+  if (grant != nullptr) {
+    known.digest = std::max(grant->state, 1u);
+    known.digest_of = last;
+  }
+  facts.state = known.digest_of == last ? known.digest : 0;
+  facts.owes_retry = !facts.has_history && known.rests_until != long_ago;
+  facts.refused_us = known.refused_us;
+  add_triggers(how_.fleet.seen(), std::max(last, known.started), facts);
+  add_pool_facts(x, known, facts);
+  return facts;
+}
+
+void planner::add_pool_facts(const unit& x, const entry& known,
+                             unit_facts& facts) {
+  auto store_time
+    = [&](moment when) { return facts.now_us - (io_.now() - when).count(); };
+  facts.known_us = store_time(x.added);
+  facts.reachable_since_us = store_time(std::max(x.added, outage_at_));
+  facts.has_other_member = how_.track.has_other_member(*x.id);
+  if (how_.track.takes_work_last())
+    facts.own_failure_us = store_time(how_.track.failed_at());
+  if (!how_.has_queue)
+    return;
+  if (auto& last = facts.past.last;
+      last && last->note.standing && !last->note.standing->is_triggered)
+    batch_us_
+      = std::max(batch_us_ > facts.now_us ? 0 : batch_us_, last->note.due_us);
+  facts.is_queued = known.state.is_queued;
+  facts.batch_us = known.paused_us < batch_us_ ? batch_us_ : 0;
+}
+
+bool planner::is_at(const std::string& id, plan_stage stage) const {
+  auto pos = entries_.find(id);
+  return pos != entries_.end() && pos->second.state.stage == stage;
+}
+
+void planner::step(const std::string& id, plan_event event) {
+  auto& known = entries_[id];
+  auto after = next_plan_state(known.state, event);
+  // After an illegal step, the unit's record is read again. No work starts
+  // without a check under the lease in any case.
+  if (!after) {
+    internal::broken("the planner takes only legal steps", id);
+    watched_.insert(id);
+  }
+  known.state = after.value_or(plan_state{plan_stage::waiting});
+  if (known.state.stage == plan_stage::waiting)
+    return;
+  alarms_.erase({std::exchange(known.until_us, never_us), id});
+  watched_.erase(id);
+}
+
+void planner::read_again_at(const std::string& id, std::int64_t time_us) {
+  entries_[id].until_us = time_us;
+  if (time_us != never_us)
+    alarms_.emplace(time_us, id);
+}
+
+void planner::wait(const std::string& id, std::int64_t until_us,
+                   bool is_watched) {
+  step(id, plan_event::wait);
+  read_again_at(id, until_us);
+  if (is_watched && watched_.empty())
+    watch_at_ = std::max(watch_at_, io_.now() + how_.pool.poll);
+  if (is_watched)
+    watched_.insert(id);
+}
+
+void planner::queue_read(const std::string& id) {
+  step(id, plan_event::begin_read);
+  reads_.emplace(id, [this, id](auto* record, auto& got) {
+    auto* x = permits_.find(id);
+    if (x == nullptr || !is_at(id, plan_stage::reading))
+      return;
+    // If the store refuses list requests, a pool without a schedule goes on as
+    // if the unit had no record.
+    if (got.code != ec::none && (how_.pool.schedule || is_outage(got.code)))
+      wait(id, never_us, true);
+    else
+      take(*x, record);
+  });
+  read_next();
+}
+
+void planner::take(unit& x, const backend::row* record) {
+  using action = next_run::action;
+  auto& id = *x.id;
+  auto facts = facts_of(x, record, nullptr);
+  auto plan = plan_run(rules(), facts);
+  auto& known = entries_[id];
+  // An attempt on a retired unit only ends its slot, so it need not wait for
+  // its scheduled time or a trigger.
+  if (how_.skips_retired && record != nullptr
+      && record->exit == exit_mode::retired)
+    plan = {.act = action::run, .is_urgent = true};
+  else if (auto left = known.rests_until - io_.now();
+           !facts.has_history && !facts.has_trigger && left > 0s)
+    plan = {.until_us = facts.now_us + left.count(),
+            .is_watched = true,
+            .is_quarantined = left > max_duration / 2};
+  auto is_taken = record != nullptr && is_held(*record, facts.now_us);
+  if (plan.act == action::wait) {
+    if (std::exchange(known.told_us, plan.until_us) != plan.until_us)
+      how_.pool.observer->on_waiting(id, plan.is_quarantined);
+    if (!plan.is_quarantined || !facts.has_history || record == nullptr
+        || !has_unsaved_quarantine(*record, facts.now_us))
+      return wait(id, plan.until_us, plan.is_watched);
+    plan.act = action::mark;
+  }
+  known.rule = plan.rule;
+  known.asked_us = plan.asks_store ? plan.rule.at_us : 0;
+  if (plan.act == action::mark && !(is_taken && facts.past.last)) {
+    step(id, plan_event::mark);
+    return awaiting_history_mark_.push_back(id);
+  }
+  step(id, is_taken         ? plan_event::stand_by
+           : plan.is_urgent ? plan_event::urge
+                            : plan_event::allow);
+  read_again_at(id, plan.until_us);
+  known.told_us = 0;
+  if (!needs_entries() && facts.has_history && !plan.is_urgent
+      && plan.note.standing == unit_standing{})
+    entries_.erase(id);
+  found_.allowed.push_back(x.index);
+}
+
+// -- reads --------------------------------------------------------------------
+
+void planner::read_next() {
+  if (is_reading_)
+    return;
+  acquire_for_history_marks();
+  auto& queue = checks_.empty() ? reads_ : checks_;
+  if (queue.empty())
+    return;
+  is_reading_ = true;
+  auto batch = std::make_shared<read_queue>();
+  std::vector<std::string> ids;
+  for (auto most = queue.size() <= few_records ? 1 : page_rows;
+       !queue.empty() && ids.size() < most;)
+    ids.push_back(batch->insert(queue.extract(queue.begin()))->first);
+  read_page(batch, std::make_shared<row_finder>(std::move(ids)));
+}
+
+void planner::read_page(const std::shared_ptr<read_queue>& batch,
+                        const std::shared_ptr<row_finder>& finder) {
+  auto query = finder->query();
+  query.with_details = query.with_history = true;
+  io_.list(std::move(query), [this, batch, finder](backend::listing& page) {
+    if (page.code == ec::none)
+      note_time(page.now_us);
+    else if (is_outage(page.code))
+      note_outage(io_.now());
+    else
+      lacks_history_ = true;
+    rows_read_ += page.rows.size();
+    finder->take(page, [&](const std::string& id, const backend::row* record) {
+      batch->extract(id).mapped()(record, page);
+    });
+    if (finder->done()) {
+      is_reading_ = false;
+      read_next();
+    } else {
+      read_page(batch, finder);
+    }
+    tick();
+  });
+}
+
+} // namespace leasehold::fleet

@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/fleet/view_poller.hpp"
+#include "leasehold/member/next_run.hpp"
+#include "leasehold/member/orders.hpp"
+#include "leasehold/member/plan_state.hpp"
+#include "leasehold/member/track_record.hpp"
+#include "leasehold/observer.hpp"
+#include "leasehold/random.hpp"
+#include "leasehold/slot/dispatcher.hpp"
+
+#include <map>
+#include <set>
+
+namespace leasehold::fleet {
+
+class row_finder;
+
+/// Holds back the units of a pool that are not due, are backing off or are
+/// quarantined. It reads a unit's record to learn when to try the lease. It
+/// reads the record again under the lease, where no other member can interfere.
+/// A unit whose last run succeeded costs no read, unless the pool has a
+/// schedule, runs only on triggers, or takes work last because it keeps
+/// failing.
+class planner {
+public:
+  struct settings {
+    const options& pool;
+    const view_poller& fleet;
+    std::string holder_id;
+    duration ttl;
+    pool_observer_ptr observer;
+    random_source_ptr random;
+    const duration& rerun;
+    const duration& backoff;
+    /// Null if failures are not counted.
+    std::function<failure_policy()> failures;
+    /// The pool has max_held, so due units may have to wait for a permit.
+    bool has_queue;
+    track_record& track;
+    bool skips_retired = false;
+    /// Returns the ID of the pool's list of units: see member::list.
+    std::function<std::uint32_t()> list;
+  };
+
+  /// What the planner has found out since the agent last called
+  /// `take_findings`.
+  struct findings {
+    /// The indexes of units for which `allows` has turned true.
+    std::vector<std::uint32_t> allowed;
+    /// The results of `check`.
+    std::vector<orders::answer> checked;
+    bool misses_history = false;
+  };
+
+  planner(port& io, dispatcher& permits, settings how);
+
+  /// Whether the unit may try its lease.
+  bool allows(const unit& x);
+
+  bool is_urgent(const unit& x) const;
+
+  /// The condition to send with an acquire of this unit that begins now. The
+  /// store refuses the acquire if, by that condition, the unit is not due.
+  backend::due_rule rule_for(const unit& x) const;
+
+  /// Decides again whether the unit may run, now that its lease is granted. The
+  /// result appears in `findings::checked`.
+  void check(const unit& x, const internal::slot_asks& grant);
+
+  findings take_findings() {
+    return std::exchange(found_, {});
+  }
+
+  /// The unit's work starts, since nothing has vetoed its grant.
+  void on_start(const unit& x);
+
+  /// The unit's attempt has ended. Returns true if the planner, and not the
+  /// slot's pause, decides when it is tried again.
+  bool on_sleep(const unit& x, const internal::slot_sleeps& what);
+
+  /// Call it when an operator's request, such as a pause, holds the unit back.
+  /// A unit that the planner does not know yet is still put on its schedule.
+  void on_blocked(const unit& x);
+
+  /// Has the unit's record read again, because a trigger names the unit or the
+  /// timetable has changed.
+  void invalidate(const unit& x);
+
+  void forget(const unit& x);
+
+  /// Takes the store's time from an answer of the store.
+  void note_time(std::int64_t now_us);
+
+  void note_outage(moment when) {
+    outage_at_ = std::max(outage_at_, when);
+  }
+
+  void tick();
+
+  /// How much longer than the other members this one waits to retry a unit that
+  /// has failed here.
+  duration head_start{0};
+
+  /// Executes `ops`, repeats them during an outage up to the time `until`, and
+  /// passes the last outcomes to `then`. It serves the leases that the pool
+  /// takes only to write a history entry, which bypass the LEASE actor and its
+  /// retries. If `until` is `not_planned`, the repeats begin only after an
+  /// unknown outcome, and last at most one ttl.
+  void execute_with_retries(std::vector<backend::operation> ops, moment until,
+                            const port::on_outcomes& then);
+
+  /// Whether the store keeps no history of runs, as of the last read.
+  bool lacks_history() const {
+    return lacks_history_ || drops_history_;
+  }
+
+  /// Repeats the calls of `execute_with_retries` that are due. Call it on each
+  /// tick, also after the pool has stopped.
+  void repeat_calls();
+
+  /// Set when the pool stops. The planner then begins no more history marks
+  /// (history entries without a run, such as for a skipped run).
+  bool is_stopping = false;
+
+  /// Whether the planner holds or is acquiring leases, to write history marks.
+  bool is_busy() const {
+    return writing_ > 0;
+  }
+
+private:
+  struct entry {
+    plan_state state;
+    backend::due_rule rule = {};
+    /// The scheduled time for which `rule` asks the store whether the unit
+    /// still has to run; 0 if there is none.
+    std::int64_t asked_us = 0;
+    /// When an operator's pause last held the unit back.
+    std::int64_t paused_us = 0;
+    std::int64_t until_us = never_us;
+    /// The `until_us` of the last wait that was reported to the observer.
+    std::int64_t told_us = 0;
+    std::int64_t refused_us = 0;
+    /// The digest of the unit's checkpoint, and the token of the run that has
+    /// left that checkpoint.
+    std::uint32_t digest = 0;
+    std::int64_t digest_of = 0;
+    /// For a store without history: the token of the last run on this member,
+    /// and the end of the backoff after it.
+    std::int64_t started = 0;
+    moment rests_until = long_ago;
+    /// The token of the last run that has failed here.
+    std::int64_t failed = 0;
+  };
+
+  /// Receives a unit's row. The row is null if there is no record, or if the
+  /// list has failed.
+  using on_row
+    = std::function<void(const backend::row*, const backend::listing&)>;
+  using read_queue = std::multimap<std::string, on_row>;
+
+  std::int64_t store_now() const;
+
+  /// `grant` is null unless we hold the lease.
+  unit_facts facts_of(unit& x, const backend::row* record,
+                      const internal::slot_asks* grant);
+
+  void add_pool_facts(const unit& x, const entry& known, unit_facts& facts);
+
+  run_rules rules() const;
+
+  /// Whether the planner decides about all units, and not only about those that
+  /// have failed.
+  bool needs_entries() const;
+
+  /// Whether the unit is still known and in this stage. An answer of the store
+  /// may arrive after the unit's SLOT has ended.
+  bool is_at(const std::string& id, plan_stage stage) const;
+
+  void step(const std::string& id, plan_event event);
+  void read_again_at(const std::string& id, std::int64_t time_us);
+  void wait(const std::string& id, std::int64_t until_us, bool is_watched);
+  void queue_read(const std::string& id);
+  void take(unit& x, const backend::row* record);
+
+  void read_next();
+  void read_page(const std::shared_ptr<read_queue>& batch,
+                 const std::shared_ptr<row_finder>& finder);
+
+  // -- history_marks.cpp ------------------------------------------------------
+
+  /// Finds out with a scratch record whether the store keeps history marks
+  /// (history entries without a run). Writing a mark takes a lease. A store
+  /// that drops the mark would count that lease as an attempt to run, when it
+  /// decides whether the unit is due.
+  void probe_history();
+  void end_probe();
+  void acquire_for_history_marks();
+  void write_history_mark(const token& tok, const prior& found);
+
+  /// Ends the writing of a mark, and has the unit's record read again: at once,
+  /// or with the next poll.
+  void end_history_mark(const std::string& id, bool at_once);
+
+  port& io_;
+  dispatcher& permits_;
+  settings how_;
+  findings found_;
+  moment outage_at_ = long_ago;
+  /// The latest scheduled time for which some unit is known to have begun a
+  /// run.
+  std::int64_t batch_us_ = 0;
+  std::vector<std::function<void()>> repeats_;
+  moment repeat_at_ = not_planned;
+  std::map<std::string, entry> entries_;
+  /// The waiting units, ordered by `until_us`; and the units whose records are
+  /// polled while they wait.
+  std::set<std::pair<std::int64_t, std::string>> alarms_;
+  std::set<std::string> watched_;
+  moment watch_at_ = long_ago;
+  std::size_t rows_read_ = 0;
+  /// The pending reads. Those in `checks_` happen under a lease, and go first.
+  read_queue checks_;
+  read_queue reads_;
+  bool is_reading_ = false;
+  /// The units that are to get a history entry without a run (a mark).
+  std::vector<std::string> awaiting_history_mark_;
+  std::size_t writing_ = 0;
+  /// The store's clock minus ours; absent before the store's first answer.
+  std::optional<std::int64_t> skew_us_;
+  int spoiled_probes_ = 0;
+  bool has_probed_ = false;
+  bool lacks_history_ = false;
+  /// The store drops each run from the history when the next run begins.
+  bool drops_history_ = false;
+};
+
+} // namespace leasehold::fleet

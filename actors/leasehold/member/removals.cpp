@@ -1,0 +1,379 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/member/removals.hpp"
+
+#include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/removal.hpp"
+#include "leasehold/fleet/roster.hpp"
+#include "leasehold/fleet/row_finder.hpp"
+#include "leasehold/support/digest.hpp"
+#include "leasehold/support/request_id.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace leasehold::fleet {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+// How long this member waits for the other members to drop a unit too, before
+// it records the removal or gives that up: after a reload of its list of units,
+// and after a restart with a changed list.
+constexpr duration longest_reload = 1min;
+constexpr duration longest_deploy = 1h;
+
+// After this many polls, the members' rosters (their published work IDs) show
+// whether another member has gained a unit just when this one dropped it.
+constexpr int roster_polls = 2;
+
+constexpr duration audit_page_pause = 20ms;
+constexpr duration recheck_pause_per_unit = 10ms;
+constexpr std::size_t most_digests = 64;
+
+// If at most this many records are to be read, each gets a query of its own.
+// More are read in pages.
+constexpr std::size_t few_removals = 8;
+
+} // namespace
+
+removals::removals(port& io, const dispatcher& permits, planner& marks,
+                   settings how)
+  : io_(io), permits_(permits), planner_(marks), how_(std::move(how)) {
+  // nop
+}
+
+std::uint32_t removals::list() {
+  if (list_ == 0 && !permits_.index_of.empty()) {
+    std::uint64_t sum = 0;
+    for (const auto& x : permits_.index_of)
+      sum += internal::digest_of(x.first);
+    list_ = static_cast<std::uint32_t>(sum ^ (sum >> 32)) | 1;
+  }
+  return list_;
+}
+
+bool removals::is_listed(const std::string& work_id) const {
+  return permits_.index_of.contains(work_id);
+}
+
+void removals::recheck(const std::string& work_id) {
+  if (!is_listed(work_id))
+    return;
+  dropped_.erase(work_id);
+  later_.insert(work_id);
+}
+
+void removals::on_removed(const std::string& work_id) {
+  later_.erase(work_id);
+  dropped_[work_id] = {io_.now()};
+  if (has_finished_ && !is_list_in_doubt) {
+    queue_.insert(work_id);
+    go_on();
+  }
+}
+
+void removals::on_poll(const snapshot& got) {
+  const auto& self = how_.self;
+  has_finished_ = false;
+  if (digests_.empty() || digests_.back() != self.digest)
+    digests_.push_back(self.digest);
+  if (digests_.size() > most_digests)
+    digests_.pop_front();
+  auto news = others_.update(got, self);
+  note_losses(news.gone);
+  plan_audit(got.all);
+  if (audit_)
+    gone_.insert(gone_.end(), news.gone.begin(), news.gone.end());
+  queue_unclaimed(news.has_changed);
+  // Another member may have recorded the removal of a unit without knowing that
+  // this member lists it. So check all listed units again.
+  needs_recheck_ |= news.has_removals && !self.roster.empty();
+  if (needs_recheck_ && io_.now() >= recheck_at_) {
+    needs_recheck_ = false;
+    recheck_at_
+      = io_.now() + 5 * how_.poll + recheck_pause_per_unit * self.units;
+    for (const auto& x : permits_.index_of)
+      queue_.insert(x.first);
+  }
+  queue_.merge(std::exchange(later_, {}));
+  go_on();
+}
+
+void removals::finish() {
+  has_finished_ = true;
+  audit_.reset();
+  audit_at_ = not_planned;
+  gone_.clear();
+  queue_.clear();
+  // Forget the units whose removal must not be recorded; all others are
+  // recorded now. A unit that this member has dropped itself (`x.list == 0`) is
+  // recorded even if members with an older version of the list still have it,
+  // since they may be ending too. A unit that the audit has found is recorded
+  // only if no member can have it.
+  std::erase_if(dropped_, [this](auto& entry) {
+    auto& x = entry.second;
+    return is_list_in_doubt || x.claimed == claim::foreign
+           || (x.list != 0 && x.claimed != claim::none);
+  });
+  for (auto& x : dropped_)
+    queue_.insert(x.first);
+  go_on();
+}
+
+// -- the other members --------------------------------------------------------
+
+bool removals::is_former_list(const other_list& other, const dropped& x) const {
+  if (other.pool != how_.self.pool)
+    return false;
+  if (x.list == 0)
+    return other.lists.contains(list_)
+           || std::ranges::count(digests_, other.digest) > 0;
+  return other.started_us < how_.self.started_us
+         && std::ranges::any_of(other.lists, [this](auto list) {
+              return predecessors_.contains(list);
+            });
+}
+
+removals::claim removals::claim_of(const other_list& other,
+                                   const std::string& work_id,
+                                   const dropped& x) const {
+  auto is_former = is_former_list(other, x);
+  if (is_in_roster(other.roster, work_id))
+    return is_former ? claim::lagging : claim::foreign;
+  auto has_had_it = x.list != 0 && other.lists.contains(x.list);
+  return !other.is_whole && (is_former || has_had_it) ? claim::possible
+                                                      : claim::none;
+}
+
+void removals::note_losses(const std::vector<other_list>& gone) {
+  for (const auto& other : gone)
+    std::erase_if(dropped_, [&](auto& entry) {
+      auto& x = entry.second;
+      // If the members that are gone may have had the unit, record no removal:
+      // the unit has only lost its members. It is still recorded if this
+      // member's list of units has replaced theirs. That is so in two cases.
+      // Either they had a former version of this list and, for a unit that the
+      // list_audit has found, left before their records lapsed. Or they last
+      // wrote their records before this member started.
+      auto is_replaced
+        = (is_former_list(other, x) && (x.list == 0 || other.has_left_in_order))
+          || other.updated_us < how_.self.started_us;
+      return !is_replaced && claim_of(other, entry.first, x) != claim::none;
+    });
+}
+
+void removals::queue_unclaimed(bool have_lists_changed) {
+  auto now = io_.now();
+  std::optional<other_lists::lists> lists;
+  for (auto pos = dropped_.begin(); pos != dropped_.end();) {
+    auto& [work_id, x] = *pos;
+    if (!x.claimed || have_lists_changed) {
+      x.claimed = claim::none;
+      if (!lists)
+        lists = others_.collect();
+      for (const auto& other : *lists)
+        x.claimed = std::max(*x.claimed, claim_of(other.second, work_id, x));
+    }
+    auto age = now - x.since;
+    if (x.list != 0 && x.claimed != claim::none && age > longest_deploy) {
+      pos = dropped_.erase(pos);
+      continue;
+    }
+    // If this member has dropped the unit itself, it waits only for
+    // `longest_reload` for members that merely may list the unit. A member that
+    // does list the unit takes the recorded removal back.
+    auto has_waited
+      = x.list == 0 && x.claimed == claim::possible && age > longest_reload;
+    if ((x.claimed == claim::none || has_waited) && now >= x.read_at
+        && age >= roster_polls * how_.poll && !is_list_in_doubt)
+      queue_.insert(work_id);
+    ++pos;
+  }
+}
+
+// -- finding units that were removed during a restart (list_audit) ------------
+
+void removals::plan_audit(const view& all) {
+  const auto& self = how_.self;
+  if (list() == 0 || std::exchange(has_planned_audit_, true))
+    return;
+  auto is_needed = !self.pool.empty();
+  for (const auto& x : all.members) {
+    if (x.pool != self.pool || x.digest != self.digest || x.list == 0
+        || x.started_us >= self.started_us)
+      continue;
+    // Adopt the list ID of an older member with the same units. If that member
+    // has reloaded its list, its ID differs from the one computed here. This
+    // member then needs no audit of its own, unless the older member is
+    // stopping or has the same holder ID.
+    list_ = x.list;
+    is_needed = is_needed && (x.stopping || x.holder_id == self.holder_id);
+  }
+  if (!is_needed)
+    return;
+  audit_.emplace(member{.pool = self.pool,
+                        .holder_id = self.holder_id,
+                        .started_us = self.started_us,
+                        .list = list_});
+  // Start the audit one poll later: more units may be added, and their runs go
+  // first.
+  io_.wake_at(audit_at_ = io_.now() + how_.poll);
+}
+
+void removals::tick() {
+  if (io_.now() >= audit_at_)
+    read_for_audit();
+  io_.wake_at(audit_at_);
+}
+
+void removals::read_for_audit() {
+  audit_at_ = not_planned;
+  if (!audit_)
+    return;
+  io_.list(audit_->query(), [this](const backend::listing& page) {
+    if (!audit_)
+      return;
+    if (is_outage(page.code))
+      return io_.wake_at(audit_at_ = io_.now() + how_.poll);
+    for (auto& work_id : audit_->take(
+           page, [this](const std::string& id) { return is_listed(id); }))
+      queue_.insert(std::move(work_id));
+    if (audit_->done())
+      end_audit();
+    else
+      io_.wake_at(audit_at_ = io_.now() + audit_page_pause);
+    go_on();
+  });
+}
+
+void removals::end_audit() {
+  if (!audit_)
+    return;
+  predecessors_ = audit_->predecessors();
+  for (auto& x : audit_->take_dropped_units())
+    if (!is_listed(x.work_id))
+      dropped_.try_emplace(std::move(x.work_id),
+                           dropped{.since = io_.now(), .list = x.list});
+  audit_.reset();
+  note_losses(std::exchange(gone_, {}));
+  queue_unclaimed(false);
+}
+
+// -- the history entries ------------------------------------------------------
+
+void removals::go_on() {
+  if (is_working_ || queue_.empty())
+    return;
+  is_working_ = true;
+  std::vector<std::string> work_ids;
+  for (auto most = queue_.size() <= few_removals ? 1 : page_rows;
+       !queue_.empty() && work_ids.size() < most;)
+    work_ids.push_back(std::move(queue_.extract(queue_.begin()).value()));
+  read_page(std::make_shared<row_finder>(std::move(work_ids)), {});
+}
+
+void removals::read_page(const std::shared_ptr<row_finder>& finder,
+                         rows found) {
+  auto query = finder->query();
+  query.with_details = query.with_history = true;
+  io_.list(std::move(query), [this, finder, found = std::move(found)](
+                               const backend::listing& page) mutable {
+    finder->take(page, [&](const std::string& id, const backend::row* record) {
+      if (needs_list_update(id, record, page) && record != nullptr)
+        found.push_back(*record);
+    });
+    if (finder->done())
+      acquire(std::move(found));
+    else
+      read_page(finder, std::move(found));
+  });
+}
+
+bool removals::needs_list_update(const std::string& work_id,
+                                 const backend::row* record,
+                                 const backend::listing& page) {
+  auto is_removed = dropped_.contains(work_id);
+  if (page.code != ec::none) {
+    postpone(work_id, page.code);
+    return false;
+  }
+  auto is_needed
+    = record != nullptr && (is_removed || is_listed(work_id))
+      && list_status_needs_update(*record, page.now_us, is_removed);
+  if (is_needed && is_removed) {
+    // Record no removal if another pool has taken the unit over.
+    auto found = list_status_of(lines_of(*record, page.now_us));
+    is_needed = !found.is_of_pool || found.pool == how_.self.pool;
+  }
+  if (!is_needed) {
+    dropped_.erase(work_id);
+  } else if (is_held(*record, page.now_us)) {
+    // Try again later, unless this member is running the unit: that run takes a
+    // recorded removal back by itself.
+    if (is_removed || record->holder_id != how_.self.holder_id)
+      postpone(work_id, ec::lease_held);
+    return false;
+  }
+  return is_needed;
+}
+
+void removals::postpone(const std::string& work_id, ec why) {
+  auto will_pass = !has_finished_ && (is_outage(why) || why == ec::lease_held);
+  auto pos = dropped_.find(work_id);
+  if (pos == dropped_.end()) {
+    if (will_pass && is_outage(why))
+      recheck(work_id);
+    return;
+  }
+  auto age = io_.now() - pos->second.since;
+  if (will_pass && (is_outage(why) || age < longest_deploy))
+    pos->second.read_at = io_.now() + std::min(age / 4, how_.ttl);
+  else
+    dropped_.erase(pos);
+}
+
+void removals::acquire(rows found) {
+  if (found.empty())
+    return write({}, {});
+  is_writing_ = true;
+  std::vector<backend::operation> ops;
+  for (auto& x : found) {
+    ops.push_back(acquire_listed(x, how_.self.holder_id, how_.ttl));
+    ops.back().request = internal::new_request_id(*how_.random);
+  }
+  planner_.execute_with_retries(
+    std::move(ops), not_planned,
+    [this, found = std::move(found)](auto& grants) { write(found, grants); });
+}
+
+void removals::write(const rows& found,
+                     const std::vector<backend::outcome>& grants) {
+  std::vector<backend::operation> ops;
+  for (std::size_t i = 0; i < found.size(); ++i) {
+    const auto& id = found[i].work_id;
+    std::optional<run_note> mark;
+    if (grants[i].ok() && is_unchanged(found[i], grants[i])) {
+      mark = {
+        .pool = how_.self.pool, .list = list(), .is_removed = !is_listed(id)};
+      if (!mark->is_removed)
+        mark->detail = "it is on a list again";
+      count_ += mark->is_removed ? 1u : 0u;
+      dropped_.erase(id);
+    } else {
+      postpone(id, grants[i].ok() ? ec::lease_held : grants[i].code);
+    }
+    if (grants[i].ok())
+      ops.push_back(end_grant(found[i], how_.self.holder_id, grants[i], mark));
+  }
+  auto end = [this] {
+    is_working_ = is_writing_ = false;
+    go_on();
+  };
+  if (ops.empty())
+    return end();
+  planner_.execute_with_retries(std::move(ops), io_.now() + how_.ttl,
+                                [end](auto&) { end(); });
+}
+
+} // namespace leasehold::fleet

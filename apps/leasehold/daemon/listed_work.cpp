@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/daemon/listed_work.hpp"
+
+#include "leasehold/daemon/keeper.hpp"
+#include "leasehold/daemon/work_lister.hpp"
+#include "leasehold/messages.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace leasehold::app {
+
+void listed_work::follow(caf::actor_system& sys, const config::pool& x) {
+  auto* known = find(x.name);
+  auto has_work = known != nullptr;
+  if (known != nullptr) {
+    if (known->settings.source == x.source
+        && known->settings.run.passed_variables == x.run.passed_variables
+        && known->settings.run.store_variables == x.run.store_variables) {
+      known->settings = x;
+      await(*known);
+      post_anon(known->lister, internal::wake{});
+      return;
+    }
+    keep([&](auto& pool) { return pool != x.name; });
+  }
+  listing_options options;
+  options.pool = x.name;
+  options.source = x.source;
+  options.has_work = has_work;
+  options.run = x.run;
+  options.children = &context_.children;
+  options.log = &context_.log;
+  options.on_list = [this, pool = x.name](std::vector<std::string> work_ids) {
+    {
+      std::lock_guard guard{mtx_};
+      fresh_[pool] = std::move(work_ids);
+    }
+    context_.has_updates();
+  };
+  options.problems = &context_.problems;
+  options.is_stopping = &context_.is_stopping;
+  members_.push_back({x, spawn_work_lister(sys, std::move(options)), false});
+  await(members_.back());
+}
+
+void listed_work::keep(
+  const std::function<bool(const std::string& pool)>& stays) {
+  std::erase_if(members_, [&](auto& each) {
+    if (stays(each.settings.name))
+      return false;
+    caf::anon_send_exit(each.lister, caf::exit_reason::user_shutdown);
+    settle(each);
+    return true;
+  });
+}
+
+std::vector<listed_work::list> listed_work::take() {
+  std::map<std::string, std::vector<std::string>> fresh;
+  {
+    std::lock_guard guard{mtx_};
+    fresh.swap(fresh_);
+  }
+  std::vector<list> result;
+  for (auto& [pool, work_ids] : fresh)
+    if (auto* known = find(pool)) {
+      result.push_back({known->settings, std::move(work_ids)});
+      if (known->settings.source.every <= duration::zero())
+        settle(*known);
+    }
+  return result;
+}
+
+listed_work::member* listed_work::find(const std::string& pool) {
+  auto pos = std::find_if(members_.begin(), members_.end(),
+                          [&](auto& x) { return x.settings.name == pool; });
+  return pos == members_.end() ? nullptr : &*pos;
+}
+
+void listed_work::await(member& x) {
+  if (!std::exchange(x.awaited, true))
+    count_.begin();
+}
+
+void listed_work::settle(member& x) {
+  if (std::exchange(x.awaited, false))
+    count_.end(true);
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,490 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/daemon/running_pools.hpp"
+
+#include "leasehold/backend_actor.hpp"
+#include "leasehold/child_worker/child_worker.hpp"
+#include "leasehold/daemon/failure_hook.hpp"
+#include "leasehold/daemon/reload.hpp"
+#include "leasehold/daemon/workers.hpp"
+#include "leasehold/leader.hpp"
+#include "leasehold/lease_actor.hpp"
+#include "leasehold/metrics/monitor.hpp"
+#include "leasehold/pool.hpp"
+#include "leasehold/store/choice.hpp"
+#include "leasehold/vacuum.hpp"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <stdexcept>
+#include <unordered_map>
+#include <unordered_set>
+#include <utility>
+
+namespace leasehold::app {
+
+namespace {
+
+lease_options options_of(const config::file& settings, const config::pool& pool,
+                         const std::string& holder) {
+  lease_options options;
+  options.holder_id = holder;
+  options.contact = pool.contact;
+  options.ttl = pool.ttl;
+  options.renew = pool.renew;
+  options.margin = pool.margin;
+  options.retry = {pool.retry.first, pool.retry.max, pool.retry.jitter};
+  options.store_timeout = settings.store.timeout;
+  options.max_state_bytes = pool.max_state_bytes;
+  return options;
+}
+
+slot_timing timing_of(const config::pool& pool) {
+  return {pool.idle,
+          pool.rerun,
+          pool.backoff,
+          pool.cleanup,
+          time_to_stop(pool.stop.grace, !pool.stop.command.empty()),
+          pool.stop.finish};
+}
+
+std::vector<std::string> missing_in(const std::vector<std::string>& some,
+                                    const std::vector<std::string>& others) {
+  std::unordered_set<std::string_view> known{others.begin(), others.end()};
+  std::vector<std::string> result;
+  for (auto& each : some)
+    if (known.count(each) == 0)
+      result.push_back(each);
+  return result;
+}
+
+template <class T>
+T checked(caf::expected<T> got, const std::string& name) {
+  if (!got)
+    throw std::runtime_error(name + ": " + render(got.error()));
+  return std::move(*got);
+}
+
+/// Whether this pool gets its list of units from a `work.command`.
+bool is_listed_in(const config::file& settings, const std::string& pool) {
+  return std::ranges::any_of(settings.pools, [&pool](auto& x) {
+    return x.name == pool && !x.source.command.empty();
+  });
+}
+
+config::pool with_work(config::pool x, std::vector<std::string> work_ids) {
+  x.work = std::move(work_ids);
+  return x;
+}
+
+} // namespace
+
+running_pools::running_pools(const config::file& settings, pool_context context)
+  : settings_(settings), context_(std::move(context)),
+    activity_(context_.ended), lists_(context_, activity_) {
+  if (auto err = cfg_.apply({"caf.scheduler.policy=sharing"}))
+    throw std::runtime_error("cannot configure the actor system: "
+                             + render(err));
+  sys_ = std::make_unique<caf::actor_system>(cfg_);
+  auto open = [this] { return context_.watch.watch(context_.source.open()); };
+  store_ = context_.source.single_writer()
+             ? spawn_backend(*sys_, open())
+             : spawn_backends(*sys_, open, settings.store.sessions);
+  context_.log.write(log_level::info, "starting",
+                     {{"holder", context_.watch.holder_id()},
+                      {"store", context_.source.display()},
+                      {"pools", std::to_string(settings.pools.size())},
+                      {"elections", std::to_string(settings.elections.size())},
+                      {"pid", std::to_string(getpid())}});
+  if (settings.sweep.older > duration::zero())
+    begin_sweeps(settings.sweep);
+}
+
+running_pools::~running_pools() {
+  lists_.keep([](auto&) { return false; });
+  publisher_.stop();
+  if (vacuum_)
+    caf::anon_send_exit(vacuum_, caf::exit_reason::user_shutdown);
+  vacuum_ = nullptr;
+  if (fleet_reader_)
+    caf::anon_send_exit(fleet_reader_, caf::exit_reason::user_shutdown);
+  fleet_reader_ = nullptr;
+  for (auto* group : {&pools_, &elections_})
+    for (auto& each : *group)
+      caf::anon_send_exit(each.keeper, caf::exit_reason::user_shutdown);
+  pools_.clear();
+  elections_.clear();
+  caf::anon_send_exit(store_, caf::exit_reason::user_shutdown);
+  store_ = nullptr;
+  sys_.reset();
+}
+
+void running_pools::start() {
+  // Count the startup itself as activity, because the first pool may end before
+  // the last one starts.
+  activity_.begin();
+  for (auto& pool : settings_.pools)
+    if (pool.source.command.empty())
+      add_pool(pool);
+    else
+      lists_.follow(*sys_, pool);
+  for (auto& election : settings_.elections)
+    add_election(election);
+  activity_.end(true);
+}
+
+void running_pools::stop(bool now) {
+  publisher_.stop();
+  lists_.keep([](auto&) { return false; });
+  for (auto& each : pools_)
+    if (auto limit = each.settings->get()->stop.finish;
+        !now && limit > duration::zero())
+      context_.log.write(log_level::info, "finishing",
+                         {{"pool", each.name},
+                          {"within", format_duration(limit)},
+                          {"hint", "a second signal ends its runs at once"}});
+  for (auto* group : {&pools_, &elections_})
+    for (auto& each : *group)
+      post_anon(each.keeper, stop_pool{now ? stop_mode::now : stop_mode::stop});
+}
+
+changes running_pools::apply(const config::file& fresh) {
+  changes done;
+  // Count the reload as activity, so that the process does not end halfway
+  // through it. The order of the pools does not matter: if a unit moves to
+  // another pool, the new pool waits until the old one has released the lease.
+  activity_.begin();
+  pending_options pending;
+  warn_of_restart(settings_, fresh, context_.log, pending);
+  lists_.keep([&](auto& name) { return is_listed_in(fresh, name); });
+  for (auto& pool : fresh.pools) {
+    auto is_listed = !pool.source.command.empty();
+    if (!is_listed)
+      drop_if_done(pool.name);
+    auto* known = find(pools_, pool.name);
+    if (known != nullptr) {
+      // If a command lists the pool's units, keep the old list of units until
+      // that command produces a new one.
+      auto old = known->settings->get();
+      auto& work_ids = is_listed ? old->work : pool.work;
+      reload_settings(*known->settings, with_work(pool, work_ids), "pools[].",
+                      context_.log, pending);
+      reload_timetable(*known->settings, pool,
+                       has_fencing_tokens(context_.source), pending);
+      change_work(*known, old->work, work_ids,
+                  units_in(pool.name, shown_phase::dead), done);
+    } else if (!is_listed) {
+      done.added += pool.work.size();
+      add_pool(pool);
+    }
+    if (is_listed)
+      lists_.follow(*sys_, pool);
+  }
+  for (auto& election : fresh.elections) {
+    if (auto* known = find(elections_, election.name)) {
+      reload_settings(*known->settings, election, "elections[].", context_.log,
+                      pending);
+      activity_.begin();
+      post_anon(known->keeper, replace_work_ids{});
+    } else {
+      ++done.added;
+      add_election(election);
+    }
+  }
+  context_.problems.set(
+    problem_source::restart,
+    {pending.empty() ? ""
+                     : fmt::format("a change of {} is not in force; restart it",
+                                   fmt::join(pending, ", "))});
+  empty_dropped_pools(fresh);
+  remove_others(pools_, fresh.pools, done,
+                [this](auto& name) { context_.watch.remove_pool(name); });
+  remove_others(elections_, fresh.elections, done,
+                [this](auto& name) { context_.watch.remove_election(name); });
+  std::erase_if(foreign_, [&](auto& each) {
+    if (is_listed_in(fresh, each.first))
+      return false;
+    context_.problems.set(problem_source::overlap, {.pool = each.first});
+    return true;
+  });
+  context_.has_updates();
+  activity_.end(true);
+  return done;
+}
+
+void running_pools::apply_updates() {
+  auto goes_on = activity_.any() || !settings_.network.listen.empty();
+  // Count this update as activity, so that the process does not end halfway
+  // through it. The first units from a `work.command` may arrive when all other
+  // pools have ended.
+  activity_.begin();
+  for (auto& [settings, work_ids] : lists_.take())
+    take_list(settings, std::move(work_ids));
+  if (goes_on && !context_.problems.all().empty() && !context_.is_stopping
+      && has_fencing_tokens(context_.source)
+      && std::ranges::none_of(pools_,
+                              [](auto& x) { return x.is_running->load(); }))
+    publisher_.start(*sys_, store_, settings_.store.timeout);
+  else
+    publisher_.stop();
+  activity_.end(true);
+}
+
+running_pools::member* running_pools::find(members& all,
+                                           const std::string& name) {
+  auto pos = std::ranges::find(all, name, &member::name);
+  return pos == all.end() ? nullptr : &*pos;
+}
+
+void running_pools::begin_sweeps(const config::sweep_options& x) {
+  vacuum_options options;
+  options.store = store_;
+  options.retention = x.older;
+  options.include_expired = x.include_expired;
+  options.every = x.every;
+  options.all_under = x.all_under;
+  options.dry_run = x.dry_run;
+  options.observer = stream_events_to(
+    {[this, lines = context_.watch.add_vacuum(),
+      is_dry = x.dry_run](const event_view& event) {
+      auto code = event.result.code;
+      if (!is_outage(code))
+        context_.problems.set(
+          problem_source::sweep,
+          {code == ec::none ? ""
+                            : "its sweeps fail; see sweep_failed in the log"});
+      if (is_dry && code == ec::none)
+        context_.log.write(log_level::info, "would_sweep",
+                           {{"records", std::to_string(event.deleted)}});
+      else
+        lines->on_event(event);
+    }});
+  vacuum_ = checked(spawn_vacuum(*sys_, options), "sweep");
+  // Do not wait a whole interval for the first sweep.
+  post_anon(vacuum_, sweep_now{});
+}
+
+void running_pools::end_waits() {
+  std::lock_guard guard{waits_mtx_};
+  awaits_releases_ = false;
+}
+
+lease_actor running_pools::add_lease(const config::pool& x,
+                                     lease_observer_ptr observer) {
+  auto options = options_of(settings_, x, context_.watch.holder_id());
+  options.max_state_bytes
+    = std::min(options.max_state_bytes, context_.max_state_bytes);
+  options.observer = std::move(observer);
+  options.on_release_wait = [this, name = x.name,
+                             cleanup = x.cleanup](auto& text) {
+    std::lock_guard guard{waits_mtx_};
+    if (!awaits_releases_)
+      return;
+    context_.log.write(
+      log_level::warning, "release_pending",
+      {{"pool", name},
+       {"detail", text},
+       {"hint",
+        "a second stop signal ends the wait, and so does the end of cleanup ("
+          + format_duration(cleanup) + ")"}});
+  };
+  options.on_name_clash
+    = [this, name = x.name, last = std::string{}](auto& text) mutable {
+        if (text != last)
+          context_.log.write(log_level::warning, "name_clash",
+                             {{"pool", name}, {"detail", text}});
+        last = text;
+      };
+  return checked(spawn_lease(*sys_, store_, options), x.name);
+}
+
+void running_pools::add_pool(const config::pool& x) {
+  auto watched = context_.watch.add_pool(x);
+  auto live = std::make_shared<live_settings>(x);
+  pool_options slots;
+  slots.work_ids = x.work;
+  auto has_run = std::make_shared<std::atomic<bool>>(false);
+  auto note_run = [has_run](const event_view& event) {
+    if (event.kind == event_kind::slot_acquired)
+      *has_run = true;
+  };
+  slots.observer = stream_events_to(
+    {std::bind_front(&event_stream::on_event, watched.events),
+     failure_hook(context_, live, activity_), note_run});
+  slots.skips_retired = true;
+  slots.lease = add_lease(x, watched.events);
+  slots.work = pool_workers(context_, live, watched);
+  slots.timing = timing_of(x);
+  slots.current_failures = [live] {
+    auto now = live->get();
+    return failure_policy{now->max_backoff, now->attempts,
+                          now->quarantine_after, now->timeout};
+  };
+  slots.afresh = x.afresh;
+  slots.max_held = x.max_held;
+  slots.fleet = fleet_.options_for(live, watched);
+  auto pool = checked(spawn_pool(*sys_, slots), x.name);
+  auto is_running = std::make_shared<std::atomic<bool>>(true);
+  auto on_run = [this, is_running](bool runs) {
+    if (is_running->exchange(runs) != runs)
+      context_.has_updates();
+  };
+  activity_.begin();
+  pools_.push_back(
+    {x.name, std::move(live),
+     spawn_pool_keeper(
+       *sys_, pool, {x.name, slots.lease, &context_.log, &activity_, on_run}),
+     has_run, is_running});
+}
+
+void running_pools::add_election(const config::pool& x) {
+  if (!fleet_reader_)
+    fleet_reader_ = fleet_.spawn_reader(*sys_, store_);
+  auto [events, failures] = context_.watch.add_election(x);
+  auto live = std::make_shared<live_settings>(x);
+  leader_options options;
+  options.lease = add_lease(x, events);
+  options.work = election_workers(context_, live);
+  options.policy = election_policy(x.rerun, x.backoff, context_.log, failures);
+  options.cleanup = x.cleanup;
+  options.grace = timing_of(x).grace;
+  options.observer = events;
+  options.skips_retired = true;
+  auto leader = checked(spawn_leader(*sys_, options), x.name);
+  activity_.begin();
+  elections_.push_back({x.name, std::move(live),
+                        spawn_election_keeper(
+                          *sys_, leader, x.idle,
+                          {x.name, options.lease, &context_.log, &activity_})});
+}
+
+void running_pools::change_work(member& known,
+                                const std::vector<std::string>& old,
+                                const std::vector<std::string>& fresh,
+                                const std::vector<std::string>& dead,
+                                changes& done) {
+  auto removed = missing_in(old, fresh);
+  done.added += missing_in(fresh, old).size();
+  done.removed += removed.size();
+  auto again = missing_in(dead, removed);
+  done.revived += again.size();
+  // Remove the units that are to be retried and add them again, which resets
+  // their status.
+  context_.watch.set_work(known.name, missing_in(fresh, again));
+  context_.watch.set_work(known.name, fresh);
+  if (!again.empty())
+    post_anon(known.keeper, remove_work{again});
+  activity_.begin();
+  post_anon(known.keeper, replace_work_ids{fresh});
+}
+
+std::vector<std::string> running_pools::units_in(const std::string& pool,
+                                                 shown_phase phase) const {
+  std::vector<std::string> result;
+  for (auto& each : context_.watch.status().pools)
+    if (each.name == pool)
+      for (auto& unit : each.units)
+        if (unit.phase == phase)
+          result.push_back(unit.work_id);
+  return result;
+}
+
+void running_pools::drop_if_done(const std::string& pool) {
+  std::erase_if(pools_, [&](auto& each) {
+    if (each.name != pool || *each.has_run
+        || units_in(pool, shown_phase::retired).size()
+             != each.settings->get()->work.size())
+      return false;
+    caf::anon_send_exit(each.keeper, caf::exit_reason::user_shutdown);
+    return true;
+  });
+}
+
+void running_pools::take_list(const config::pool& settings,
+                              std::vector<std::string> work_ids) {
+  auto& name = settings.name;
+  drop_foreign(name, work_ids);
+  changes done;
+  if (auto* known = find(pools_, name)) {
+    auto now = known->settings->get();
+    known->settings->set(with_work(*now, work_ids));
+    change_work(*known, now->work, work_ids, {}, done);
+  } else if (!work_ids.empty()) {
+    done.added = work_ids.size();
+    add_pool(with_work(settings, std::move(work_ids)));
+  }
+  if (done.added + done.removed > 0)
+    context_.log.write(log_level::info, "work_listed",
+                       {{"pool", name},
+                        {"units_added", std::to_string(done.added)},
+                        {"units_removed", std::to_string(done.removed)}});
+}
+
+// Removes the work IDs that another pool or election of this process has. They
+// share the holder ID, so each would mistake the other's lease for its own.
+void running_pools::drop_foreign(const std::string& pool,
+                                 std::vector<std::string>& work_ids) {
+  std::unordered_map<std::string, std::string_view> others;
+  for (auto* group : {&pools_, &elections_})
+    for (auto& each : *group)
+      if (group != &pools_ || each.name != pool)
+        for (auto& work_id : each.settings->get()->work)
+          others.emplace(work_id, each.name);
+  std::vector<std::string> dropped;
+  std::erase_if(work_ids, [&](auto& work_id) {
+    if (!others.contains(work_id))
+      return false;
+    dropped.push_back(work_id);
+    return true;
+  });
+  fleet::member_problem problem{.pool = pool};
+  if (!dropped.empty()) {
+    problem.work_id = dropped.front();
+    problem.text = fmt::format(
+      "{}{} is left out, because {} has the same work ID; set work.prefix",
+      printable(dropped.front()),
+      dropped.size() == 1 ? ""
+                          : fmt::format(" (and {} more)", dropped.size() - 1),
+      printable(others.at(dropped.front())));
+  }
+  context_.problems.set(problem_source::overlap, std::move(problem));
+  // Warn when the set of dropped work IDs changes, and not for every list.
+  if (std::exchange(foreign_[pool], dropped) != dropped)
+    for (auto& work_id : dropped)
+      context_.log.write(log_level::warning, "work_list_failed",
+                         {{"pool", pool},
+                          {"work", work_id},
+                          {"detail", "another pool already has this work ID"}});
+}
+
+void running_pools::empty_dropped_pools(const config::file& fresh) {
+  for (auto& each : pools_) {
+    if (std::ranges::count(fresh.pools, each.name, &config::pool::name) > 0)
+      continue;
+    // The units of a dropped pool are recorded as removed, except for those
+    // that move to another pool.
+    auto gone = each.settings->get()->work;
+    for (auto& other : fresh.pools)
+      gone = missing_in(gone, other.work);
+    if (!gone.empty())
+      post_anon(each.keeper, remove_work{std::move(gone)});
+  }
+}
+
+template <class F>
+void running_pools::remove_others(members& all,
+                                  const std::vector<config::pool>& wanted,
+                                  changes& done, F forget) {
+  std::erase_if(all, [&](auto& each) {
+    if (std::ranges::count(wanted, each.name, &config::pool::name) > 0)
+      return false;
+    done.removed += each.settings->get()->work.size();
+    forget(each.name);
+    caf::anon_send_exit(each.keeper, caf::exit_reason::user_shutdown);
+    return true;
+  });
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,229 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/daemon/work_lister.hpp"
+
+#include "leasehold/child_worker/child_environment.hpp"
+#include "leasehold/child_worker/child_worker.hpp"
+#include "leasehold/config/load_part.hpp"
+#include "leasehold/daemon/problem_board.hpp"
+#include "leasehold/log/repeat_filter.hpp"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+
+namespace leasehold::app {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+// A `work.command` that takes longer is killed.
+constexpr duration list_timeout = 1min;
+
+constexpr duration pause_after_failure = 10s;
+
+class work_lister : public caf::event_based_actor {
+public:
+  work_lister(caf::actor_config& cfg, listing_options options)
+    : caf::event_based_actor(cfg), options_(std::move(options)),
+      failures_(*options_.log, {"pool", options_.pool}, "work_list_failed"),
+      has_work_(options_.has_work) {
+    // nop
+  }
+
+  const char* name() const override {
+    return "leasehold.work_lister";
+  }
+
+protected:
+  caf::behavior make_behavior() override {
+    start();
+    return exit_aware(
+      this,
+      [this](caf::exit_msg&) {
+        leaving_ = true;
+        // Withdraw any problem that this actor has reported, unless the process
+        // is stopping: the pool must then still know that its list of units may
+        // be wrong.
+        if (!*options_.is_stopping)
+          options_.problems->set(problem_source::list, {.pool = options_.pool});
+        if (running_)
+          options_.children->kill(child_);
+        else
+          quit();
+      },
+      [this](const internal::wake&) {
+        // If the command is running, run it again afterwards, since it may have
+        // read its input before this request.
+        if (running_)
+          again_ = true;
+        else
+          start();
+      },
+      [this](const internal::flush&) {
+        // The timer of an earlier run may fire during or after a later one.
+        if (!running_ && clock().now() >= next_)
+          start();
+      },
+      [this](const child_ended& x) { on_end(x.how); });
+  }
+
+private:
+  void start() {
+    running_ = true;
+    again_ = false;
+    process::child_spec spec;
+    spec.capture_limit = config::max_unit_list_bytes();
+    // The command runs through a shell, so that a script without #! works.
+    spec.argv = {"/bin/sh", "-c", "exec \"$@\"", "work.command"};
+    spec.argv.insert(spec.argv.end(), options_.source.command.begin(),
+                     options_.source.command.end());
+    spec.label = options_.pool + " work.command";
+    withhold_variables(spec, options_.run);
+    // The command holds no lease, but it is killed when its `window` (normally
+    // the time left on a lease) ends. So a fixed window serves as its timeout.
+    auto& window_clock = system_window_clock();
+    spec.window = std::make_shared<lease_window>(
+      window_clock, window_clock.now() + list_timeout);
+    process::child_events events;
+    events.on_exit = [me = caf::actor{this}](const process::child_exit& how) {
+      post_anon(me, child_ended{how});
+    };
+    child_ = options_.children->start(std::move(spec), std::move(events));
+  }
+
+  void on_end(const process::child_exit& how) {
+    running_ = false;
+    if (leaving_) {
+      quit();
+      return;
+    }
+    config::unit_list got;
+    if (auto limit = config::max_unit_list_bytes();
+        how.output && how.output->size() > limit)
+      got.problem = fmt::format("work.command printed more than {} MiB and was "
+                                "stopped; it must print one work ID a line",
+                                limit >> 20);
+    else if (how.output && how.how == process::child_exit::kind::exited
+             && how.code == 0)
+      got = config::parse_units(*how.output);
+    else
+      got.problem = result_of(how, {}).detail;
+    auto pause = options_.source.every;
+    add_prefix(got);
+    publish(got);
+    if (!got.problem.empty()) {
+      options_.log->write(failures_.on_failure({}, got.problem),
+                          "work_list_failed",
+                          {{"pool", options_.pool}, {"detail", got.problem}});
+      pause = pause > 0s ? std::min(pause, pause_after_failure)
+                         : pause_after_failure;
+    } else if (needs_confirmation(got)) {
+      pause = pause_after_failure;
+    } else {
+      has_work_ = !got.units.empty();
+      if (has_work_)
+        warn_of_header(got.units.front().substr(options_.source.prefix.size()));
+      options_.on_list(std::move(got.units));
+    }
+    if (again_) {
+      start();
+      return;
+    }
+    if (pause <= 0s)
+      return;
+    next_ = clock().now() + pause;
+    post(this, internal::flush{}).delay(pause).send(caf::actor{this});
+  }
+
+  void add_prefix(config::unit_list& got) const {
+    for (auto& id : got.units) {
+      id.insert(0, options_.source.prefix);
+      if (auto why = config::work_id_problem(id); !why.empty())
+        got.problem
+          = fmt::format("with work.prefix, work {} {}", printable(id), why);
+    }
+  }
+
+  /// Tells the fleet whether the command has failed or has printed nothing. The
+  /// text never quotes the command's output, because it is written to the
+  /// store.
+  void publish(const config::unit_list& got) {
+    if (got.problem.empty())
+      failures_.on_success({});
+    options_.problems->set(
+      problem_source::list,
+      {!got.problem.empty() ? "work.command fails, so the list of units is "
+                              "missing or out of date; see "
+                              "work_list_failed in the log"
+       : got.is_blank
+         ? "work.command prints nothing; if there is no work, let it print "
+           "\"# none\""
+         : "",
+       options_.pool});
+  }
+
+  /// Whether to hold back an empty list until a later run confirms it. Empty
+  /// output may be a failure, as of a pipeline that still exits with 0, so the
+  /// pool's work stops only if the output stays empty.
+  bool needs_confirmation(const config::unit_list& got) {
+    if (!got.is_blank) {
+      blank_since_.reset();
+      return false;
+    }
+    auto now = clock().now();
+    auto is_new = !blank_since_;
+    if (is_new)
+      blank_since_ = now;
+    auto stays = now - *blank_since_ >= pause_after_failure;
+    if (is_new && !has_work_)
+      log_empty_output("there is no work for this pool");
+    else if (is_new)
+      log_empty_output(
+        "if it prints nothing again in 10s, all units of work in this pool "
+        "will stop; print \"# none\" to stop them immediately");
+    else if (has_work_ && stays)
+      log_empty_output("stopping all units of work in this pool");
+    return has_work_ && !stays;
+  }
+
+  void warn_of_header(const std::string& first) {
+    auto text = config::header_warning(first);
+    if (!text.empty() && !std::exchange(has_warned_, true))
+      options_.log->write(log_level::warning, "work_list_header",
+                          {{"pool", options_.pool}, {"detail", text}});
+  }
+
+  void log_empty_output(const std::string& consequence) {
+    options_.log->write(
+      log_level::warning, "work_list_empty",
+      {{"pool", options_.pool},
+       {"detail", "work.command printed nothing: " + consequence}});
+  }
+
+  listing_options options_;
+  repeat_filter failures_;
+  /// Whether the last valid list had any units.
+  bool has_work_ = false;
+  /// The start of the current series of empty outputs.
+  std::optional<caf::actor_clock::time_point> blank_since_;
+  process::child_id child_{};
+  bool has_warned_ = false;
+  bool running_ = false;
+  bool leaving_ = false;
+  /// Another list was requested while the command ran.
+  bool again_ = false;
+  caf::actor_clock::time_point next_;
+};
+
+} // namespace
+
+caf::actor spawn_work_lister(caf::actor_system& sys, listing_options options) {
+  return caf::actor{sys.spawn<work_lister>(std::move(options))};
+}
+
+} // namespace leasehold::app
