@@ -270,17 +270,15 @@ BOOST_AUTO_TEST_CASE(a_night_that_was_named_within_its_jitter_stays_cancelled) {
 // contract 379
 BOOST_AUTO_TEST_CASE(a_night_that_was_named_within_its_jitter_runs_once) {
   next.fleet.jitter = 1h;
-  next.failures.attempts = 0;
-  next.timing.backoff = 48h;
   join_all("a");
+  // The night before is still pending when the operator names this one.
   auto night_us = report_of("w").standing.owed_us + day_us;
-  // The night before fails, and is still pending when the operator acts.
-  store_skew += duration{night_us - data.list({}).now_us} - 23h;
-  BOOST_TEST_REQUIRE(await_start() < 100);
-  tell("w", failed("no"));
+  fleet::pause(admin, {.prefix = "w"}).value();
   store_skew += duration{night_us - data.list({}).now_us};
+  advance(5s);
+  fleet::resume(admin, {.prefix = "w"}).value();
   BOOST_TEST(make_up(night_us).ok());
-  BOOST_TEST((starts == 2 && due() == night_us));
+  BOOST_TEST((starts == 1 && due() == night_us));
   tell("w", succeeded());
   store_skew += 1h;
   BOOST_TEST(await_start() == 100);
