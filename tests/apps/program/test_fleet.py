@@ -240,7 +240,8 @@ class Looks(fleets.FleetTest):
             return [x["updated_at"] for x in self.document(
                 "list", "--reserved", "leasehold:member/")["leases"]]
         a = self.pool("a", [self.world.script(
-            'trap "" TERM; echo up >"$OUT/up"; sleep 600')], ttl="3s")
+            'trap "" TERM; echo up >"$OUT/up"; sleep 600')], ttl="3s",
+            stop={"grace": "5m"})
         self.await_text("up", "up")
         self.await_members("a")
         handover = self.start("handover", "handover", "w")
