@@ -75,6 +75,65 @@ BOOST_AUTO_TEST_CASE(only_the_surplus_moves_and_a_leaver_is_followed_at_once) {
   BOOST_TEST(shares() == "20 20");
 }
 
+// contract 474
+BOOST_AUTO_TEST_CASE(a_single_unit_moves_to_each_heavier_member) {
+  use_units(1, share_mode::move);
+  auto join_with = [this](const char* holder, std::uint32_t weight) {
+    next.fleet.weight = weight;
+    join(holder);
+    advance(10s);
+    return shares();
+  };
+  BOOST_TEST(join_with("a", 1) == "1");
+  BOOST_TEST(join_with("b", 1) == "1 0");
+  BOOST_TEST(join_with("c", 10) == "0 0 1");
+  BOOST_TEST(join_with("d", 100) == "0 0 0 1");
+  BOOST_TEST(join_with("e", 100) == "0 0 0 1 0");
+  BOOST_TEST(join_with("f", 99) == "0 0 0 1 0 0");
+  advance(10min);
+  BOOST_TEST(starts == 3);
+}
+
+// contract 474
+BOOST_AUTO_TEST_CASE(a_unit_returns_to_the_heavier_member_after_each_drain) {
+  use_units(1, share_mode::move);
+  join("a");
+  advance(5s);
+  next.fleet.weight = 2;
+  join("b");
+  for (int round = 0; round < 3; ++round) {
+    advance(20s);
+    BOOST_TEST(shares() == "0 1");
+    BOOST_TEST(fleet::hand_over(admin, {.from = "b"}, waiting).ok());
+    advance(20s);
+    BOOST_TEST(shares() == "1 0");
+    fleet::resume(admin, {.holder_id = "b"}).value();
+  }
+}
+
+// contract 474
+BOOST_AUTO_TEST_CASE(a_heavier_member_on_which_a_unit_fails_leaves_it_alone) {
+  use_units(1, share_mode::move);
+  join("a");
+  next.fleet.weight = 10;
+  join("c");
+  advance(5s);
+  next.fleet.weight = 100;
+  next.work = [](caf::actor_system& system, const assignment&) {
+    return system.spawn(
+      [](caf::event_based_actor* me) { me->quit(ec::work_failed); });
+  };
+  join("b");
+  advance(15min);
+  BOOST_TEST(active(pools["a"]).size() + active(pools["c"]).size() == 1u);
+  // No member hands it over again, even after the members have changed.
+  next.work = puppets();
+  next.fleet.weight = 1;
+  join("d");
+  advance(15min);
+  BOOST_TEST(heard->interrupts == 1);
+}
+
 BOOST_AUTO_TEST_CASE(quarantined_units_count_and_stay) {
   use_units(4, share_mode::move);
   join("a");

@@ -268,6 +268,10 @@ void agent::on_grant(const internal::slot_asks& what) {
   granted.failed_at = long_ago;
   granted.granted_at = io_.now();
   granted.is_refused = false;
+  // A unit that comes back because the members have changed may move again,
+  // even if the former members return, as they do at the end of a drain.
+  if (granted.given_in != plan_.epoch)
+    granted.given_in = 0;
   ignores_rerun_ = what.due_ignored == ec::schema_outdated;
   if (ignores_rerun_)
     warn("rerun applies to each process, not to each unit", what.due_ignored,

@@ -58,14 +58,16 @@ std::uint32_t surplus_of(const member& self, const member_list& members,
     return 0;
   std::uint32_t room = 0;
   // Hand units over only if this member is above its exact share rounded up, or
-  // a receiver is below its exact share rounded down.
+  // a receiver is below its exact share rounded down, or has a greater weight
+  // and has not only failed.
   auto is_uneven = self.held > own.most;
   for (std::size_t i = 0; i < members.size(); ++i) {
     auto& x = *members[i];
     if (!can_receive(x, self, gave_us) || x.held >= portions[i].share)
       continue;
     room += std::min(x.room, portions[i].share - x.held);
-    is_uneven = is_uneven || x.held < portions[i].least;
+    auto is_preferred = x.weight > self.weight && x.room > 0 && x.is_succeeding;
+    is_uneven = is_uneven || x.held < portions[i].least || is_preferred;
   }
   auto extra = self.held - own.share;
   return is_uneven ? std::min({extra, room, std::max(least_batch, extra / 2)})
