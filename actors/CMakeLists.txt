@@ -48,6 +48,7 @@ leasehold_add_component(actors
     leasehold/lease_actor.hpp
     leasehold/lease_config.hpp
     leasehold/lease_options.hpp
+    leasehold/lease_service.hpp
     leasehold/lease_system.hpp
     leasehold/lease_terms.hpp
     leasehold/leasehold.hpp
@@ -110,7 +111,7 @@ leasehold_add_component(actors
     internal/store_requests=backend/store_requests
     internal/type_ids=protocol/type_ids
   SOURCES ${sources}
-  ON_TOP "/(blocking|entities|lock)/|/(${fleet_actor}).cpp"
+  ON_TOP "/(blocking|entities|lock|service)/|/(${fleet_actor}).cpp"
   PUBLIC leasehold::backends leasehold::schedule CAF::core)
 target_sources(leasehold_actors PUBLIC FILE_SET HEADERS BASE_DIRS "${generated}"
   FILES "${generated}/leasehold/first_type_id.hpp")
@@ -121,7 +122,7 @@ target_compile_definitions(leasehold_actors PRIVATE
 # program links a unit whole, so entities and blocking calls have their own.
 leasehold_shared_unit(actors leasehold)
 leasehold_shared_unit(blocking leasehold/blocking)
-leasehold_shared_unit(entities leasehold/entities)
+leasehold_shared_unit(entities leasehold/entities leasehold/service)
 leasehold_shared_unit(fleet leasehold/fleet leasehold/fleet_actor
   leasehold/lock)
 leasehold_shared_unit(pools leasehold/codec leasehold/member leasehold/pool

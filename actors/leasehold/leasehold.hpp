@@ -13,6 +13,7 @@
 #include "leasehold/event_sender.hpp"
 #include "leasehold/fleet_actor.hpp"
 #include "leasehold/leader.hpp"
+#include "leasehold/lease_service.hpp"
 #include "leasehold/lease_system.hpp"
 #include "leasehold/log_events.hpp"
 #include "leasehold/open_lease.hpp"

@@ -36,17 +36,21 @@ struct lease_plan {
 /// Applies the options of a lease_config, and checks the result.
 caf::error configure(const caf::actor_system& sys, lease_plan& plan);
 
-/// The arguments for a program that passes no URL. The store, and a missing
-/// holder ID, come from the configuration or from defaults.
+/// The arguments for a program that may pass no URL. A missing store or holder
+/// ID comes from the configuration or from defaults.
 caf::expected<lease_plan> default_plan(const caf::actor_system& sys,
-                                       lease_options options);
+                                       lease_options options,
+                                       const std::string& url = {});
+
+inline backend::prepared_store prepare_planned(const lease_plan& plan) {
+  auto limits = backend::options_for(plan.options.store_timeout,
+                                     plan.options.max_state_bytes);
+  return prepare_store(plan.url, limits, plan.schema);
+}
 
 inline spawned<lease_actor> open_planned(caf::actor_system& sys,
                                          const lease_plan& plan) {
-  auto limits = backend::options_for(plan.options.store_timeout,
-                                     plan.options.max_state_bytes);
-  return spawn_prepared(sys, prepare_store(plan.url, limits, plan.schema),
-                        plan.options);
+  return spawn_prepared(sys, prepare_planned(plan), plan.options);
 }
 
 } // namespace internal

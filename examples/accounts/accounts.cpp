@@ -172,15 +172,17 @@ int main(int argc, char** argv) try {
   peer_system<caf::id_block::bank> sys;
   lease_options me{.holder_id = name, .ttl = 2s};
   me.peers = *open_peers(sys, {.listen = role == "serve" ? "127.0.0.1:0" : ""});
-  entity_options options{"account", *open_lease(sys, argv[2], me)};
+  lease_service service{sys, {.url = argv[2], .lease = me}};
+  entity_options options{"account"};
   // With so few shards, each shard has some of the 12 accounts. A program with
   // many entities should keep the default.
   options.shards = 3;
-  if (role == "serve") {
+  if (role == "serve")
     options.make = worker_from(account);
-    return entities_main(sys, {*spawn_entities(sys, options)});
-  }
-  move_money(*spawn_entities(sys, options), name);
+  auto accounts = service.add_entities(options);
+  if (role == "serve" || !accounts)
+    return service.run();
+  move_money(accounts, name);
 
 } catch (const std::exception& e) {
 

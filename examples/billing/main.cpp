@@ -1,84 +1,38 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The program that grows in docs/guides/cpp: a pool that sends invoices, and a
-// leader that sends reminders. It runs until TERM or INT. If the file `regions`
-// exists, the pool takes its units from there.
+// leader that sends reminders. It runs until TERM or INT. The pool takes its
+// units from the file `regions`.
 //
-//   billing --leasehold.store=sqlite:leases.db [--invoices=1000]
+//   echo eu us >regions && billing --leasehold.store=sqlite:leases.db
 #include "leasehold/network/options.hpp"
 
 #include "worker.hpp"
 
-#include <atomic>
-#include <csignal>
 #include <fstream>
-#include <thread>
+#include <iterator>
 
-struct config : lease_config<caf::id_block::billing> {
-  config() {
-    opt_group{custom_options_, "global"}.add(total, "invoices", "per region");
-  }
+std::vector<std::string> read_regions() {
+  std::ifstream file{"regions"};
+  if (!file)
+    throw std::runtime_error{"cannot open the file regions"};
+  return {std::istream_iterator<std::string>{file}, {}};
+}
 
-  int total = 1000;
-};
-
-std::atomic<bool> must_stop = false;
-
-void caf_main(caf::actor_system& sys, const config& cfg) try {
-  for (auto number : {SIGTERM, SIGINT})
-    std::signal(number, [](int) { must_stop = true; });
-
+int main(int argc, char** argv) {
+  lease_system<caf::id_block::billing> sys{argc, argv};
   enable_node_urls();
-
-  auto log = log_events();
-  auto lease = *open_lease(sys, {.observer = log});
+  lease_service service{sys};
   pool_options options;
-  options.lease = lease;
-  options.work_ids = {"eu", "us"};
-  options.work = worker_from(bill, cfg.total);
-  options.observer = log;
-  options.fleet.observer = log;
-  options.outlives_units = true;
+  options.work = worker_from(bill, 100'000);
   options.skips_retired = true;
-
   options.fleet.name = "billing";
   options.fleet.share = fleet::share_mode::move;
   options.failures.max_backoff = 10min;
   options.progress_within = 1min;
-
-  auto pool = *spawn_pool(sys, options);
-  post_anon(pool, run_pool{});
-
+  service.add_pool(options, read_regions);
   leader_options election;
-  election.lease = lease;
   election.work = worker_from(remind);
-  election.observer = log;
-  election.policy.repeat = [](auto&&...) { return 1s; };
-  auto leader = *spawn_leader(sys, election);
-  post_anon(leader, elect{.name = "reminders", .wait = true});
-
-  while (!must_stop) {
-    if (std::ifstream file{"regions"}) {
-      replace_work_ids list;
-      for (std::string region; file >> region;)
-        list.work_ids.push_back(region);
-      post_anon(work_list_of(pool), list);
-    }
-    std::this_thread::sleep_for(100ms);
-  }
-  caf::scoped_actor self{sys};
-
-  self->send_exit(leader, caf::exit_reason::user_shutdown);
-  self->wait_for(leader);
-
-  self->send_exit(pool, caf::exit_reason::user_shutdown);
-  self->wait_for(pool);
-  self->send_exit(lease, caf::exit_reason::user_shutdown);
-
-} catch (const std::exception& why) {
-
-  std::fprintf(stderr, "%s\n", why.what());
-  std::_Exit(1); // CAF 0.17 ignores what caf_main returns.
+  service.add_election("reminders", election);
+  return service.run();
 }
-
-CAF_MAIN()

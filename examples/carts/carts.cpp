@@ -48,24 +48,24 @@ caf::behavior session(caf::event_based_actor* self, const assignment& job) {
           [=](entity_alarm) { return delete_entity(self, job); }};
 }
 
-int serve(caf::actor_system& sys, const lease_actor& lease) {
-  std::vector<region_actor> types;
-  types.push_back(*spawn_entities(sys, {"price", lease, worker_from(price)}));
-  types.push_back(*spawn_entities(sys, {"cart", lease, worker_from(cart)}));
-  types.push_back(
-    *spawn_entities(sys, {"session", lease, worker_from(session)}));
-  return entities_main(sys, types);
+int serve(lease_service& service) {
+  service.add_entities({.type = "price", .make = worker_from(price)});
+  service.add_entities({.type = "cart", .make = worker_from(cart)});
+  service.add_entities({.type = "session", .make = worker_from(session)});
+  return service.run();
 }
 
 int main(int argc, char** argv) try {
   peer_system sys{argc, argv};
-  auto lease = *open_lease(sys, {.peers = *open_peers(sys)});
+  lease_service service{sys, {.lease = {.peers = *open_peers(sys)}}};
   const auto& words = sys.arguments();
   if (words.empty())
-    return serve(sys, lease);
+    return serve(service);
   if (words.size() != 3)
     throw std::runtime_error{"usage: carts [TYPE ID TEXT]"};
-  auto type = *spawn_entities(sys, {words[0], lease});
+  auto type = service.add_entities({.type = words[0]});
+  if (!type)
+    return 1;
   caf::scoped_actor self{sys};
   post(self, words[2])
     .request(entity(type, words[1]), caf::infinite)

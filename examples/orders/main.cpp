@@ -86,18 +86,15 @@ int main(int argc, char** argv) try {
   peer_system<caf::id_block::shop> sys;
   lease_options options{.holder_id = serves ? argv[3] : "client", .ttl = 2s};
   options.peers = *open_peers(sys, {.listen = serves ? "127.0.0.1:0" : ""});
-  auto me = *open_lease(sys, argv[2], options);
-  auto spawn = [&](const char* type, const worker_factory& make) {
-    return *spawn_entities(sys, {.type = type,
-                                 .lease = me,
-                                 .make = serves ? make : nullptr,
-                                 .shards = 6,
-                                 .idle = 1s});
+  lease_service service{sys, {.url = argv[2], .lease = options}};
+  auto add = [&](const char* type, const worker_factory& make) {
+    return service.add_entities(
+      {.type = type, .make = serves ? make : nullptr, .shards = 6, .idle = 1s});
   };
-  auto orders = spawn("order", worker_from(order));
-  auto stocks = spawn("stock", worker_from(stock));
-  if (serves)
-    return entities_main(sys, {orders, stocks});
+  auto orders = add("order", worker_from(order));
+  auto stocks = add("stock", worker_from(stock));
+  if (serves || !stocks)
+    return service.run();
   place_all(orders, std::stoi(argv[3]));
   std::cout << "all orders are placed" << std::endl;
   return check_all(orders, stocks, std::stoi(argv[3])) ? 0 : 1;

@@ -9,6 +9,7 @@ import contextlib
 import os
 import re
 import subprocess
+import sys
 import tempfile
 import time
 from pathlib import Path
@@ -47,11 +48,11 @@ def first_files():
 
 def last_files():
     files = first_files()
-    shares, remind, elect, resign = blocks("cpp/pools-and-leaders")
+    shares, remind, elect = blocks("cpp/pools-and-leaders")
     include, enable = blocks("nodes")
-    main = include + "".join(blocks("cpp/start-and-stop"))
-    for words, added in (("spawn_pool", shares), ("while", elect),
-                         ("send_exit(pool", resign), ("log_events", enable)):
+    main = include + blocks("cpp/start-and-stop")[0]
+    for words, added in (("add_pool", shares), ("service.run", elect),
+                         ("lease_service", enable)):
         main = before(main, words, added)
     files["main.cpp"] = main
     files["worker.hpp"] = (files["worker.hpp"].partition("inline")[0]
@@ -59,6 +60,10 @@ def last_files():
     [files["test.cpp"]] = blocks("cpp/testing")
     for page in "cpp/testing", "nodes":
         files["CMakeLists.txt"] += "".join(blocks(page, "cmake"))
+    files["own.cpp"] = blocks("cpp/start-and-stop")[1]
+    files["CMakeLists.txt"] += (
+        "add_executable(own own.cpp)\n"
+        "target_link_libraries(own leasehold::actors leasehold::sql)\n")
     return files
 
 
@@ -123,7 +128,7 @@ class Guides(Reader):
         cls.last = cls.assemble("last", last_files())
         cls.carts = cls.assemble("carts", {
             "CMakeLists.txt": blocks("cpp/entities", "cmake")[0],
-            "carts.cpp": before(carts, "entities_main", its_type)})
+            "carts.cpp": before(carts, "service.run", its_type)})
         cls.billing = cls.first / "build/billing"
 
     def test_the_pages_add_up_to_the_examples(self):
@@ -151,7 +156,8 @@ class Guides(Reader):
 
     def test_billing_survives_a_deploy_and_a_kill(self):
         folder = self.empty_folder()
-        command = self.last / "build/billing", "--invoices=100000"
+        self.shell(folder, blocks("cpp/start-and-stop", "sh")[0].split("\n")[1])
+        command = [self.last / "build/billing"]
 
         def await_all_work(process):
             for text in r"eu: invoice \d*3\n", "us: invoice", "reminders\n":
@@ -180,8 +186,7 @@ class Guides(Reader):
 
     def test_billing_follows_its_list_and_repeats_nothing_in_a_deploy(self):
         folder = Path(self.empty_folder())
-        command = (self.last / "build/billing", STORE, "--leasehold.ttl=1h",
-                   "--invoices=25")
+        command = self.last / "build/billing", STORE, "--leasehold.ttl=1h"
 
         def list_regions(*regions):
             (folder / "next").write_text(" ".join(regions))
@@ -199,9 +204,37 @@ class Guides(Reader):
         for region in "north", "south", "east":
             def sent(region=region):
                 return sorted(invoices(old.output() + new.output(), region))
-            self.wait_for(new, lambda: 25 in sent())
-            self.assertEqual(sent(), list(range(1, 26)))
+            self.wait_for(new, lambda: invoices(new.output(), region)
+                          and 25 in sent())
+            numbers = sent()
+            self.assertEqual(numbers, list(range(1, len(numbers) + 1)))
         self.stop(new)
+
+    # contract 476
+    def test_billing_waits_for_its_database_and_outlasts_a_restart(self):
+        folder = Path(self.empty_folder())
+        (folder / "regions").write_text("eu")
+        run(ROOT / "tests/support/postgres_server", "run", sys.executable,
+            Path(__file__).with_name("through_restart.py"),
+            self.last / "build/billing", cwd=folder)
+
+    def test_the_main_of_the_service_has_at_most_twenty_lines(self):
+        text = (self.last / "main.cpp").read_text()
+        self.assertLessEqual(text[text.index("int main"):].count("\n"), 20)
+
+    def test_an_application_with_its_own_signals_releases_its_leases(self):
+        folder = self.empty_folder()
+        command = self.last / "build/own", STORE, "--leasehold.ttl=1h"
+        sent = []
+        for _ in range(2):
+            process = self.start(folder, *command)
+            self.await_text(process, "eu: invoice")
+            self.stop(process)
+            sent += invoices(process.output(), "eu")
+        self.assertEqual(sent, list(range(1, len(sent) + 1)))
+        code, output = attempt(self.last / "build/own", cwd=folder)
+        self.assertEqual(code, 1, output)
+        self.assertIn("no store is given", output)
 
     def test_a_cart_outlasts_its_server(self):
         [script] = blocks("cpp/entities", "sh")

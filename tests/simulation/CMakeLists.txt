@@ -42,7 +42,7 @@ set(planted "${CMAKE_CURRENT_BINARY_DIR}/planted_1.cpp"
 file(GLOB_RECURSE originals CONFIGURE_DEPENDS
   "${PROJECT_SOURCE_DIR}/actors/leasehold/*.cpp")
 list(FILTER originals EXCLUDE REGEX
-  "/(blocking|network)/|/(actor_store|fleet_actor|fleet_call|type_ids).cpp$")
+  "/(blocking|network|service)/|/(actor_store|fleet_actor|fleet_call|type_ids).cpp$")
 add_custom_command(OUTPUT ${planted}
   COMMAND Python3::Interpreter "${CMAKE_CURRENT_SOURCE_DIR}/plant.py"
           "${PROJECT_SOURCE_DIR}" ${planted} ${originals}

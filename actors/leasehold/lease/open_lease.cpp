@@ -33,10 +33,13 @@ caf::error configure(const caf::actor_system& sys, lease_plan& plan) {
 }
 
 caf::expected<lease_plan> default_plan(const caf::actor_system& sys,
-                                       lease_options options) {
+                                       lease_options options,
+                                       const std::string& url) {
   if (options.holder_id.empty())
     options.holder_id = default_holder();
-  lease_plan plan{environment_value("LEASEHOLD_STORE"), std::move(options), {}};
+  lease_plan plan{url.empty() ? environment_value("LEASEHOLD_STORE") : url,
+                  std::move(options),
+                  {}};
   if (auto why = configure(sys, plan))
     return why;
   if (plan.url.empty())

@@ -5,6 +5,29 @@
 
 namespace leasehold::internal {
 
+enum class pool_stage : std::uint8_t {
+  working,
+  /// All units have ended, but the pool is still a member, and takes new ones.
+  idle,
+  /// The pool's run has ended.
+  over,
+};
+
+/// How far a POOL has come.
+struct pool_report {
+  pool_stage stage = pool_stage::working;
+  /// How many `replace_work_ids` the pool has handled. The sender of those can
+  /// tell by it whether the report covers its last list.
+  std::uint64_t lists = 0;
+  /// Unless the pool is working: the answer that run_pool gets, or would get.
+  caf::expected<pool_result> result{pool_result{}};
+  /// A worker has not ended within its grace period.
+  bool has_stuck_work = false;
+};
+
+/// Called in the POOL when its stage changes, and after each list.
+using pool_watcher = std::function<void(const pool_report&)>;
+
 /// Checks `options`, fills in their defaults, and applies the lease_config of
 /// `sys`, if it has one.
 caf::error prepare_pool(const caf::actor_system& sys, pool_options& options);
@@ -12,7 +35,13 @@ caf::error prepare_pool(const caf::actor_system& sys, pool_options& options);
 /// Spawns a POOL with exactly these options: a lease_config does not override
 /// them. Without `options.current_failures`, the pool counts no failures.
 /// @pre `check(options)` finds nothing.
-pool_actor spawn_fixed_pool(caf::actor_system& sys, pool_options options);
+pool_actor spawn_fixed_pool(caf::actor_system& sys, pool_options options,
+                            pool_watcher watcher = {});
+
+/// As spawn_pool, for a caller that follows the pool without a request.
+spawned<pool_actor> spawn_watched_pool(caf::actor_system& sys,
+                                       pool_options options,
+                                       pool_watcher watcher);
 
 /// An error for the first work ID that is no valid identifier.
 caf::error check_each_work_id(const std::vector<std::string>& work_ids);

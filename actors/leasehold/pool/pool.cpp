@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/lease/pending_releases.hpp"
 #include "leasehold/lease_actor.hpp"
-#include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/pool/pool_class.hpp"
 #include "leasehold/slot/semaphore_place.hpp"
 
@@ -17,7 +16,7 @@ caf::error gone_error() {
 
 } // namespace
 
-pool::pool(caf::actor_config& cfg, pool_options options)
+pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher)
   : pool_impl::base(cfg),
     permits_(options.max_held,
              [this](const fleet::unit& x) {
@@ -25,7 +24,8 @@ pool::pool(caf::actor_config& cfg, pool_options options)
                // crash.
                send_exit(slots_[x.index].actor, fail(ec::work_threw));
              }),
-    watches_(this), outlives_units_(options.outlives_units) {
+    watches_(this), outlives_units_(options.outlives_units),
+    watcher_(std::move(watcher)) {
   slot_options each{std::move(options.lease),
                     std::move(options.work),
                     options.timing,
@@ -103,7 +103,12 @@ pool::behavior_type pool::make_behavior() {
       return result;
     },
     [this](const add_work& x) { return add(x); },
-    [this](const replace_work_ids& x) { return replace(x); },
+    [this](const replace_work_ids& x) {
+      auto answer = replace(x);
+      ++lists_;
+      tell_watcher(current_stage());
+      return answer;
+    },
     [this](const remove_work& x) { return remove(x); },
     [this](const slot_is& x) {
       follow(x.index, {x.phase, x.yielded, x.is_stuck}, x.tally);
@@ -132,6 +137,9 @@ pool::behavior_type pool::make_behavior() {
 }
 
 void pool::on_exit() {
+  is_killed_ = running_ && !exit_reason_;
+  tell_watcher(pool_stage::over);
+  watcher_ = nullptr;
   if (agent_)
     if (auto ops = agent_->leave_operations(); !ops.empty())
       post_anon(io_->store(), store_request{std::move(ops)});
@@ -179,7 +187,7 @@ caf::result<pool_result> pool::run() {
 }
 
 void pool::begin_run() {
-  running_ = true;
+  running_ = has_run_ = true;
   stopping_ = false;
   place_repeats_ = make_repeats();
   alarms_.clear();
@@ -212,8 +220,8 @@ void pool::wind_down(const caf::error& reason) {
   exit_reason_ = reason;
   if (running_)
     stop(stop_mode::stop);
-  else if (!place_repeats_)
-    quit(reason); // The pool has never run.
+  else if (!has_run_)
+    quit(reason);
   else
     finish_if_all_ended();
 }
@@ -242,6 +250,7 @@ bool pool::awaits_releases() {
 void pool::follow(std::uint32_t index, unit_events::follow report,
                   run_tally tally) {
   permits_.step(permits_.units[index], report);
+  has_stuck_work_ = has_stuck_work_ || report.is_stuck;
   if (agent_) {
     agent_->on_tally(permits_.units[index], tally);
     agent_->review(permits_.units[index]);
@@ -391,6 +400,7 @@ void pool::proceed() {
 }
 
 void pool::finish_if_all_ended() {
+  tell_watcher(current_stage());
   if (!running_ && exit_reason_ && !awaits_releases())
     return quit(exit_reason_);
   auto awaits_units = outlives_units_ || permits_.index_of.empty();
@@ -403,8 +413,24 @@ void pool::finish_if_all_ended() {
   if (exit_reason_)
     return quit(exit_reason_);
   running_ = false;
+  tell_watcher(pool_stage::over);
   if (std::exchange(is_resumed_, false))
     return;
+  // Move the promise out of `promise_`. If run_pool had no sender, the promise
+  // keeps its reference to this actor even after `deliver`, so the actor would
+  // never be freed.
+  auto promise = std::exchange(promise_, {});
+  if (auto result = result_of_run())
+    promise.deliver(*result);
+  else
+    promise.deliver(result.error());
+}
+
+caf::expected<pool_result> pool::result_of_run() const {
+  if (lease_is_gone_)
+    return gone_error();
+  if (is_killed_)
+    return fail(ec::cancelled, "the pool actor ended");
   pool_result result;
   auto tried = permits_.index_of.size();
   for (auto& x : permits_.units) {
@@ -412,20 +438,32 @@ void pool::finish_if_all_ended() {
     result.retired += x.state.phase == unit_phase::retired ? 1 : 0;
     result.dead += x.state.phase == unit_phase::dead ? 1 : 0;
   }
-  // Move the promise out of `promise_`. If run_pool had no sender, the promise
-  // keeps its reference to this actor even after `deliver`, so the actor would
-  // never be freed.
-  auto promise = std::exchange(promise_, {});
-  if (lease_is_gone_)
-    promise.deliver(gone_error());
-  else if (result.dead > 0 && result.dead == tried)
-    promise.deliver(fail(ec::pool_all_slots_dead));
-  else
-    promise.deliver(result);
+  if (result.dead > 0 && result.dead == tried)
+    return fail(ec::pool_all_slots_dead);
+  return result;
 }
 
-pool_actor spawn_fixed_pool(caf::actor_system& sys, pool_options options) {
-  return pool_actor{sys.spawn<pool>(std::move(options))};
+pool_stage pool::current_stage() const {
+  if (alive_ > 0 || !has_run_)
+    return pool_stage::working;
+  if (!running_)
+    return pool_stage::over;
+  // An empty list ends no work, since the next one may have units again.
+  return permits_.index_of.empty() ? told_.stage : pool_stage::idle;
+}
+
+void pool::tell_watcher(pool_stage stage) {
+  if (!watcher_ || (stage == told_.stage && lists_ == told_.lists))
+    return;
+  told_ = {stage, lists_, pool_result{}, has_stuck_work_};
+  if (stage != pool_stage::working)
+    told_.result = result_of_run();
+  watcher_(told_);
+}
+
+pool_actor spawn_fixed_pool(caf::actor_system& sys, pool_options options,
+                            pool_watcher watcher) {
+  return pool_actor{sys.spawn<pool>(std::move(options), std::move(watcher))};
 }
 
 } // namespace leasehold::internal

@@ -4,6 +4,7 @@
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/member/agent.hpp"
 #include "leasehold/pool.hpp"
+#include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/pool/retired_scan.hpp"
 #include "leasehold/protocol/alarms.hpp"
 #include "leasehold/slot/slot.hpp"
@@ -30,7 +31,7 @@ using pool_impl = pool_actor::extend_with<
 /// and end by themselves.
 class pool : public pool_impl::base {
 public:
-  pool(caf::actor_config& cfg, pool_options options);
+  pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher);
 
   const char* name() const override;
 
@@ -110,6 +111,14 @@ private:
   void proceed();
   void finish_if_all_ended();
 
+  /// The answer to run_pool. @pre All units have ended.
+  caf::expected<pool_result> result_of_run() const;
+
+  pool_stage current_stage() const;
+
+  /// Calls the watcher, if it has something to learn.
+  void tell_watcher(pool_stage stage);
+
   // -- the pool's list of units, and their SLOTs: work_list.cpp ---------------
 
   caf::result<added_work> add(const add_work& request);
@@ -172,12 +181,15 @@ private:
   std::uint32_t alive_ = 0;
   bool outlives_units_;
   bool running_ = false;
+  bool has_run_ = false;
   /// True from a stop until the next run_pool.
   bool stopping_ = false;
   /// Added units have restarted the idle pool, and no run_pool request waits
   /// for this run's result.
   bool is_resumed_ = false;
   bool lease_is_gone_ = false;
+  /// The actor is ending in the middle of its run, without a stop.
+  bool is_killed_ = false;
   /// Set by an exit message.
   caf::error exit_reason_;
   /// The last error that `refuse` has logged. A bad list may be sent again and
@@ -187,6 +199,11 @@ private:
   bool are_releases_over_ = false;
   caf::typed_response_promise<pool_result> promise_;
   alarms<std::uint32_t> alarms_;
+  pool_watcher watcher_;
+  /// What the watcher was told last.
+  pool_report told_;
+  std::uint64_t lists_ = 0;
+  bool has_stuck_work_ = false;
 };
 
 } // namespace leasehold::internal

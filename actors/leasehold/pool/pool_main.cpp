@@ -17,22 +17,6 @@ void print_error(const std::string& text) {
   std::fprintf(stderr, "%s\n", text.c_str());
 }
 
-/// Wraps `work`, so that `stop` triggers the stop token of each run directly.
-/// The slots may get no turn to do that, since workers that wait for their
-/// tokens may occupy all threads of the scheduler.
-worker_factory stopped_by(std::stop_token stop, worker_factory work) {
-  return [stop = std::move(stop),
-          work = std::move(work)](caf::actor_system& sys, assignment job) {
-    auto pass_on = [control = job.control] {
-      control->request_stop(release_reason::stop);
-    };
-    job.hold->attach_functor(
-      [until_then = std::make_shared<std::stop_callback<decltype(pass_on)>>(
-         stop, pass_on)] {});
-    return work(sys, std::move(job));
-  };
-}
-
 /// Runs a pool until it has ended. `listen` is called with a function that
 /// stops the pool, and its result is kept alive while the pool runs.
 template <class Listen>
@@ -40,7 +24,8 @@ caf::expected<pool_result> run_pool_here(caf::actor_system& sys,
                                          pool_options options, Listen listen) {
   std::stop_source stopping;
   if (options.work)
-    options.work = stopped_by(stopping.get_token(), std::move(options.work));
+    options.work
+      = internal::stopped_by(stopping.get_token(), std::move(options.work));
   auto pool = spawn_pool(sys, std::move(options));
   if (!pool)
     return pool.error();

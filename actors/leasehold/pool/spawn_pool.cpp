@@ -132,10 +132,16 @@ caf::error internal::prepare_pool(const caf::actor_system& sys,
   return {};
 }
 
-spawned<pool_actor> spawn_pool(caf::actor_system& sys, pool_options options) {
-  if (auto err = internal::prepare_pool(sys, options))
+spawned<pool_actor> internal::spawn_watched_pool(caf::actor_system& sys,
+                                                 pool_options options,
+                                                 pool_watcher watcher) {
+  if (auto err = prepare_pool(sys, options))
     return err;
-  return internal::spawn_fixed_pool(sys, std::move(options));
+  return spawn_fixed_pool(sys, std::move(options), std::move(watcher));
+}
+
+spawned<pool_actor> spawn_pool(caf::actor_system& sys, pool_options options) {
+  return internal::spawn_watched_pool(sys, std::move(options), {});
 }
 
 } // namespace leasehold

@@ -107,4 +107,17 @@ std::function<bool()> stop_in_steps(caf::actor_system& sys,
   };
 }
 
+worker_factory stopped_by(std::stop_token stop, worker_factory work) {
+  return [stop = std::move(stop),
+          work = std::move(work)](caf::actor_system& sys, assignment job) {
+    auto pass_on = [control = job.control] {
+      control->request_stop(release_reason::stop);
+    };
+    job.hold->attach_functor(
+      [until_then = std::make_shared<std::stop_callback<decltype(pass_on)>>(
+         stop, pass_on)] {});
+    return work(sys, std::move(job));
+  };
+}
+
 } // namespace leasehold::internal

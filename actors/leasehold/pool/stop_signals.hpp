@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/messages.hpp"
+#include "leasehold/work.hpp"
 
 #include <functional>
 #include <thread>
@@ -30,5 +30,10 @@ private:
 /// stop_mode::stop, and another one at least a second later with `now`.
 std::function<bool()> stop_in_steps(caf::actor_system& sys,
                                     std::function<void(stop_mode)> stop);
+
+/// Wraps `work`, so that `stop` triggers the stop token of each run directly.
+/// The slots may get no turn to do that, since workers that wait for their
+/// tokens may occupy all threads of the scheduler.
+worker_factory stopped_by(std::stop_token stop, worker_factory work);
 
 } // namespace leasehold::internal

@@ -2,7 +2,6 @@
 //
 // How units come into a POOL and leave it, and get their SLOTs.
 #include "leasehold/identifier.hpp"
-#include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/pool/pool_class.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/slot/semaphore_place.hpp"
@@ -122,7 +121,7 @@ void pool::put(const std::string& work_id) {
     = {&permits_.index_of.emplace(work_id, index).first->first, index};
   // The pool has run before, and became idle because all its units ended. The
   // new unit restarts it.
-  if (!running_ && !stopping_ && place_repeats_) {
+  if (!running_ && !stopping_ && has_run_) {
     begin_run();
     is_resumed_ = true;
   }

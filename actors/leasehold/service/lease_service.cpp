@@ -1,0 +1,442 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/lease_service.hpp"
+
+#include "leasehold/log_events.hpp"
+#include "leasehold/pool/fixed_pool.hpp"
+#include "leasehold/pool/stop_signals.hpp"
+#include "leasehold/runner/runner.hpp"
+#include "leasehold/support/log_line.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <condition_variable>
+#include <mutex>
+#include <stop_token>
+#include <thread>
+#include <utility>
+
+namespace leasehold {
+
+namespace {
+
+constexpr duration service_pause = std::chrono::seconds{1};
+
+thread_local bool is_list_thread = false;
+
+/// Logs a problem that repeats only when its text changes. An empty text says
+/// that the problem is gone.
+void log_if_new(std::string& last, const std::string& text) {
+  if (text != last && !text.empty())
+    internal::log_line(text);
+  last = text;
+}
+
+/// Calls `list`. Returns an error if the list cannot be used.
+caf::expected<std::vector<std::string>>
+read_units(const lease_service::unit_source& list) {
+  try {
+    auto work_ids = list();
+    if (auto why = internal::check_each_work_id(work_ids))
+      return why;
+    return work_ids;
+  } catch (const std::exception& x) {
+    return fail(ec::work_threw, x.what());
+  } catch (...) {
+    return fail(ec::work_threw, "its function has thrown");
+  }
+}
+
+/// The `policy.repeat` of an election that has none.
+decltype(run_policy::repeat) compete_again(duration backoff) {
+  return
+    [backoff](auto&, const run_report& got, bool) -> std::optional<duration> {
+      if (got.code == ec::work_permanent || got.recorded == exit_mode::retired)
+        return std::nullopt;
+      return std::max(backoff, service_pause);
+    };
+}
+
+} // namespace
+
+class lease_service::impl : public std::enable_shared_from_this<impl> {
+public:
+  impl(caf::actor_system& sys, lease_service_options options, preparer prepare)
+    : sys_(sys), options_(std::move(options)), prepare_(prepare) {
+    if (!options_.observer)
+      options_.observer = log_events();
+  }
+
+  lease_actor lease() {
+    std::call_once(opens_, [this] {
+      if (auto got = open(); is_good(got))
+        lease_ = *got;
+    });
+    return lease_;
+  }
+
+  pool_actor add_pool(pool_options options, unit_source list, duration every) {
+    if (!complete(options))
+      return {};
+    if (!options.fleet.observer)
+      options.fleet.observer = options_.observer;
+    // A pool that lets its runs finish must not have them stopped directly.
+    if (options.work && options.timing.finish <= duration::zero())
+      options.work = internal::stopped_by(stop_.get_token(), options.work);
+    if (list) {
+      options.work_ids.clear();
+      options.outlives_units = true;
+    }
+    auto name = options.fleet.name;
+    auto own = std::make_shared<part>();
+    auto pool = internal::spawn_watched_pool(
+      sys_, std::move(options), [this, own](const internal::pool_report& x) {
+        auto is_over = x.stage == internal::pool_stage::over;
+        if (is_over && !x.result)
+          internal::log_line(render(x.result.error()));
+        note(*own, is_over,
+             !x.result || x.result->dead > 0 || x.has_stuck_work);
+      });
+    if (!is_good(pool))
+      return {};
+    own->hurry = [to = *pool] { post_anon(to, stop_pool{stop_mode::now}); };
+    own->begin = [=, this, to = *pool, list = std::move(list)] {
+      if (list)
+        threads_.emplace_back([=, this] { follow(to, name, list, every); });
+      else
+        post_anon(to, run_pool{});
+    };
+    enlist(own, caf::actor_cast<caf::actor>(*pool));
+    return *pool;
+  }
+
+  void add_election(std::string name, leader_options options) {
+    if (auto why = internal::check_each_work_id({name}))
+      return give_up(why);
+    if (!complete(options))
+      return;
+    if (options.work)
+      options.work = internal::stopped_by(stop_.get_token(), options.work);
+    auto own = std::make_shared<part>();
+    auto& repeat = options.policy.repeat;
+    repeat
+      = [this, own, given = repeat ? repeat : compete_again(options.backoff)](
+          auto& work_id, const run_report& got, bool is_stopped) {
+          auto pause = given(work_id, got, is_stopped);
+          if (!pause)
+            note(*own, true, got.code == ec::work_permanent);
+          return pause;
+        };
+    auto leader = internal::spawn_watched_leader(
+      sys_, std::move(options), [this] { has_failed_ = true; });
+    if (!is_good(leader))
+      return;
+    own->hurry = [to = *leader] { post_anon(to, resign{0, stop_mode::now}); };
+    own->begin = [to = *leader, name = std::move(name)] {
+      post_anon(to, elect{.name = name, .wait = true});
+    };
+    enlist(own, caf::actor_cast<caf::actor>(*leader));
+  }
+
+  region_actor add_entities(entity_options options) {
+    if (!complete(options))
+      return {};
+    auto own = std::make_shared<part>();
+    own->is_region = true;
+    // A REGION that only sends does not keep the service running.
+    own->is_over = !options.make;
+    auto region = spawn_entities(sys_, std::move(options));
+    if (!is_good(region))
+      return {};
+    own->hurry
+      = [to = *region] { post_anon(to, stop_entities{stop_mode::now}); };
+    own->begin = [] {};
+    // CAF may call this after `stop` has returned.
+    (*region)->attach_functor(
+      [self = shared_from_this(), own](const caf::error& why) {
+        if (why && why != caf::exit_reason::user_shutdown)
+          self->give_up(why);
+        self->note(*own, true, false);
+      });
+    enlist(own, caf::actor_cast<caf::actor>(*region));
+    return *region;
+  }
+
+  int run() {
+    internal::stop_signals signals{internal::stop_in_steps(
+      sys_, [this](stop_mode how) { request_stop(how); })};
+    start();
+    {
+      std::unique_lock guard{mtx_};
+      changed_.wait(guard, stop_.get_token(),
+                    [this] { return are_all_over(); });
+    }
+    return stop(stop_mode::stop);
+  }
+
+  void start() {
+    std::lock_guard guard{mtx_};
+    if (!is_started_ && !stop_.stop_requested())
+      threads_.emplace_back([this] { begin_with_store(); });
+    is_started_ = true;
+  }
+
+  bool is_running() {
+    std::lock_guard guard{mtx_};
+    return !stop_.stop_requested() && !are_all_over();
+  }
+
+  int stop(stop_mode how) {
+    request_stop(how);
+    // The end waits for the thread of each list.
+    if (!is_list_thread)
+      std::call_once(ends_, [this] { end(); });
+    return has_failed_ || is_hurried_ ? 1 : 0;
+  }
+
+private:
+  /// A pool, an election or a type of entities.
+  struct part {
+    caf::actor actor;
+    /// Makes the part begin, and makes it stop without a grace period.
+    std::function<void()> begin;
+    std::function<void()> hurry;
+    bool is_region = false;
+    bool is_over = false;
+    bool has_failed = false;
+  };
+
+  // -- setting up -------------------------------------------------------------
+
+  spawned<lease_actor> open() {
+    auto terms = options_.lease;
+    if (!terms.observer)
+      terms.observer = options_.observer;
+    auto plan = internal::default_plan(sys_, terms, options_.url);
+    if (!plan)
+      return plan.error();
+    if (!plan->schema)
+      plan->schema = options_.schema;
+    auto store = prepare_(*plan);
+    if (is_outage(store.why.code)) {
+      // Sessions connect at their first use, so only the table has to wait.
+      store = prepare_({plan->url, plan->options, backend::schema_policy::off});
+      std::lock_guard guard{mtx_};
+      unprepared_ = *plan;
+    }
+    return internal::spawn_prepared(sys_, store, plan->options);
+  }
+
+  /// Gives a part the service's LEASE and observer, where it has none. Returns
+  /// false if the store could not be opened, or the service has stopped.
+  template <class Options>
+  bool complete(Options& x) {
+    if (!x.lease && !stop_.stop_requested())
+      x.lease = lease();
+    if (!x.observer)
+      x.observer = options_.observer;
+    return !stop_.stop_requested();
+  }
+
+  template <class Handle>
+  bool is_good(const spawned<Handle>& got) {
+    if (!got)
+      give_up(got.error());
+    return static_cast<bool>(got);
+  }
+
+  void enlist(const std::shared_ptr<part>& x, caf::actor actor) {
+    std::lock_guard guard{mtx_};
+    if (stop_.stop_requested()) {
+      x->begin = x->hurry = nullptr;
+      return caf::anon_send_exit(actor, caf::exit_reason::user_shutdown);
+    }
+    x->actor = std::move(actor);
+    parts_.push_back(x);
+    if (has_begun_)
+      x->begin();
+  }
+
+  // -- on the service's own threads -------------------------------------------
+
+  /// Returns false if a stop has ended the pause.
+  bool rest(duration time) {
+    std::unique_lock guard{mtx_};
+    changed_.wait_for(guard, stop_.get_token(), time, [] { return false; });
+    return !stop_.stop_requested();
+  }
+
+  void begin_with_store() {
+    std::unique_lock guard{mtx_};
+    auto plan = unprepared_;
+    guard.unlock();
+    for (std::string problem; plan;) {
+      auto why = prepare_(*plan).why;
+      if (why.ok()) {
+        if (!problem.empty())
+          internal::log_line("the store answers, and the service begins");
+        break;
+      }
+      if (!is_outage(why.code))
+        return give_up(fail(why.code, why.detail, why.also));
+      log_if_new(problem, "the service waits for its store: " + why.detail);
+      if (!rest(service_pause))
+        return;
+    }
+    guard.lock();
+    has_begun_ = true;
+    if (!stop_.stop_requested())
+      for (auto& x : parts_)
+        x->begin();
+  }
+
+  /// Sends the pool each new result of `list`. The pool runs only once it has
+  /// its first list, which decides who its peers are.
+  void follow(const pool_actor& pool, const std::string& name,
+              const unit_source& list, duration every) {
+    is_list_thread = true;
+    auto subject = name.empty() ? "a pool" : "pool " + printable(name);
+    std::optional<std::vector<std::string>> sent;
+    std::string problem;
+    do {
+      auto got = read_units(list);
+      log_if_new(problem, got ? ""
+                              : subject + " has no new list, and asks again: "
+                                  + detail_of(got.error()));
+      std::lock_guard guard{mtx_};
+      if (!got || sent == *got || stop_.stop_requested())
+        continue;
+      post_anon(work_list_of(pool), replace_work_ids{*got});
+      if (!sent)
+        post_anon(pool, run_pool{});
+      sent = std::move(*got);
+    } while (rest(every > duration::zero() ? std::min(every, max_duration)
+                                           : service_pause));
+  }
+
+  // -- stopping ---------------------------------------------------------------
+
+  /// @pre The mutex is locked.
+  bool are_all_over() const {
+    return std::ranges::all_of(parts_, [](auto& x) { return x->is_over; });
+  }
+
+  void note(part& x, bool is_over, bool has_failed) {
+    std::lock_guard guard{mtx_};
+    x.is_over = is_over;
+    x.has_failed = has_failed;
+    changed_.notify_all();
+  }
+
+  void give_up(const caf::error& why) {
+    internal::log_line(render(why));
+    has_failed_ = true;
+    request_stop(stop_mode::stop);
+  }
+
+  /// Returns at once. From now on no part is added, and none begins.
+  void request_stop(stop_mode how) {
+    stop_.request_stop();
+    std::lock_guard guard{mtx_};
+    if (how == stop_mode::now && !parts_.empty())
+      is_hurried_ = true;
+    for (auto& x : parts_) {
+      if (!x->is_region)
+        caf::anon_send_exit(x->actor, caf::exit_reason::user_shutdown);
+      if (how == stop_mode::now)
+        x->hurry();
+    }
+  }
+
+  /// Waits for the end of the parts, and ends the others in their turn. No
+  /// other thread changes `parts_` or `threads_` after `request_stop`.
+  void end() {
+    caf::scoped_actor self{sys_};
+    for (auto are_regions : {false, true}) {
+      std::vector<caf::actor> ending;
+      for (auto& x : parts_)
+        if (x->is_region == are_regions)
+          ending.push_back(x->actor);
+      for (auto& x : ending)
+        self->send_exit(x, caf::exit_reason::user_shutdown);
+      for (auto& x : ending)
+        self->wait_for(x);
+    }
+    // Nobody may open the store any more.
+    std::call_once(opens_, [] {});
+    if (lease_)
+      self->send_exit(lease_, is_hurried_ ? caf::exit_reason::kill
+                                          : caf::exit_reason::user_shutdown);
+    threads_.clear();
+    std::lock_guard guard{mtx_};
+    for (auto& x : std::exchange(parts_, {})) {
+      has_failed_ = has_failed_ || x->has_failed;
+      // The actor refers to its part, so the part must not refer to it.
+      *x = {};
+    }
+  }
+
+  caf::actor_system& sys_;
+  lease_service_options options_;
+  preparer prepare_;
+  std::once_flag opens_;
+  std::once_flag ends_;
+  lease_actor lease_;
+  std::stop_source stop_;
+  std::atomic<bool> has_failed_{false};
+  std::atomic<bool> is_hurried_{false};
+  /// Guards the remaining members, and the flags of each part.
+  std::mutex mtx_;
+  std::condition_variable_any changed_;
+  std::vector<std::shared_ptr<part>> parts_;
+  std::vector<std::jthread> threads_;
+  /// Set if the store was down when it was opened.
+  std::optional<internal::lease_plan> unprepared_;
+  bool is_started_ = false;
+  /// The store has answered since the start.
+  bool has_begun_ = false;
+};
+
+lease_service::lease_service(caf::actor_system& sys,
+                             lease_service_options options, preparer prepare)
+  : impl_(std::make_shared<impl>(sys, std::move(options), prepare)) {
+  // nop
+}
+
+lease_service::~lease_service() {
+  stop();
+}
+
+lease_actor lease_service::lease() {
+  return impl_->lease();
+}
+
+pool_actor lease_service::add_pool(pool_options options, unit_source list,
+                                   duration every) {
+  return impl_->add_pool(std::move(options), std::move(list), every);
+}
+
+void lease_service::add_election(std::string name, leader_options options) {
+  impl_->add_election(std::move(name), std::move(options));
+}
+
+region_actor lease_service::add_entities(entity_options options) {
+  return impl_->add_entities(std::move(options));
+}
+
+int lease_service::run() {
+  return impl_->run();
+}
+
+void lease_service::start() {
+  impl_->start();
+}
+
+bool lease_service::is_running() const {
+  return impl_->is_running();
+}
+
+int lease_service::stop(stop_mode how) {
+  return impl_->stop(how);
+}
+
+} // namespace leasehold
