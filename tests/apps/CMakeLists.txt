@@ -81,6 +81,12 @@ set_tests_properties(
   PROPERTIES LABELS "program;realtime" COST 200 RESOURCE_LOCK program
   TIMEOUT 900 SKIP_RETURN_CODE 77)
 
+leasehold_test(program.standby.long
+  COMMAND ${run_program_tests} sqlite BehindHaproxy)
+set_tests_properties(program.standby.long PROPERTIES
+  LABELS "program;realtime" ENVIRONMENT LEASEHOLD_TEST_STANDBY_EVENTS=20
+  RUN_SERIAL ON TIMEOUT 900)
+
 foreach(server postgres mariadb mysql)
   leasehold_test(program.tls.${server}
     COMMAND "${CMAKE_CURRENT_SOURCE_DIR}/program/over_tls" ${server}

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/backend/open.hpp"
+#include "leasehold/daemon/holdings.hpp"
 #include "leasehold/daemon/problem_board.hpp"
 #include "leasehold/log/outage_log.hpp"
 #include "leasehold/metrics/monitor.hpp"
@@ -22,15 +23,15 @@ struct pool_context {
   outage_log& outages;
   monitor& watch;
   logger& log;
-  /// A stop signal has come.
+  /// A stop signal has come, or all work is done.
   const std::atomic<bool>& is_stopping;
-  /// Called when all pools and elections have ended: in any thread, and maybe
-  /// repeatedly.
-  std::function<void()> ended;
+  /// Has the main thread run a task. Called in any thread.
+  std::function<void(std::function<void()>)> post;
   /// Asks the main thread to call `running_pools::apply_updates`. Called in any
   /// thread.
   std::function<void()> has_updates;
   problem_board& problems;
+  holdings& held;
 };
 
 } // namespace leasehold::app

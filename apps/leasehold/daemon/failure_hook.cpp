@@ -22,13 +22,13 @@ public:
     bool lacks_file = false;
   };
 
-  alert_queue(const pool_context& context, activity& busy)
+  alert_queue(const pool_context& context, std::atomic<std::size_t>& busy)
     : context_(context), busy_(busy) {
     // nop
   }
 
   void add(alert x) {
-    busy_.begin();
+    ++busy_;
     {
       std::lock_guard guard{mtx_};
       waiting_.push_back(std::move(x));
@@ -77,7 +77,8 @@ private:
                           {"detail", got.detail}});
     --running_;
     start_waiting();
-    busy_.end(true);
+    --busy_;
+    context_.has_updates();
   }
 
   /// Starts waiting commands up to the limit. When the process is stopping, all
@@ -96,7 +97,7 @@ private:
   }
 
   const pool_context& context_;
-  activity& busy_;
+  std::atomic<std::size_t>& busy_;
   std::mutex mtx_;
   std::deque<alert> waiting_;
   std::atomic<std::size_t> running_{0};
@@ -105,7 +106,7 @@ private:
 } // namespace
 
 event_reader failure_hook(const pool_context& context, live_settings_ptr live,
-                          activity& busy) {
+                          std::atomic<std::size_t>& busy) {
   return [queue = std::make_shared<alert_queue>(context, busy),
           live = std::move(live)](const event_view& x) {
     auto settings = x.kind == event_kind::slot_gave_up ? live->get() : nullptr;

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/daemon/keeper.hpp"
 #include "leasehold/daemon/workers.hpp"
 
 namespace leasehold::app {
@@ -12,6 +11,6 @@ inline constexpr std::chrono::seconds on_failure_limit{30};
 /// gives up on or quarantines, a few at a time. `busy` counts these commands
 /// until they end.
 event_reader failure_hook(const pool_context& context, live_settings_ptr live,
-                          activity& busy);
+                          std::atomic<std::size_t>& busy);
 
 } // namespace leasehold::app

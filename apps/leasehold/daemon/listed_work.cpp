@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/daemon/listed_work.hpp"
 
-#include "leasehold/daemon/keeper.hpp"
 #include "leasehold/daemon/work_lister.hpp"
 #include "leasehold/messages.hpp"
 
@@ -18,7 +17,7 @@ void listed_work::follow(caf::actor_system& sys, const config::pool& x) {
         && known->settings.run.passed_variables == x.run.passed_variables
         && known->settings.run.store_variables == x.run.store_variables) {
       known->settings = x;
-      await(*known);
+      known->is_awaited = true;
       post_anon(known->lister, internal::wake{});
       return;
     }
@@ -40,8 +39,7 @@ void listed_work::follow(caf::actor_system& sys, const config::pool& x) {
   };
   options.problems = &context_.problems;
   options.is_stopping = &context_.is_stopping;
-  members_.push_back({x, spawn_work_lister(sys, std::move(options)), false});
-  await(members_.back());
+  members_.push_back({x, spawn_work_lister(sys, std::move(options))});
 }
 
 void listed_work::keep(
@@ -50,7 +48,6 @@ void listed_work::keep(
     if (stays(each.settings.name))
       return false;
     caf::anon_send_exit(each.lister, caf::exit_reason::user_shutdown);
-    settle(each);
     return true;
   });
 }
@@ -65,8 +62,7 @@ std::vector<listed_work::list> listed_work::take() {
   for (auto& [pool, work_ids] : fresh)
     if (auto* known = find(pool)) {
       result.push_back({known->settings, std::move(work_ids)});
-      if (known->settings.source.every <= duration::zero())
-        settle(*known);
+      known->is_awaited = known->settings.source.every > duration::zero();
     }
   return result;
 }
@@ -77,14 +73,8 @@ listed_work::member* listed_work::find(const std::string& pool) {
   return pos == members_.end() ? nullptr : &*pos;
 }
 
-void listed_work::await(member& x) {
-  if (!std::exchange(x.awaited, true))
-    count_.begin();
-}
-
-void listed_work::settle(member& x) {
-  if (std::exchange(x.awaited, false))
-    count_.end(true);
+bool listed_work::is_awaited() const {
+  return std::ranges::any_of(members_, &member::is_awaited);
 }
 
 } // namespace leasehold::app

@@ -13,8 +13,6 @@
 
 namespace leasehold::app {
 
-class activity;
-
 /// Pools whose units of work are listed by commands. Belongs to one thread.
 class listed_work {
 public:
@@ -24,8 +22,7 @@ public:
     std::vector<std::string> work_ids;
   };
 
-  listed_work(const pool_context& context, activity& count)
-    : context_(context), count_(count) {
+  explicit listed_work(const pool_context& context) : context_(context) {
     // nop
   }
 
@@ -41,22 +38,19 @@ public:
   /// The last list of each pool that has a new one.
   std::vector<list> take();
 
+  /// Whether a list may still bring work.
+  bool is_awaited() const;
+
 private:
   struct member {
     config::pool settings;
     caf::actor lister;
-    /// Counts as activity, because a list may still bring work.
-    bool awaited = false;
+    bool is_awaited = true;
   };
 
   member* find(const std::string& pool);
 
-  void await(member& x);
-
-  void settle(member& x);
-
   const pool_context& context_;
-  activity& count_;
   std::vector<member> members_;
   std::mutex mtx_;
   std::map<std::string, std::vector<std::string>> fresh_;

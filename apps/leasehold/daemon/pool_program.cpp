@@ -126,17 +126,17 @@ public:
       monitor_(settings.node_holder.empty() ? default_holder()
                                             : settings.node_holder,
                source.display(), log, outages_),
-      pools_(settings,
-             {source, children_, options_.max_state_bytes, outages_, monitor_,
-              log, is_stopping_, in_loop<&pool_program::on_ended>(),
-              in_loop<&pool_program::on_updates>(), problems_}) {
+      pools_(settings, {source, children_, options_.max_state_bytes, outages_,
+                        monitor_, log, is_stopping_,
+                        [this](auto task) { loop_.post(std::move(task)); },
+                        updater(), problems_, held_}) {
     // nop
   }
 
   int run() {
     try {
-      service_.emplace(monitor_, pools_.system(), pools_.store(), source_,
-                       settings_, log_);
+      service_.emplace(monitor_, held_, pools_.system(), pools_.store(),
+                       source_, settings_, log_);
     } catch (const std::runtime_error& x) {
       log_.write(log_level::error, "http_failed", {{"detail", x.what()}});
       return exit_code_of(x);
@@ -166,11 +166,10 @@ public:
   }
 
 private:
-  /// Returns a callback that any thread may call, and that runs `Handler` on
+  /// Returns a callback that any thread may call, and that runs `on_updates` on
   /// the main thread.
-  template <void (pool_program::*Handler)()>
-  std::function<void()> in_loop() {
-    return [this] { loop_.post(std::bind_front(Handler, this)); };
+  std::function<void()> updater() {
+    return [this] { loop_.post([this] { on_updates(); }); };
   }
 
   /// Whether the process is a server: it serves leases to clients, or it has no
@@ -179,25 +178,26 @@ private:
     return node_ || (settings_.pools.empty() && settings_.elections.empty());
   }
 
-  void on_ended() {
-    // A reload may have started something in the meantime, and clients still
-    // need a node whose own work is done.
-    if (pools_.running() || (is_node() && stops_ == 0))
-      return;
-    // The loop still runs its queued tasks, which must not start anything.
-    ended_ = true;
-    loop_.stop();
-  }
-
   void on_updates() {
-    if (!ended_)
-      pools_.apply_updates();
+    if (ended_)
+      return;
+    pools_.apply_updates();
+    // Clients still need a node whose own work is done.
+    if (!is_stopping_ && !is_node() && !pools_.has_work()) {
+      is_stopping_ = true;
+      pools_.leave();
+    }
+    if (is_stopping_ && pools_.is_over()) {
+      // The loop still runs its queued tasks, which must not start anything.
+      ended_ = true;
+      loop_.stop();
+    }
   }
 
   void on_signal(int number) {
     if (ended_)
       return;
-    auto is_hup = number == SIGHUP && stops_ == 0;
+    auto is_hup = number == SIGHUP && !is_stopping_;
     if (is_stop_signal(number) || (is_hup && terminal_.is_gone()))
       stop(signal_name(number));
     else if (is_hup)
@@ -224,8 +224,7 @@ private:
     monitor_.stopping();
     monitor_.manager().extend_timeout(longest_stop_);
     pools_.stop(stops_ > 1);
-    if (is_node())
-      on_ended();
+    on_updates();
   }
 
   void reload() {
@@ -271,7 +270,8 @@ private:
   process::supervisor_options options_;
   outage_log outages_{log_};
   monitor monitor_;
-  problem_board problems_{in_loop<&pool_program::on_updates>()};
+  holdings held_;
+  problem_board problems_{updater()};
   // `children_` may still run callbacks while it is destroyed, so it must be
   // declared after all members that those callbacks use.
   process::supervisor children_{folder_, options_};

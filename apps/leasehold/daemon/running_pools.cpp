@@ -6,10 +6,8 @@
 #include "leasehold/daemon/failure_hook.hpp"
 #include "leasehold/daemon/reload.hpp"
 #include "leasehold/daemon/workers.hpp"
-#include "leasehold/leader.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/metrics/monitor.hpp"
-#include "leasehold/pool.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/vacuum.hpp"
 
@@ -60,13 +58,6 @@ std::vector<std::string> missing_in(const std::vector<std::string>& some,
   return result;
 }
 
-template <class T>
-T checked(caf::expected<T> got, const std::string& name) {
-  if (!got)
-    throw std::runtime_error(name + ": " + render(got.error()));
-  return std::move(*got);
-}
-
 /// Whether this pool gets its list of units from a `work.command`.
 bool is_listed_in(const config::file& settings, const std::string& pool) {
   return std::ranges::any_of(settings.pools, [&pool](auto& x) {
@@ -82,8 +73,7 @@ config::pool with_work(config::pool x, std::vector<std::string> work_ids) {
 } // namespace
 
 running_pools::running_pools(const config::file& settings, pool_context context)
-  : settings_(settings), context_(std::move(context)),
-    activity_(context_.ended), lists_(context_, activity_) {
+  : settings_(settings), context_(std::move(context)) {
   if (auto err = cfg_.apply({"caf.scheduler.policy=sharing"}))
     throw std::runtime_error("cannot configure the actor system: "
                              + render(err));
@@ -104,16 +94,14 @@ running_pools::running_pools(const config::file& settings, pool_context context)
 
 running_pools::~running_pools() {
   lists_.keep([](auto&) { return false; });
-  publisher_.stop();
   if (vacuum_)
     caf::anon_send_exit(vacuum_, caf::exit_reason::user_shutdown);
   vacuum_ = nullptr;
   if (fleet_reader_)
     caf::anon_send_exit(fleet_reader_, caf::exit_reason::user_shutdown);
   fleet_reader_ = nullptr;
-  for (auto* group : {&pools_, &elections_})
-    for (auto& each : *group)
-      caf::anon_send_exit(each.keeper, caf::exit_reason::user_shutdown);
+  stand_in_ = nullptr;
+  leaving_.clear();
   pools_.clear();
   elections_.clear();
   caf::anon_send_exit(store_, caf::exit_reason::user_shutdown);
@@ -122,9 +110,6 @@ running_pools::~running_pools() {
 }
 
 void running_pools::start() {
-  // Count the startup itself as activity, because the first pool may end before
-  // the last one starts.
-  activity_.begin();
   for (auto& pool : settings_.pools)
     if (pool.source.command.empty())
       add_pool(pool);
@@ -132,11 +117,10 @@ void running_pools::start() {
       lists_.follow(*sys_, pool);
   for (auto& election : settings_.elections)
     add_election(election);
-  activity_.end(true);
 }
 
 void running_pools::stop(bool now) {
-  publisher_.stop();
+  dismiss(std::move(stand_in_));
   lists_.keep([](auto&) { return false; });
   for (auto& each : pools_)
     if (auto limit = each.settings->get()->stop.finish;
@@ -145,17 +129,50 @@ void running_pools::stop(bool now) {
                          {{"pool", each.name},
                           {"within", format_duration(limit)},
                           {"hint", "a second signal ends its runs at once"}});
-  for (auto* group : {&pools_, &elections_})
-    for (auto& each : *group)
-      post_anon(each.keeper, stop_pool{now ? stop_mode::now : stop_mode::stop});
+  for (auto* each : parts())
+    each->stop(now ? stop_mode::now : stop_mode::stop);
+  for (auto& each : leaving_)
+    each->stop(now ? stop_mode::now : stop_mode::stop);
+}
+
+void running_pools::leave() {
+  dismiss(std::move(stand_in_));
+  for (auto& each : pools_)
+    each.actor->stop(stop_mode::stop);
+}
+
+bool running_pools::has_work() const {
+  return std::ranges::any_of(parts(), &part::has_work) || !leaving_.empty()
+         || lists_.is_awaited() || alerts_ > 0;
+}
+
+bool running_pools::is_over() const {
+  return !has_work() && std::ranges::all_of(parts(), &part::is_over);
+}
+
+bool running_pools::failed() const {
+  return has_failed_ || std::ranges::any_of(parts(), &part::has_failed);
+}
+
+std::vector<part*> running_pools::parts() const {
+  std::vector<part*> result;
+  for (const auto* group : {&pools_, &elections_})
+    for (const auto& each : *group)
+      result.push_back(each.actor.get());
+  return result;
+}
+
+void running_pools::dismiss(part_ptr x) {
+  if (!x)
+    return;
+  x->stop(stop_mode::stop);
+  leaving_.push_back(std::move(x));
 }
 
 changes running_pools::apply(const config::file& fresh) {
   changes done;
-  // Count the reload as activity, so that the process does not end halfway
-  // through it. The order of the pools does not matter: if a unit moves to
-  // another pool, the new pool waits until the old one has released the lease.
-  activity_.begin();
+  // The order of the pools does not matter: if a unit moves to another pool,
+  // the new pool waits until the old one has released the lease.
   pending_options pending;
   warn_of_restart(settings_, fresh, context_.log, pending);
   lists_.keep([&](auto& name) { return is_listed_in(fresh, name); });
@@ -186,8 +203,7 @@ changes running_pools::apply(const config::file& fresh) {
     if (auto* known = find(elections_, election.name)) {
       reload_settings(*known->settings, election, "elections[].", context_.log,
                       pending);
-      activity_.begin();
-      post_anon(known->keeper, replace_work_ids{});
+      known->actor->reload({});
     } else {
       ++done.added;
       add_election(election);
@@ -210,26 +226,34 @@ changes running_pools::apply(const config::file& fresh) {
     return true;
   });
   context_.has_updates();
-  activity_.end(true);
   return done;
 }
 
 void running_pools::apply_updates() {
-  auto goes_on = activity_.any() || !settings_.network.listen.empty();
-  // Count this update as activity, so that the process does not end halfway
-  // through it. The first units from a `work.command` may arrive when all other
-  // pools have ended.
-  activity_.begin();
+  std::erase_if(leaving_, [this](auto& x) {
+    has_failed_ = has_failed_ || (x->is_over && x->has_failed);
+    return x->is_over;
+  });
   for (auto& [settings, work_ids] : lists_.take())
     take_list(settings, std::move(work_ids));
-  if (goes_on && !context_.problems.all().empty() && !context_.is_stopping
-      && has_fencing_tokens(context_.source)
-      && std::ranges::none_of(pools_,
-                              [](auto& x) { return x.is_running->load(); }))
-    publisher_.start(*sys_, store_, settings_.store.timeout);
-  else
-    publisher_.stop();
-  activity_.end(true);
+  if (!pools_.empty() || context_.problems.all().empty() || context_.is_stopping
+      || !has_fencing_tokens(context_.source))
+    dismiss(std::move(stand_in_));
+  else if (!stand_in_ && (has_work() || !settings_.network.listen.empty()))
+    start_stand_in();
+}
+
+void running_pools::start_stand_in() {
+  lease_options terms;
+  terms.holder_id = context_.watch.holder_id();
+  terms.store_timeout = settings_.store.timeout;
+  pool_options options;
+  options.lease = checked(spawn_lease(*sys_, store_, terms), terms.holder_id);
+  options.work
+    = [](caf::actor_system&, const assignment&) { return caf::actor{}; };
+  options.fleet.current_problems
+    = [&board = context_.problems] { return board.all(); };
+  stand_in_ = start_pool(*sys_, context_, std::move(options));
 }
 
 running_pools::member* running_pools::find(members& all,
@@ -312,7 +336,7 @@ void running_pools::add_pool(const config::pool& x) {
   };
   slots.observer = stream_events_to(
     {std::bind_front(&event_stream::on_event, watched.events),
-     failure_hook(context_, live, activity_), note_run});
+     failure_hook(context_, live, alerts_), note_run});
   slots.skips_retired = true;
   slots.lease = add_lease(x, watched.events);
   slots.work = pool_workers(context_, live, watched);
@@ -325,18 +349,8 @@ void running_pools::add_pool(const config::pool& x) {
   slots.afresh = x.afresh;
   slots.max_held = x.max_held;
   slots.fleet = fleet_.options_for(live, watched);
-  auto pool = checked(spawn_pool(*sys_, slots), x.name);
-  auto is_running = std::make_shared<std::atomic<bool>>(true);
-  auto on_run = [this, is_running](bool runs) {
-    if (is_running->exchange(runs) != runs)
-      context_.has_updates();
-  };
-  activity_.begin();
-  pools_.push_back(
-    {x.name, std::move(live),
-     spawn_pool_keeper(
-       *sys_, pool, {x.name, slots.lease, &context_.log, &activity_, on_run}),
-     has_run, is_running});
+  pools_.push_back({x.name, std::move(live),
+                    start_pool(*sys_, context_, std::move(slots)), has_run});
 }
 
 void running_pools::add_election(const config::pool& x) {
@@ -347,17 +361,13 @@ void running_pools::add_election(const config::pool& x) {
   leader_options options;
   options.lease = add_lease(x, events);
   options.work = election_workers(context_, live);
-  options.policy = election_policy(x.rerun, x.backoff, context_.log, failures);
   options.cleanup = x.cleanup;
   options.grace = timing_of(x).grace;
   options.observer = events;
   options.skips_retired = true;
-  auto leader = checked(spawn_leader(*sys_, options), x.name);
-  activity_.begin();
-  elections_.push_back({x.name, std::move(live),
-                        spawn_election_keeper(
-                          *sys_, leader, x.idle,
-                          {x.name, options.lease, &context_.log, &activity_})});
+  elections_.push_back(
+    {x.name, std::move(live),
+     start_election(*sys_, context_, x, std::move(options), failures)});
 }
 
 void running_pools::change_work(member& known,
@@ -375,9 +385,8 @@ void running_pools::change_work(member& known,
   context_.watch.set_work(known.name, missing_in(fresh, again));
   context_.watch.set_work(known.name, fresh);
   if (!again.empty())
-    post_anon(known.keeper, remove_work{again});
-  activity_.begin();
-  post_anon(known.keeper, replace_work_ids{fresh});
+    known.actor->remove(again);
+  known.actor->reload(fresh);
 }
 
 std::vector<std::string> running_pools::units_in(const std::string& pool,
@@ -397,7 +406,7 @@ void running_pools::drop_if_done(const std::string& pool) {
         || units_in(pool, shown_phase::retired).size()
              != each.settings->get()->work.size())
       return false;
-    caf::anon_send_exit(each.keeper, caf::exit_reason::user_shutdown);
+    dismiss(each.actor);
     return true;
   });
 }
@@ -469,7 +478,7 @@ void running_pools::empty_dropped_pools(const config::file& fresh) {
     for (auto& other : fresh.pools)
       gone = missing_in(gone, other.work);
     if (!gone.empty())
-      post_anon(each.keeper, remove_work{std::move(gone)});
+      each.actor->remove(std::move(gone));
   }
 }
 
@@ -482,7 +491,7 @@ void running_pools::remove_others(members& all,
       return false;
     done.removed += each.settings->get()->work.size();
     forget(each.name);
-    caf::anon_send_exit(each.keeper, caf::exit_reason::user_shutdown);
+    dismiss(each.actor);
     return true;
   });
 }

@@ -5,14 +5,14 @@
 #include "leasehold/config/options.hpp"
 #include "leasehold/daemon/context.hpp"
 #include "leasehold/daemon/fleet_watch.hpp"
-#include "leasehold/daemon/keeper.hpp"
 #include "leasehold/daemon/listed_work.hpp"
 #include "leasehold/daemon/live_settings.hpp"
-#include "leasehold/daemon/problem_publisher.hpp"
+#include "leasehold/daemon/part.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/metrics/status.hpp"
 #include "leasehold/observer.hpp"
 
+#include <atomic>
 #include <cstddef>
 #include <map>
 #include <memory>
@@ -44,7 +44,11 @@ public:
 
   void start();
 
+  /// Stops all pools and elections after a signal.
   void stop(bool now);
+
+  /// Stops the pools, which stay members when their work is done.
+  void leave();
 
   /// Nobody waits for releases any more, so no later log line may say so.
   void end_waits();
@@ -56,13 +60,13 @@ public:
   /// and starts or stops the stand-in.
   void apply_updates();
 
-  bool running() const {
-    return activity_.any();
-  }
+  /// Whether anything runs or is awaited that keeps the process from ending.
+  bool has_work() const;
 
-  bool failed() const {
-    return activity_.failed();
-  }
+  /// Whether all has ended after `stop` or `leave`.
+  bool is_over() const;
+
+  bool failed() const;
 
   caf::actor_system& system() {
     return *sys_;
@@ -79,16 +83,22 @@ private:
   struct member {
     std::string name;
     live_settings_ptr settings;
-    caf::actor keeper;
+    part_ptr actor;
     /// Whether the pool has run any unit. Null for an election.
     std::shared_ptr<std::atomic<bool>> has_run{};
-    /// Whether the pool is a member. Null for an election.
-    std::shared_ptr<std::atomic<bool>> is_running{};
   };
 
   using members = std::vector<member>;
 
   static member* find(members& all, const std::string& name);
+
+  /// The pools and elections, without those in `leaving_`.
+  std::vector<part*> parts() const;
+
+  /// Stops a part that is no longer wanted. The process waits for its end.
+  void dismiss(part_ptr x);
+
+  void start_stand_in();
 
   void begin_sweeps(const config::sweep_options& x);
 
@@ -126,9 +136,9 @@ private:
 
   const config::file& settings_;
   pool_context context_;
-  activity activity_;
-  listed_work lists_;
-  problem_publisher publisher_{context_, activity_};
+  /// How many `on-failure` commands run or wait.
+  std::atomic<std::size_t> alerts_{0};
+  listed_work lists_{context_};
   /// Units that a command lists but another pool has, by pool.
   std::map<std::string, std::vector<std::string>> foreign_;
   fleet_watch fleet_{context_, settings_.store};
@@ -141,6 +151,12 @@ private:
   caf::actor fleet_reader_;
   members pools_;
   members elections_;
+  /// An empty, nameless pool that publishes the problems of this process while
+  /// it has no other pool.
+  part_ptr stand_in_;
+  std::vector<part_ptr> leaving_;
+  /// A part that has left had failed.
+  bool has_failed_ = false;
 };
 
 } // namespace leasehold::app

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/daemon/service.hpp"
 
+#include "leasehold/daemon/holdings.hpp"
 #include "leasehold/http/fleet_json.hpp"
 #include "leasehold/http/fleet_page.hpp"
 #include "leasehold/http/page.hpp"
@@ -149,6 +150,7 @@ std::string describe(const std::vector<health_check>& checks, bool verbose) {
 
 struct service::impl {
   monitor& watch;
+  const holdings& held;
   config::http_options options;
   overview_reader fleet;
   std::shared_ptr<ping_counter> pings = std::make_shared<ping_counter>();
@@ -158,7 +160,19 @@ struct service::impl {
   std::optional<http::server> server{};
   std::jthread reporter{};
 
+  http::response answer_holds(const std::string& work_id) const {
+    if (work_id.empty())
+      return {400, http::plain_text,
+              "name a unit or an election, as in /holds?id=web\n"};
+    if (held.has(work_id))
+      return {200, http::plain_text, "holds " + printable(work_id) + '\n'};
+    return {503, http::plain_text,
+            "does not hold " + printable(work_id) + '\n'};
+  }
+
   http::response answer(const http::request& x) {
+    if (x.path == "/holds")
+      return answer_holds(http::page_query::parse(x.query).id);
     if (x.path == "/livez") {
       if (pings->ping(health))
         return {200, http::plain_text, "alive\n"};
@@ -193,7 +207,8 @@ struct service::impl {
               http::make_fleet_page(watch.status(), seen, colors, query)};
     }
     return {404, http::plain_text,
-            "not found; try /livez, /readyz, /metrics or /status.json\n"};
+            "not found; try /livez, /readyz, /holds?id=WORK, /metrics or "
+            " /status.json\n"};
   }
 
   /// Sends status and watchdog messages to the service manager until `stop`.
@@ -215,10 +230,10 @@ struct service::impl {
   }
 };
 
-service::service(monitor& watch, caf::actor_system& sys, backend_actor store,
-                 const backend::store_source& source,
+service::service(monitor& watch, const holdings& held, caf::actor_system& sys,
+                 backend_actor store, const backend::store_source& source,
                  const config::file& settings, logger& log)
-  : impl_(new impl{watch, settings.http, overview_reader{source}}) {
+  : impl_(new impl{watch, held, settings.http, overview_reader{source}}) {
   auto serves = !settings.http.listen.empty();
   if (!serves && !watch.manager().present())
     return;
@@ -230,6 +245,7 @@ service::service(monitor& watch, caf::actor_system& sys, backend_actor store,
       options.listen = settings.http.listen;
       options.hosts = settings.http.hosts;
       options.probes = {"/livez", "/readyz"};
+      options.instant = {"/holds"};
       impl_->server.emplace(std::move(options), [this](auto& request) {
         return impl_->answer(request);
       });

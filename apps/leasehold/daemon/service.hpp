@@ -10,6 +10,7 @@
 
 namespace leasehold::app {
 
+class holdings;
 class logger;
 class monitor;
 
@@ -19,9 +20,9 @@ class monitor;
 class service {
 public:
   /// @throws std::runtime_error if it cannot listen.
-  service(monitor& watch, caf::actor_system& sys, backend_actor store,
-          const backend::store_source& source, const config::file& settings,
-          logger& log);
+  service(monitor& watch, const holdings& held, caf::actor_system& sys,
+          backend_actor store, const backend::store_source& source,
+          const config::file& settings, logger& log);
 
   service(const service&) = delete;
   service& operator=(const service&) = delete;

@@ -31,10 +31,12 @@ process::output_mode to_process(config::output_mode mode) {
 }
 
 /// Returns the settings and callbacks for one run of a command, as far as pools
-/// and elections share them. It also sets `progress_within` on `run`, anew for
-/// each run because a reload may change that limit.
+/// and elections share them. It also notes that the process holds the run's
+/// lease. And it sets `progress_within` on `run`, anew for each run because a
+/// reload may change that limit.
 child_plan plan_of(const pool_context& context, const settings_ptr& settings,
                    const assignment& run) {
+  context.held.add(run);
   run.control->progress_within = settings->progress_within;
   child_plan result;
   result.spec = [settings](auto& job) {

@@ -300,6 +300,11 @@ private:
   }
 
   void ask(visitor& who) {
+    auto what = parse_target(who.target);
+    if (std::ranges::count(options_.instant, what.path) > 0) {
+      who.answer = std::make_shared<copy>(answer_to(what));
+      return;
+    }
     for (auto& each : visitors_)
       if (auto& same = each->answer;
           same && same->target == who.target
@@ -308,7 +313,6 @@ private:
         return;
       }
     who.answer = std::make_shared<copy>(copy{who.target});
-    auto what = parse_target(who.target);
     auto& probes = options_.probes;
     auto is_probe
       = std::find(probes.begin(), probes.end(), what.path) != probes.end();
@@ -332,6 +336,17 @@ private:
     // All who have asked may have gone.
     if (answer.use_count() == 1)
       return;
+    auto made = answer_to(what);
+    std::lock_guard guard{mtx_};
+    made.target = answer->target;
+    *answer = std::move(made);
+    for (auto& each : visitors_)
+      if (each->answer == answer)
+        each->wake();
+  }
+
+  /// Calls the handler. The copy has no target.
+  copy answer_to(const request& what) const {
     auto begin = steady_clock::now();
     response result;
     try {
@@ -340,12 +355,7 @@ private:
       result = {500, plain_text, std::string{x.what()} + '\n'};
     }
     auto status = static_cast<unsigned>(result.status);
-    auto text = make_text(std::move(result));
-    std::lock_guard guard{mtx_};
-    *answer = {answer->target, begin, status, std::move(text)};
-    for (auto& each : visitors_)
-      if (each->answer == answer)
-        each->wake();
+    return {{}, begin, status, make_text(std::move(result))};
   }
 
   const server_options options_;

@@ -24,7 +24,7 @@ struct response {
   std::string body;
 };
 
-/// Called in two threads at once.
+/// Called in three threads at once.
 using handler = std::function<response(const request&)>;
 
 struct server_options {
@@ -34,6 +34,9 @@ struct server_options {
   std::vector<std::string> hosts;
   /// Paths that nobody who asks for others keeps waiting.
   std::vector<std::string> probes;
+  /// Paths whose answer must not be older than its request. Each request gets
+  /// its own, in the server's thread, so the handler must return at once.
+  std::vector<std::string> instant{};
 };
 
 /// Answers GET and HEAD and refuses everything else: asking changes nothing.

@@ -18,6 +18,9 @@ RUN_ELSEWHERE = {
     "export PATH=\"$PWD/build": "tests/consumer/test_readme.py",
     "cmake --build build/release": "tests/consumer/test_readme.py",
     "timeout --foreground -s KILL 2.8": "tests/consumer/test_readme.py",
+    "# standby.yaml": "tests/apps/program/test_standby.py",
+    "WEIGHT=100": "tests/apps/program/test_standby.py",
+    "defaults\n  mode tcp": "tests/apps/program/test_standby.py",
     "FROM debian": "tests/container/run",
     "kubectl create": "tests/container/test_api_server.py",
 }
@@ -281,7 +284,7 @@ class Coverage(worlds.ProgramTest):
     followed = [f"docs/guides/{x}.md"
                 for tour in Tour.__subclasses__() for x in tour.guides]
     pages = [*followed, "README.md", "docs/README.md", "docs/concepts.md",
-             "docs/guides/containers.md"]
+             "docs/guides/containers.md", "docs/guides/standby.md"]
 
     def is_covered(self, page, block):
         if block.language == "cpp":

@@ -161,6 +161,21 @@ class ReloadTest(ReloadedFile):
         self.assertEqual(self.pid_of("other"), other)
         pool.stop()
 
+    def test_a_pool_whose_units_are_dead_still_obeys_a_trigger(self):
+        command = self.world.script("[ -e $OUT/mended ] && exit 10; exit 11")
+        fails = {"name": "p", "work": {"list": ["w"]}, "run": {
+            "command": [command],
+            "exit-codes": {"retired": [10], "permanent": [11]}}}
+        path = self.configure([fails, self.a_pool("q", ["other"])])
+        pool = self.world.pool(path, holder="a")
+        pool.await_event("pool_failed", pool="p")
+        self.world.write("mended", "")
+        got = self.world.run("trigger", "w", "--start-within", "3m")
+        self.assertEqual(got.code, 0, got.err)
+        pool.await_event("pool_ended", pool="p", retired="1", dead="0")
+        self.assertEqual(pool.stop(), 0)
+        self.assertEqual(len(pool.having("pool_ended", pool="p")), 1)
+
     def test_nothing_is_reloaded_while_it_stops(self):
         stubborn = {"name": "p", "work": {"list": ["w"]}, "run": {
             "command": self.worker("heartbeat", "stubborn")}}
