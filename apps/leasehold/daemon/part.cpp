@@ -46,6 +46,9 @@ public:
   }
 
   void reload(const std::vector<std::string>& work_ids) override {
+    if (is_over)
+      return log_.write(log_level::error, "reload_failed",
+                        {{"pool", name_}, {"reason", "the pool actor ended"}});
     ++lists_;
     has_work = true;
     post_anon(work_list_of(actor), replace_work_ids{work_ids});
@@ -66,8 +69,8 @@ public:
     if (was_working_ || is_working)
       has_failed = !x.result;
     was_working_ = is_working;
-    has_work = is_working || x.lists != lists_;
     is_over = x.stage == internal::pool_stage::over;
+    has_work = is_working || (!is_over && x.lists != lists_);
   }
 
   pool_actor actor;
