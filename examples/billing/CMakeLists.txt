@@ -17,3 +17,11 @@ target_link_libraries(billing PRIVATE leasehold::network)
 add_executable(billing-first first/main.cpp)
 target_include_directories(billing-first PRIVATE .)
 target_link_libraries(billing-first PRIVATE leasehold::actors leasehold::sql)
+
+# The two programs of the second page.
+add_executable(billing-second second/main.cpp)
+add_executable(billing-own-signals own_signals.cpp)
+foreach(name billing-second billing-own-signals)
+  target_include_directories(${name} PRIVATE .)
+  target_link_libraries(${name} PRIVATE leasehold::actors leasehold::sql)
+endforeach()

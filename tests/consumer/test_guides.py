@@ -60,9 +60,9 @@ def last_files():
     [files["test.cpp"]] = blocks("cpp/testing")
     for page in "cpp/testing", "nodes":
         files["CMakeLists.txt"] += "".join(blocks(page, "cmake"))
-    files["own.cpp"] = blocks("cpp/start-and-stop")[1]
+    files["own_signals.cpp"] = blocks("cpp/start-and-stop")[1]
     files["CMakeLists.txt"] += (
-        "add_executable(own own.cpp)\n"
+        "add_executable(own own_signals.cpp)\n"
         "target_link_libraries(own leasehold::actors leasehold::sql)\n")
     return files
 
