@@ -303,8 +303,12 @@ private:
     if (is_changed && x_.owed_us > now_us_)
       return change(times);
     if (auto open_us = first_open(times, next_us_);
-        open_us < x_.owed_us && open_us - next_us_ <= reopening_reach.count())
+        open_us < x_.owed_us && open_us - next_us_ <= reopening_reach.count()) {
+      // No retry is pending for a time that the schedule has left.
+      if (x_.tried_us != open_us)
+        clear_attempts(x_);
       return move_to(open_us, "the store's clock went back");
+    }
     x_.owed_us = first_open(times, x_.owed_us);
     if (x_.owed_us > now_us_)
       return is_early();
