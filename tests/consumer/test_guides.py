@@ -156,7 +156,8 @@ class Guides(Reader):
 
     def test_billing_survives_a_deploy_and_a_kill(self):
         folder = self.empty_folder()
-        self.shell(folder, blocks("cpp/start-and-stop", "sh")[0].split("\n")[1])
+        [script] = blocks("cpp/start-and-stop", "sh")
+        self.shell(folder, script.removeprefix("cmake --build build\n"))
         command = [self.last / "build/billing"]
 
         def await_all_work(process):

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""through_restart.py BILLING: under postgres_server, the guide's service starts
-without its database, and sends each invoice once through a restart of the
-database and a deploy."""
+"""through_restart.py BILLING: under postgres_server, the guide's service
+starts without its database, and sends each invoice once through a restart of
+the database and a deploy."""
 
 import contextlib
 import os
@@ -23,7 +23,8 @@ def server(command):
 @contextlib.contextmanager
 def billing(log, schema):
     with open(log, "w") as output, subprocess.Popen(
-            [sys.argv[1], f"--leasehold.schema={schema}", "--leasehold.ttl=1h"],
+            [sys.argv[1], f"--leasehold.schema={schema}",
+             "--leasehold.ttl=1h"],
             env={**os.environ,
                  "LEASEHOLD_STORE": os.environ["LEASEHOLD_TEST_POSTGRES"]},
             stdout=output, stderr=output) as process:
