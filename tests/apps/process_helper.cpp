@@ -33,8 +33,10 @@ void ignore_polite_signals() {
 }
 
 [[noreturn]] void wait_for_ever() {
+  // The thread sanitizer may put a handler off until the next call returns,
+  // which `pause` would never do.
   for (;;)
-    ::pause();
+    ::usleep(100'000);
 }
 
 void say(const std::string& line) {
