@@ -89,6 +89,8 @@ add_scene(crowd 0 2 --scene crowd)
 # In these two, the store's clock goes back while a failed night has attempts left.
 add_simulation(due.stale_failure simulate --scene due --seeds 382796770-382796770)
 add_simulation(due.stale_retry simulate --scene due --seeds 382796972-382796972)
+# Here it goes back behind a night that was skipped, and then made up.
+add_simulation(due.made_up simulate --scene due --seeds 712476579-712476579)
 add_simulation(short simulate --seeds 521-540)
 add_simulation(same_seed_same_run simulate --seeds 501-520 --times 2)
 add_simulation(planted_bugs simulate_bugs --seeds 1-200 --bug all)

@@ -87,6 +87,19 @@ void add_failure(unit_standing& x, const run_record& run) {
   x.pause = {};
 }
 
+/// Records that a scheduled time needs no further run.
+void add_settled(unit_standing& x, std::int64_t due_us) {
+  auto& all = x.settled;
+  auto pos = std::ranges::find_if(
+    all, [due_us](auto& range) { return range.second >= due_us; });
+  if (pos == all.end() || pos->first > due_us)
+    all.insert(pos, {due_us, due_us});
+  if (all.size() > x.max_stretches) {
+    all[1].first = all[0].first;
+    all.erase(all.begin());
+  }
+}
+
 void add_success(unit_standing& x, const run_record& run) {
   auto& note = run.note;
   auto was_given_up = x.has_given_up;
@@ -108,6 +121,11 @@ void add_success(unit_standing& x, const run_record& run) {
                || (note.attempt == 0 && x.owed_us <= time_us
                    && time_us <= run.began_us)))
     x.covered_us = std::max(x.covered_us, time_us);
+  // A skipped time comes again if the store's clock goes back, unless it was
+  // made up. Times before the first range never do.
+  else if (note.due_us < x.owed_us && !x.settled.empty()
+           && x.settled.front().first < note.due_us)
+    add_settled(x, note.due_us);
 }
 
 /// Makes the scheduled time of a run pending again, after `settle` had recorded
@@ -286,14 +304,7 @@ void settle(unit_standing& x, std::int64_t due_us, std::int64_t next_us) {
     (is_far(range) ? far : near) += duration{range.second - range.first};
   if (near >= far)
     std::erase_if(all, is_far);
-  auto pos = std::ranges::find_if(
-    all, [due_us](auto& range) { return range.second >= due_us; });
-  if (pos == all.end() || pos->first > due_us)
-    all.insert(pos, {due_us, due_us});
-  if (all.size() > x.max_stretches) {
-    all[1].first = all[0].first;
-    all.erase(all.begin());
-  }
+  add_settled(x, due_us);
 }
 
 void settle_missed(unit_standing& x, std::int64_t due_us,
