@@ -91,6 +91,8 @@ add_simulation(due.stale_failure simulate --scene due --seeds 382796770-38279677
 add_simulation(due.stale_retry simulate --scene due --seeds 382796972-382796972)
 # Here it goes back behind a night that was skipped, and then made up.
 add_simulation(due.made_up simulate --scene due --seeds 712476579-712476579)
+# Here a holder crashes right after its grant, when all attempts are used up.
+add_simulation(due.no_note simulate --scene due --seeds 538164640-538164640)
 add_simulation(short simulate --seeds 521-540)
 add_simulation(same_seed_same_run simulate --seeds 501-520 --times 2)
 add_simulation(planted_bugs simulate_bugs --seeds 1-200 --bug all)

@@ -321,11 +321,14 @@ private:
     at.own(self->address());
     key due{job.tok.work_id(), job.info.due_us};
     auto number = job.tok.number();
-    if (!at.is_dead) {
+    // When the store's clock jumps ahead, a lease ends before its window. Its
+    // worker may then start after a successor, and the store refuses it.
+    auto counts = !at.is_dead && record_of(due.first).number == number;
+    if (counts) {
       check_turn(due, number, job.info.is_triggered);
       check_start(due, number);
     }
-    auto done = at.is_dead ? 0 : check_state(due, job.found.state);
+    auto done = counts ? check_state(due, job.found.state) : 0;
     auto place = static_cast<std::size_t>(job.tok.holder_id().back() - '0');
     self->attach_functor([this, &at, due, number, window = job.window] {
       if (at.is_dead && window->held() && failed_.contains(due))

@@ -44,6 +44,12 @@ inline bool awaits_attempt(const unit_standing& x) {
          || (x.attempts != 0 && (x.owed_us == 0 || x.tried_us <= x.owed_us));
 }
 
+/// Whether the scheduled time that was tried last is still pending.
+inline bool owes_tried_time(const unit_standing& x) {
+  return x.owed_us != 0 && x.tried_us == x.owed_us && x.covered_us == 0
+         && !x.is_named;
+}
+
 /// Applies the policy after `failure`, which `x` has already counted. Returns
 /// whether that newly gives the unit up or quarantines it. If a limit of the
 /// policy is the reason, it is added to the failure's detail.

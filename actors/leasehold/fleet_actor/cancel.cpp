@@ -17,11 +17,6 @@ namespace {
 
 constexpr duration cancel_wish_life = std::chrono::seconds{10};
 
-bool owes_tried_time(const unit_standing& x) {
-  return x.owed_us != 0 && x.tried_us == x.owed_us && x.covered_us == 0
-         && !x.is_named;
-}
-
 /// Whether a run is under way, or is to be continued or retried.
 bool has_open_run(const unit_past& past) {
   auto& x = past.standing;

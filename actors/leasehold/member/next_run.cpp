@@ -112,6 +112,12 @@ private:
     if (last.note.detail.empty())
       last.note.detail = "the run of " + printable(last.holder_id) + " "
                          + to_string(last.ending);
+    // A holder that has crashed right after its grant has noted no due time.
+    if (auto& times = rules_.pool.schedule;
+        times && last.note.due_us == 0 && owes_tried_time(x_)) {
+      last.note.due_us = x_.tried_us;
+      last.note.next_us = times->next(x_.tried_us);
+    }
     return last.note;
   }
 
