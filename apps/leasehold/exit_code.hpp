@@ -8,7 +8,7 @@
 
 namespace leasehold::app {
 
-/// Scripts rely on these; see docs/reference/exit-codes.md.
+/// Scripts rely on these; see docs/reference/commands.md.
 namespace exit_code {
 
 inline constexpr int ok = 0;

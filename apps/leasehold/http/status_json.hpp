@@ -7,8 +7,8 @@
 
 namespace leasehold::app::http {
 
-/// The document of /status.json, described in docs/reference/http.md. Unknown
-/// values are null, never absent.
+/// The document of /status.json, described in docs/reference/monitoring.md.
+/// Unknown values are null, never absent.
 nlohmann::ordered_json to_json(const process_status& x);
 
 } // namespace leasehold::app::http

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The program on MySQL, with the users of docs/reference/store-setup.md."""
+"""The program on MySQL, with the users of docs/reference/stores.md."""
 
 import os
 
