@@ -14,6 +14,9 @@ import textwrap
 #: For each language of a block, the files that it may come from.
 FILES = {"cpp": "*.[ch]pp", "c++": "*.[ch]pp", "cmake": "CMakeLists.txt"}
 
+#: Reference pages that begin with tasks, and the heading that ends the tasks.
+TASKS = {"docs/reference/own-stores.md": "\n## The SOCI store\n"}
+
 FENCED = re.compile(r"^ *```(\S*)[^\n]*\n(.*?)^ *```", re.M | re.S)
 
 #: A line that gives away C++ or CMake in a block without a language.
@@ -52,10 +55,13 @@ def main():
                           for x in project.rglob(pattern)]
                for language, pattern in FILES.items()}
     pages = [root / "README.md", root / "docs/concepts.md",
-             *sorted(root.glob("docs/guides/**/*.md"))]
+             *sorted(root.glob("docs/guides/**/*.md")),
+             *(root / x for x in TASKS)]
     problems = [] if finds_mistakes() else ["a planted mistake is overlooked"]
     for page in pages:
         text = page.read_text("utf-8")
+        if end := TASKS.get(str(page.relative_to(root))):
+            text = text[:text.index(end)]
         for position, problem in problems_of(text, sources):
             line = text.count("\n", 0, position) + 1
             problems.append(f"{page.relative_to(root)}:{line}: {problem}")
