@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The program of docs/guides/cpp/entities.md and docs/guides/cpp/alarms.md. Its
-// store is in the variable LEASEHOLD_STORE.
+// The program of docs/guides/cpp/entities.md. Its store is in the variable
+// LEASEHOLD_STORE.
 //
 //   carts --leasehold.listen=127.0.0.1:0    serves until TERM or INT
 //   carts TYPE ID TEXT                      prints an entity's reply to TEXT

@@ -122,8 +122,8 @@ class Guides(Reader):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        session, its_type = blocks("cpp/alarms")
-        carts = before("".join(blocks("cpp/entities")), "int serve", session)
+        *parts, session, its_type = blocks("cpp/entities")
+        carts = before("".join(parts), "int serve", session)
         cls.first = cls.assemble("first", first_files())
         cls.last = cls.assemble("last", last_files())
         cls.carts = cls.assemble("carts", {
@@ -270,11 +270,17 @@ class Guides(Reader):
             self.assertEqual(view(), "1")
 
     def test_the_commands_for_locks_and_soci_run_twice(self):
-        for page, text in ("locks", "at most three"), ("soci", "through SOCI"):
+        for page, text in (("locks", "at most three"),
+                           ("../reference/own-stores", "through SOCI")):
             folder = self.empty_folder()
             script = "".join(blocks(page, "sh"))
             for _ in range(2):
                 self.assertIn(text, self.shell(folder, script, "-e"))
+
+    def test_the_code_for_a_store_of_your_own_is_from_the_example(self):
+        shown = blocks("../reference/own-stores")[0]
+        files = (ROOT / "examples/own-store").glob("*.cpp")
+        self.assertTrue(any(shown in x.read_text() for x in files), shown)
 
     def test_an_application_explains_mistakes_in_its_options(self):
         for arguments, status, message in (

@@ -26,11 +26,11 @@ SUBJECTS = {
     "docs/guides/cpp/without-actors.md": {"blocking", "stores"},
     "docs/guides/exactly-once.md": {"transactions"},
     "docs/guides/link.md": {"nodes"},
-    "docs/guides/locks.md": {"locks", "stores"},
+    "docs/guides/locks.md": {"locks", "messages", "stores"},
     "docs/guides/nodes.md": {"nodes"},
-    "docs/guides/own-store.md": {"blocking", "stores"},
     # Python's checkpoint_in has the name of the C++ function.
     "docs/guides/python.md": {"transactions"},
+    "docs/reference/own-stores.md": {"blocking", "messages", "stores"},
     "examples/billing/main.cpp": {"nodes"},
     "examples/blocking": {"blocking", "stores"},
     "examples/exactly-once": {"blocking", "stores", "transactions"},
@@ -155,6 +155,7 @@ def check_file(root, file, code, marks, context):
 def check_manual(root, marks):
     examples = set()
     for page in [root / "README.md", root / "docs/concepts.md",
+                 root / "docs/reference/own-stores.md",
                  *sorted(root.glob("docs/guides/**/*.md"))]:
         code = code_of_page(page.read_text("utf-8"))
         yield from check_file(root, page, code, marks, code)
