@@ -56,12 +56,14 @@ class Reader:
         self.shell.stdin.write(b"""set -E
             trap 'echo "exit code $? of $BASH_COMMAND" >>errors' ERR\n""")
 
-    def open(self, guide):
+    def open(self, guide, start=None, end=None):
         """Runs the remaining blocks of the previous guide, and then loads the
-        blocks of `guide`."""
+        blocks of `guide`, from the heading `start` to the heading `end`."""
         self.finish()
         self.guides.append(guide)
-        blocks = blocks_in(text_of(f"docs/guides/{guide}.md"))
+        text = text_of(f"docs/guides/{guide}.md")
+        first, last = (x and text.index(f"\n## {x}\n") for x in (start, end))
+        blocks = blocks_in(text[first:last])
         self.blocks = [x for x in blocks if can_follow(x)]
 
     def through(self, words):

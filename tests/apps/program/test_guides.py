@@ -24,6 +24,8 @@ RUN_ELSEWHERE = {
     "FROM debian": "tests/container/run",
     "kubectl create": "tests/container/test_api_server.py",
 }
+#: For each guide that has a test of its own: that test.
+GUIDES_RUN_ELSEWHERE = {"recipes": "tests/apps/program/test_recipes.py"}
 #: For each block that no test runs: how it begins, and why.
 NOT_RUN = {
     "examples/word-count/run": "would build and test the project again",
@@ -37,7 +39,11 @@ NOT_RUN = {
 EXAMPLES = {
     "README.md": "examples/frozen-holder/frozen_holder.cpp",
     "docs/guides/exactly-once.md": "examples/exactly-once/exactly_once.cpp",
+    "docs/guides/locks.md": "examples/lock/lock.cpp",
 }
+#: `Production` follows operations.md up to this heading, and `Repairs` the
+#: rest.
+REPAIRS = "Put a night right"
 REPORTS = ("eu", "us", "asia", "africa")
 
 
@@ -163,15 +169,24 @@ class Run(Tour, worlds.ProgramTest):
         self.assertIn("node-a:8080", reader.through("where"))
 
 
+class Locks(Tour, worlds.ProgramTest):
+    guides = ["locks"]
+
+    def follow(self, reader):
+        reader.open("locks")
+        self.assertIn("nightly runs alone", reader.through("nightly"))
+        self.assertIn("one of at most three", reader.through("--places"))
+
+
 class Repairs(Tour, worlds.ProgramTest):
-    guides = ["repairs"]
+    guides = ["operations"]
 
     def addresses(self):
         """Moves the schedule, so that no due time comes during the test."""
         return {"0 2 * * *": f"0 {(time.gmtime().tm_hour + 12) % 24} * * *"}
 
     def follow(self, reader):
-        reader.open("repairs")
+        reader.open("operations", start=REPAIRS)
         reader.through("pool=$!")
         reader.until_succeeds("[ $(leasehold members -o json | grep -c "
                               "holder_id) = 2 ]")
@@ -267,11 +282,11 @@ class Production(Tour, worlds.ProgramTest):
               echo $LEASEHOLD_TOKEN >token; sleep 1d' &""")
         reader.until_succeeds("read -r token <token")
         reader.type("kill -KILL $!")
-        reader.open("operations")
+        reader.open("operations", end=REPAIRS)
         reader.through("leasehold break")
         reader.type("token=$(leasehold show shard-7 | sed -n 's/^token *//p')")
-        reader.through("checkpoint put")
-        self.assertIn("40000", reader.type("leasehold checkpoint get shard-7"))
+        reader.through("leasehold forget")
+        reader.type("leasehold show shard-7    # exits with 1")
 
 
 def is_excerpt(text, path):
@@ -299,6 +314,10 @@ class Coverage(worlds.ProgramTest):
     def test_each_block_is_run_or_an_excerpt_or_has_a_reason(self):
         for page in self.pages:
             self.assertEqual(self.untested(page, text_of(page)), [], page)
+
+    def test_each_guide_that_is_run_elsewhere_is_named_by_its_test(self):
+        for guide, test in GUIDES_RUN_ELSEWHERE.items():
+            self.assertIn(guide, text_of(test))
 
     def test_any_other_block_is_found(self):
         for text in ("Run:\n\n    leasehold list\n", "```yaml\nttl: 1\n```",

@@ -7,7 +7,7 @@ import sys
 
 import worlds
 
-CHECKPOINTS = "docs/reference/checkpoints.md"
+CHECKPOINTS = "docs/reference/processes.md"
 
 
 def samples(page, language):
@@ -53,11 +53,9 @@ class Snippets(worlds.ProgramTest):
         return got.out
 
     def test_each_stores_what_it_says(self):
-        sample, increment = samples(CHECKPOINTS, "python")
-        self.assertIn('"ok":true', self.run_it(sys.executable, "-c", sample))
-        self.assertEqual(self.world.show()["state_bytes"], len("line 40"))
-        self.world.run("run", "w", "--", "leasehold", "checkpoint", "put",
-                       "--empty")
-        self.run_it("sh", "-c", samples(CHECKPOINTS, "sh")[0])
-        self.run_it(sys.executable, "-c", increment)
-        self.assertEqual(self.run_it("leasehold", "checkpoint", "get"), "2")
+        shell = samples(CHECKPOINTS, "sh")[0]
+        python, = samples(CHECKPOINTS, "python")
+        self.run_it("sh", "-c", shell)
+        self.run_it(sys.executable, "-c", python)
+        self.run_it("sh", "-c", shell)
+        self.assertEqual(self.run_it("leasehold", "checkpoint", "get"), "3\n")
