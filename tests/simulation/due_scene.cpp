@@ -264,7 +264,9 @@ private:
                                   && before.exit != exit_mode::none) {
       fleet::note_progress(past.standing, fleet::state_digest(before.state));
       fleet::note_progress(after.standing, fleet::state_digest(now.state));
-      if (after.standing != past.standing
+      // Compare the counts as they are stored, where durations are rounded.
+      if (encode_note({.standing = after.standing})
+            != encode_note({.standing = past.standing})
           || now.details.success_ended_us != before.details.success_ended_us)
         stage_->complain("correction", id,
                          "it has changed more than the state");
