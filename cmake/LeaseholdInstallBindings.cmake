@@ -23,4 +23,9 @@ install(DIRECTORY examples/c
 install(DIRECTORY apps/python/leasehold DESTINATION lib/python3/dist-packages
   COMPONENT python FILES_MATCHING PATTERN *.py PATTERN py.typed
   PATTERN __pycache__ EXCLUDE PATTERN .* EXCLUDE)
+# Below /usr/local and ~/.local, Debian's Python searches only a folder with its
+# version in the name. A path file there leads it to the package.
+file(WRITE "${PROJECT_BINARY_DIR}/leasehold.pth" "../../python3/dist-packages\n")
+install(CODE "set(path_file [[${PROJECT_BINARY_DIR}/leasehold.pth]])" COMPONENT python)
+install(SCRIPT cmake/InstallPythonPath.cmake COMPONENT python)
 leasehold_end_install_if()

@@ -3,7 +3,7 @@
 
 import sys
 
-from building import (C_EXAMPLE, C_OUTPUT, ROOT, USE_PYTHON, VERSION,
+from building import (BUILD, C_EXAMPLE, C_OUTPUT, ROOT, USE_PYTHON, VERSION,
                       BuildTest, attempt, commit_sources, files_below,
                       pkg_config, run)
 
@@ -67,6 +67,19 @@ class Bindings(BuildTest):
         site = self.prefix / "lib/python3/dist-packages"
         self.assertEqual(files_below(site / "leasehold"), MODULES)
         self.assertEqual(self.use(PYTHONPATH=site), (0, "kept\n"))
+
+    def test_debians_python_finds_an_install_in_a_prefix_that_it_knows(self):
+        stage = self.empty_folder()
+        for prefix, files in ("/usr/local", 1), ("/usr", 0):
+            run("env", f"DESTDIR={stage}", "cmake", "--install", BUILD,
+                "--prefix", prefix, "--component", "python")
+            found = list(stage.glob(f"{prefix[1:]}/lib/*/*/leasehold.pth"))
+            self.assertEqual(len(found), files, prefix)
+        # Python treats the user's own prefix as it treats /usr/local.
+        user = ["env", f"PYTHONUSERBASE={stage}/user"]
+        run(*user, "cmake", "--install", BUILD, "--prefix", stage / "user")
+        self.assertEqual(run(*user, "/usr/bin/python3", "-B", "-c", USE_PYTHON,
+                             cwd=self.empty_folder()), "kept\n")
 
     def test_strict_c99_builds_with_pkg_config(self):
         flags = pkg_config(self.prefix, "--cflags", "--libs", "leasehold-c")
