@@ -158,7 +158,7 @@ pools:
       # The user to run the command as, by name or number. The command gets
       # that user's groups and HOME, and inherits only a few variables. Only
       # root may name another user. The systemd units need a drop-in for this:
-      # see docs/guides/operations.md.
+      # see docs/reference/deployment.md.
       # user: nobody
       # Working directory of the command.
       # directory: /var/lib/shards
@@ -208,7 +208,7 @@ pools:
       after: 0
     # Runs on one member, for up to 30s, when a unit has used up its attempts,
     # is quarantined or fails permanently. {work} is replaced by the work ID;
-    # docs/guides/failures.md lists its variables.
+    # docs/reference/failures.md lists its variables.
     # on-failure: [/bin/echo, "{work} has failed"]
 
 elections:
@@ -221,7 +221,7 @@ elections:
       # The user to run the command as, by name or number. The command gets
       # that user's groups and HOME, and inherits only a few variables. Only
       # root may name another user. The systemd units need a drop-in for this:
-      # see docs/guides/operations.md.
+      # see docs/reference/deployment.md.
       # user: nobody
       # Working directory of the command.
       # directory: /var/lib/shards

@@ -161,6 +161,11 @@ std::string explain_mistake(CLI::App& app,
     if (at.command->get_name() == "lock" && is_flock_option(at.unknown_option))
       hint
         = "lock supports only flock's -w, -n and -E, and is always exclusive";
+    else if (internal::is_one_of(at.path, {"lock ", "lead "})
+             && internal::is_one_of(at.unknown_option,
+                                    {"--time-limit", "--afresh", "--due",
+                                     "--at-most-every", "--late-after"}))
+      hint = "leasehold run has that option";
     else if (at.unknown_option.starts_with("--"))
       hint = did_you_mean(option_names(at), at.unknown_option, hint);
     else if (auto name = long_name(at); !name.empty())

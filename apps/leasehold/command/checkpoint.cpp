@@ -222,7 +222,7 @@ safe, write to a file first and put the file once it is complete.)");
              [&flags] { return window(flags, runner_of(flags)); });
   auto* reason_cmd = cmd->add_subcommand(
     "stop-reason", "Print why the work should stop: handover, pause, stop, "
-                   "stuck or lost; exits 1 if it may go on");
+                   "timeout, stuck or lost; exits 1 if it may go on");
   set_action(*reason_cmd, run,
              [&flags] { return show_stop_reason(flags, runner_of(flags)); });
 }

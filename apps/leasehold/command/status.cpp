@@ -45,7 +45,8 @@ http::endpoint choose_target(const globals& flags,
     if (flags.config.empty())
       fail(exit_code::usage,
            "which pool? Specify its address with --via "
-           "http://ADDRESS:PORT, or its file with --config FILE");
+           "http://ADDRESS:PORT, or its file with --config FILE. To see all "
+           "work in a store, use: leasehold top");
     auto settings = config::load_part(flags.config, from_environment, {"http"});
     url = require_valid(flags, std::move(settings)).value.http.listen;
     if (url.empty())

@@ -89,7 +89,7 @@ constexpr bool reloadable = false;
     "The user to run the command as, by name or number. The command gets "     \
     "that user's groups and HOME, and inherits only a few variables. Only "    \
     "root may name another user. The systemd units need a drop-in for this: "  \
-    "see docs/guides/operations.md.",                                          \
+    "see docs/reference/deployment.md.",                                        \
     "nobody", reloadable},                                                     \
   option{prefix "run.directory", text, "", "",                                 \
     "Working directory of the command.",                                       \
@@ -281,7 +281,7 @@ constexpr std::array options{
   option{"pools[].on-failure", words, "", "",
     "Runs on one member, for up to 30s, when a unit has used up its attempts, "
     "is quarantined or fails permanently. {work} is replaced by the work ID; "
-    "docs/guides/failures.md lists its variables.",
+    "docs/reference/failures.md lists its variables.",
     "[/bin/echo, \"{work} has failed\"]", reloadable},
   option{"elections[].name", text, "", "",
     "The name of the election, and the work ID of its lease.",

@@ -46,6 +46,7 @@ class CommandLine(worlds.ProgramTest):
         self.refuses(64, ["a run with a signal", "leasehold break WORK"],
                      "stop", "nightly")
         self.refuses(64, ["leasehold show 'a b'"], "status", "a b")
+        self.refuses(64, ["which pool?", "leasehold top"], "status")
         self.refuses(64, ["echo 5 | leasehold checkpoint put"],
                      "checkpoint", "put", "5")
 
@@ -79,6 +80,9 @@ class CommandLine(worlds.ProgramTest):
                      "--stor", "memory:", "list", store=False)
         self.refuses(64, ['"--outptu"', 'did you mean "--output"?'],
                      "list", "--outptu=json")
+        for verb in "lock", "lead":
+            self.refuses(64, ['"--time-limit"', "leasehold run has that"],
+                         verb, "w", "--time-limit", "1s", "--", "true")
         self.refuses(64, ['"-x"', "leasehold show -- -x"], "show", "-x")
         self.refuses(64, ["--output", "jsn"], "list", "-o", "jsn")
         self.refuses(64, ["--store"], "list", "--store", store=False)
