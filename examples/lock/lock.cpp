@@ -13,8 +13,8 @@ int main(int argc, char** argv) try {
                      {.expiration = std::chrono::seconds{30}},
                      backend::schema_policy::apply};
   named_lock nightly{locks, "nightly"};
-  std::unique_lock guard{nightly, std::chrono::seconds{10}};
-  if (!guard)
+  std::unique_lock held{nightly, std::chrono::seconds{10}};
+  if (!held)
     return 75; // somebody else has it
   for (int step = 0; step < 100; ++step)
     if (!nightly.locked())

@@ -169,7 +169,7 @@ class Mariadb(Scene):
     def create(self):
         self.sql("""drop database if exists leases;
             drop user if exists leasehold_owner, pool;"""
-                 + sql_in("reference/store-setup").replace("...", "secret"))
+                 + sql_in("reference/stores").replace("...", "secret"))
 
     def setUp(self):
         super().setUp()

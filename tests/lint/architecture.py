@@ -7,7 +7,7 @@ import re
 import sys
 
 
-PAGES = [f"docs/internals/{x}.md" for x in ("architecture", "cases", "races")]
+PAGES = [f"docs/internals/{x}.md" for x in ("architecture", "cases", "behaviour")]
 
 
 def main():
