@@ -108,6 +108,7 @@ A list. Each pool has exactly one source of work.
 ## Elections
 
 A list. Of all processes that take part in an election, one runs the command.
+An election also takes a pool's options under `run`, `checkpoint` and `progress`.
 
 {})";
 
@@ -125,7 +126,9 @@ std::string reference_table(std::string_view group) {
     if (group.empty()
           ? decl.path.find("[]") != std::string_view::npos
               || decl.path.starts_with("defaults.")
-          : !decl.path.starts_with(group) || overrides_default(decl.path))
+          : !decl.path.starts_with(group) || overrides_default(decl.path)
+              || (group.starts_with("elections")
+                  && config::key_of(decl.path) != "name"))
       continue;
     result += fmt::format("| {} | {} | {} | {} | {} Example: {} | {} |\n",
                           code(decl.path), name_of(decl.kind),
