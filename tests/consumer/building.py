@@ -88,8 +88,14 @@ with leasehold.open("sqlite:python.db").hold("w") as job:
 
 def python_takeover():
     """The README's script, and the lines that run it."""
-    section = (ROOT / "README.md").read_text().split("## In Python")[1]
+    section = (ROOT / "README.md").read_text().split("## A takeover")[1]
     return re.findall(r"```\w+\n(.*?)```", section, re.S)[:2]
+
+
+def shell_takeover():
+    """The README's takeover with `leasehold run`."""
+    section = (ROOT / "README.md").read_text().split("## From a shell")[1]
+    return re.search(r"```sh\n(.*?)```", section, re.S)[1]
 
 
 class BuildTest(unittest.TestCase):

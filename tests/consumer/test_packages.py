@@ -11,7 +11,7 @@ import shutil
 from bare_root import SYSTEM, BareRoot, require_root_on_debian, until
 from building import (BUILD, C_OUTPUT, QUICKSTART_LINES, ROOT, SOVERSION,
                       VERSION, BuildTest, python_takeover, copy_sources,
-                      files_below, lines_of, run)
+                      files_below, lines_of, run, shell_takeover)
 
 SERVICE = """\
 version: 1
@@ -90,8 +90,7 @@ class Packages(BuildTest):
                                       "-o -name 'libcaf_*'"), "")
 
     def test_3_the_readme_leads_from_the_package_to_a_takeover(self):
-        sample = re.search(r"```sh\n(.*?)```",
-                           (ROOT / "README.md").read_text(), re.S)[1]
+        sample = shell_takeover()
         self.root.run("apt-get update -q && cd /srv/packages && "
                       "apt-get install -q -y ./leasehold_*.deb")
         got = self.root.run(sample)

@@ -25,7 +25,7 @@ class Readme(BuildTest):
         for _ in range(2):
             got = run("sh", "-c", dry + "".join(blocks), cwd=self.work,
                       env=env)
-            shell, built, python = got.partition("libleasehold_c.so")
-            self.assertTrue(built, got)
+            self.assertIn("libleasehold_c.so", got)
+            python, last, shell = got.partition("b: invoice 5")
+            self.assert_takeover(python + last)
             self.assert_takeover(shell)
-            self.assert_takeover(python)

@@ -5,8 +5,8 @@ import os
 import re
 import shutil
 
-from building import (C_EXAMPLE, C_OUTPUT, ROOT, USE_PYTHON, attempt,
-                      pkg_config, run)
+from building import (C_EXAMPLE, C_OUTPUT, USE_PYTHON, attempt,
+                      pkg_config, run, shell_takeover)
 from portable import (AUTHORITIES, IN_TRANSACTION, SERVERS, SUPPORT,
                       PortableTest, mapped)
 from wheel_cases import WheelCases
@@ -40,8 +40,7 @@ class Tarball(WheelCases, PortableTest):
                    cwd=self.empty_folder())
 
     def test_it_runs_the_takeover_of_the_readme_on_each_system(self):
-        sample = re.search(r"```sh\n(.*?)```",
-                           (ROOT / "README.md").read_text(), re.S)[1]
+        sample = shell_takeover()
         for system in AUTHORITIES:
             with self.subTest(system):
                 got = self.run_in(system, sample + "leasehold version")

@@ -14,9 +14,12 @@ from links import links_in, prose
 
 MAX_WORDS = 22_000
 MAX_WORDS_OF_PATH = 5_000
-#: The number of reading paths in docs/README.md: for a CAF application, the
-#: pool runner, and nodes.
-PATHS = 3
+MAX_WORDS_OF_DOCS = 90_000
+#: The most pages that groups of folders in docs/ may have.
+MAX_PAGES = {("guides", "reference"): 55, ("internals/adr",): 35}
+#: The number of reading paths in docs/README.md: for cron, Python, a CAF
+#: application, the pool runner, and nodes.
+PATHS = 5
 NUMBERED_LIST = re.compile(r"^1\. .*(?:\n(?:\d+\.| ) .*)*", re.M)
 ACTOR_ROW = re.compile(r"^\| ([A-Z]+) \|", re.M)
 CODE = re.compile(r"`[^`]+`|^    .*", re.M)
@@ -32,6 +35,17 @@ def check_length(name, pages, limit):
     print(f"{name}: {words} of {limit} words")
     if words > limit:
         yield f"{name} is too long; move details to docs/reference"
+
+
+def check_size(docs):
+    words = sum(len(x.read_text("utf-8").split()) for x in docs.rglob("*.md"))
+    print(f"docs: {words} of {MAX_WORDS_OF_DOCS} words")
+    if words > MAX_WORDS_OF_DOCS:
+        yield "docs/ is too long; remove what it says twice"
+    for folders, limit in MAX_PAGES.items():
+        if sum(len([*(docs / x).rglob("*.md")]) for x in folders) > limit:
+            yield (f"{' and '.join(folders)}: more than {limit} pages; "
+                   "join pages that share a subject")
 
 
 def check_paths(root, basics):
@@ -85,6 +99,7 @@ def main():
     basics = {root / "README.md", root / "docs/concepts.md"}
     guides = set((root / "docs/guides").rglob("*.md"))
     problems = [*check_length("the manual", basics | guides, MAX_WORDS),
+                *check_size(root / "docs"),
                 *check_paths(root, basics),
                 *check_actor_names(root, basics | guides),
                 *check_pitfalls(root, guides),

@@ -17,9 +17,9 @@ def samples(page, language):
 
 
 class Readme(worlds.ProgramTest):
-    def test_the_first_sample_resumes_from_its_checkpoint(self):
+    def test_the_shell_sample_resumes_from_its_checkpoint(self):
         # The first line selects the store, and each test has its own.
-        export, script = samples("README.md", "sh")[0].split("\n", 1)
+        export, script = samples("README.md", "sh")[1].split("\n", 1)
         self.assertIn("LEASEHOLD_STORE=", export)
 
         def output():
