@@ -159,7 +159,7 @@ private:
           stage_->restart(i);
         return;
       case 2:
-        all_return_at_ = outside().now() + 3 * lasts;
+        all_return_at_ = std::max(all_return_at_, outside().now() + 3 * lasts);
         for (std::size_t i = 0; i < members; ++i)
           stage_->begin({fault_kind::crash, 0, 3 * lasts, i});
         return;
@@ -376,6 +376,7 @@ private:
 
   void strike(const fault& hit) {
     is_quiet_ = false;
+    all_return_at_ = std::max(all_return_at_, outside().now() + hit.lasts);
     if (hit.kind == fault_kind::crash)
       return stage_->begin(hit);
     outside().begin(hit);
@@ -573,7 +574,7 @@ private:
   /// Whether tonight has had no fault that would allow a broken member to use
   /// up all attempts.
   bool is_quiet_ = true;
-  /// When the members start again after the last crash of them all.
+  /// When the members are back after a crash of them all, or after a `strike`.
   ticks all_return_at_ = 0;
   /// `settled_` has each unit's days that ended in a success, a final failure
   /// or a cancellation. `reported_` has those that its history reports as
