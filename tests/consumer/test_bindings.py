@@ -69,7 +69,7 @@ class Bindings(BuildTest):
         self.assertEqual(self.use(PYTHONPATH=site), (0, "kept\n"))
 
     def test_debians_python_finds_an_install_in_a_prefix_that_it_knows(self):
-        stage = self.empty_folder()
+        stage = self.work / "stage"
         for prefix, files in ("/usr/local", 1), ("/usr", 0):
             run("env", f"DESTDIR={stage}", "cmake", "--install", BUILD,
                 "--prefix", prefix, "--component", "python")
