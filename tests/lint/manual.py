@@ -30,18 +30,16 @@ def linked_pages(page, text):
             if target.suffix == ".md" and target.exists()}
 
 
-def check_length(name, pages, limit):
+def check_length(name, pages, limit, advice="move details to docs/reference"):
     words = sum(len(x.read_text("utf-8").split()) for x in pages)
     print(f"{name}: {words} of {limit} words")
     if words > limit:
-        yield f"{name} is too long; move details to docs/reference"
+        yield f"{name} is too long; {advice}"
 
 
 def check_size(docs):
-    words = sum(len(x.read_text("utf-8").split()) for x in docs.rglob("*.md"))
-    print(f"docs: {words} of {MAX_WORDS_OF_DOCS} words")
-    if words > MAX_WORDS_OF_DOCS:
-        yield "docs/ is too long; remove what it says twice"
+    yield from check_length("docs/", docs.rglob("*.md"), MAX_WORDS_OF_DOCS,
+                            "remove what it says twice")
     for folders, limit in MAX_PAGES.items():
         if sum(len([*(docs / x).rglob("*.md")]) for x in folders) > limit:
             yield (f"{' and '.join(folders)}: more than {limit} pages; "
