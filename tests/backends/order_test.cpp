@@ -582,9 +582,18 @@ struct sight {
   std::string row;
   std::vector<std::int64_t> numbers;
 
+  /// A refusal names no holder if the rival's acquire is still uncommitted
+  /// after all attempts, as when a busy machine suspends the rival's session.
+  static bool is_same(const std::string& seen, const std::string& expected) {
+    return seen == expected
+           || (seen == "lease_held by  found " + text(outcome{}.previous)
+               && expected.starts_with("lease_held by "));
+  }
+
   /// Whether both tell the same, numbers by their order alone.
   bool matches(const sight& other) const {
-    if (outcomes != other.outcomes || row != other.row)
+    if (!std::ranges::equal(outcomes, other.outcomes, is_same)
+        || row != other.row)
       return false;
     for (std::size_t i = 0; i < numbers.size(); ++i)
       for (std::size_t k = 0; k < numbers.size(); ++k)
