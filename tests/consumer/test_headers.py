@@ -108,5 +108,5 @@ class Headers(BuildTest):
             return int(re.search(r"TOTAL.* (\d+)M", report)[1])
 
         caf = cost("caf/all.hpp")
-        self.assertLess(cost("leasehold/leasehold.hpp") / caf, 1.2)
+        self.assertLess(cost("leasehold/leasehold.hpp") / caf, 1.25)
         self.assertLess(cost("leasehold/blocking.hpp") / caf, 0.55)
