@@ -3,6 +3,7 @@ leasehold_add_test(actors
     backend_actor_test.cpp
     burst_test.cpp
     batches_test.cpp
+    callbacks_test.cpp
     caller_runs_test.cpp
     codec_test.cpp
     events_test.cpp

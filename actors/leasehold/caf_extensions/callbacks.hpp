@@ -20,16 +20,18 @@ constexpr void require_request() {
                 "the interface has no such request with this reply");
 }
 
-/// Sends a request that has no timeout. `then` gets a caf::expected<Reply>.
+/// Sends a request that has no timeout. `then` gets a caf::expected<Reply>,
+/// once.
 template <class Reply, class Handle, class Request, class F>
 void ask_then(const Handle& whom, Request request, F then) {
   require_request<Reply, Handle, Request>();
   if (!whom)
     return then(
       caf::expected<Reply>{caf::make_error(caf::sec::request_receiver_down)});
-  auto receive = [fn = std::move(then)](inbox& self, envelope& got,
-                                        executor*) mutable {
-    if (!got.id.is_response())
+  // In virtual time, CAF 1.1 answers a request to an ended actor twice.
+  auto receive = [fn = std::move(then), is_answered = false](
+                   inbox& self, envelope& got, executor*) mutable {
+    if (!got.id.is_response() || std::exchange(is_answered, true))
       return;
     inbox::close(self.handle());
     if (auto* reply = content_as<Reply>(got.content))
