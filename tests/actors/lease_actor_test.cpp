@@ -185,6 +185,13 @@ BOOST_AUTO_TEST_CASE(a_held_lease_is_refused_after_one_attempt) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_refusal_without_a_holder_names_nobody) {
+  script->refuse = ec::lease_held;
+  auto err = acquire_error(a, "w");
+  BOOST_TEST((code_of(err) == ec::lease_held));
+  BOOST_TEST(detail_of(err) == "\"w\" is being acquired by someone else");
+}
+
 // contract 15, 38, 43
 BOOST_AUTO_TEST_CASE(a_successor_gets_the_state_of_a_crashed_holder) {
   auto first = acquire(a, "w", false);

@@ -30,6 +30,9 @@ constexpr caf::actor_clock::duration_type local_turn = 10ms;
 
 std::string describe_holder(const std::string& work_id,
                             const backend::outcome& got) {
+  // A store cannot name a rival whose acquire is not committed yet.
+  if (got.holder_id.empty())
+    return printable(work_id) + " is being acquired by someone else";
   auto left = duration{got.expires_us - got.now_us};
   return printable(work_id) + " is held by " + printable(got.holder_id)
          + " (token " + std::to_string(got.number) + ") for another "
