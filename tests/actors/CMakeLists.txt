@@ -21,6 +21,7 @@ leasehold_add_test(actors
     shared_token_test.cpp
     unit_state_test.cpp
     vacuum_test.cpp
+    virtual_time_test.cpp
     worker_test.cpp
   LINK leasehold::testing
   LABELS unit)

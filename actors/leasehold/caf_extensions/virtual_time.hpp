@@ -10,6 +10,7 @@
 #  include <caf/scheduler/test_coordinator.hpp>
 #else
 #  include <caf/actor_registry.hpp>
+#  include <caf/detail/actor_system_access.hpp>
 #  include <caf/test/context.hpp>
 #  include <caf/test/fixture/deterministic.hpp> // link CAF::test
 #  include <caf/test/reporter.hpp>
@@ -134,6 +135,13 @@ class test_engine : private type_setup<Blocks...>,
                     private caf::test::fixture::deterministic {
 public:
   using caf::test::fixture::deterministic::sys;
+
+  test_engine() {
+    // CAF's printer is an actor with its own thread. At shutdown it reads the
+    // fixture's unguarded queue while the fixture clears it. The fixture prints
+    // without that actor, so we end it now.
+    caf::detail::actor_system_access{sys}.printer(nullptr);
+  }
 
   caf::actor_clock::time_point now() {
     return sys.clock().now();
