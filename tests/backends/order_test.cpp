@@ -582,11 +582,13 @@ struct sight {
   std::string row;
   std::vector<std::int64_t> numbers;
 
-  /// A refusal names no holder if the rival's acquire is still uncommitted
-  /// after all attempts, as when a busy machine suspends the rival's session.
+  /// On PostgreSQL, a refusal names no holder if the rival's acquire is still
+  /// uncommitted after all attempts, as when a busy machine suspends the
+  /// rival's session.
   static bool is_same(const std::string& seen, const std::string& expected) {
     return seen == expected
-           || (seen == "lease_held by  found " + text(outcome{}.previous)
+           || (std::getenv("LEASEHOLD_TEST_POSTGRES") != nullptr
+               && seen == "lease_held by  found " + text(outcome{}.previous)
                && expected.starts_with("lease_held by "));
   }
 
