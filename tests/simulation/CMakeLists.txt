@@ -93,6 +93,8 @@ add_simulation(due.stale_retry simulate --scene due --seeds 382796972-382796972)
 add_simulation(due.made_up simulate --scene due --seeds 712476579-712476579)
 # Here a holder crashes right after its grant, when all attempts are used up.
 add_simulation(due.no_note simulate --scene due --seeds 538164640-538164640)
+# Here a timer is due after 522 days, when a double cannot tell the ticks apart.
+add_simulation(nights.late_timer simulate --scene nights --seeds 873507841-873507841)
 add_simulation(short simulate --seeds 521-540)
 add_simulation(same_seed_same_run simulate --seeds 501-520 --times 2)
 add_simulation(planted_bugs simulate_bugs --seeds 1-200 --bug all)

@@ -43,9 +43,13 @@ public:
 
   /// True time at which the clock of the actors shows `x`.
   ticks when(ticks x) const {
-    auto run = std::ceil(static_cast<double>(x) / rate_);
-    // One more, so that rounding does not put it just before.
-    return start_ + asleep_ + static_cast<ticks>(run) + 1;
+    auto time = static_cast<ticks>(std::ceil(static_cast<double>(x) / rate_));
+    // Rounding must not put it too early, or the timer would never fire. After
+    // a hundred days, a double is off by more than one tick.
+    do
+      ++time;
+    while (run(time) < x);
+    return start_ + asleep_ + time;
   }
 
   window_time now() const noexcept override {
