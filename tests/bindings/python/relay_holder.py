@@ -15,6 +15,8 @@ import leasehold
 UNITS = [f"unit-{n}" for n in range(25)]
 TTL = 3
 STEP = 0.1
+#: A block that ends just as an outage begins cannot confirm its release.
+EXPECTED = leasehold.LeaseLost, leasehold.Unavailable
 
 
 class Block:
@@ -46,7 +48,7 @@ class Block:
 def count_on_thread(leases, unit, kind):
     with contextlib.suppress(leasehold.Stopped):
         while True:
-            with (contextlib.suppress(leasehold.LeaseLost),
+            with (contextlib.suppress(*EXPECTED),
                   leases.lead(unit) as job, Block(kind, job) as block):
                 is_last = False
                 while not is_last:
@@ -59,7 +61,7 @@ def count_on_thread(leases, unit, kind):
 async def count_in_task(leases, unit):
     with contextlib.suppress(leasehold.Stopped):
         while True:
-            with contextlib.suppress(leasehold.LeaseLost):
+            with contextlib.suppress(*EXPECTED):
                 async with leases.lead(unit) as job:
                     with Block("asyncio", job) as block:
                         await count(job, block)

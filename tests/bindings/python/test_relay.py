@@ -77,4 +77,7 @@ class Relay(HolderTest):
                 self.assert_follows(first, second)
         # The loop may be in the middle of a turn when the lease is lost.
         self.assertLessEqual(max(x.late_steps for x in blocks), 1)
-        self.assertIn("CancelledError", {x.ending for x in blocks})
+        endings = {x.ending for x in blocks}
+        self.assertIn("CancelledError", endings)
+        # Within a block, an outage shows only as the loss of the lease.
+        self.assertNotIn("Unavailable", endings)
