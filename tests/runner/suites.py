@@ -17,6 +17,9 @@ MAIN = (
     r"simulation\.short",
 )
 
+WAYS_TO_LINK = (r"consumer\.(installed|sources|headers|versions|bindings)",
+                r"consumer\.other_examples")
+
 #: The parts of --long that take tests from the optimised build. They have what
 #: seldom breaks, and what repeats a test of --all on another server.
 PARTS = {
@@ -38,17 +41,14 @@ PARTS = {
         r"released\.(?!fb1c203)\w+\."
         r"(programs|build|beside\..*|repairs|transfer)",
     ),
-    "linking": (
-        r"consumer\.(installed|sources|headers|versions|bindings|caches)",
-        r"consumer\.other_examples",
-    ),
+    "linking": (*WAYS_TO_LINK, r"consumer\.caches"),
     "packages": (r"consumer\.(packages|tarball)", r"container\.api_server"),
     "lint": (r"lint\.all_files",),
 }
 LONG = sum(PARTS.values(), ())
 
 #: Another CAF may also break the ways to link, and the older programs.
-ALSO_ON_OTHER_CAF = (*PARTS["linking"], r"released\.\w+\.programs")
+ALSO_ON_OTHER_CAF = (*WAYS_TO_LINK, r"released\.\w+\.programs")
 
 THREADS = (r"(actors_threads|monitor|network|peers|process)\..*_suite",
            r"sql\.(store_threads|shared_sessions)_suite")
