@@ -299,7 +299,10 @@ class Watched(LoadTest):
 class Starved(LoadTest):
     """A TLS node has twice the processor time that it needs at rest."""
 
-    holders, ttl = 6, 16
+    # A stall takes half of what is left of the window, and the node needs most
+    # of the rest to catch up. A command with a long grace period would be
+    # stopped before that.
+    holders, ttl, grace = 6, 16, "100ms"
 
     def setUp(self):
         super().setUp()
@@ -308,7 +311,8 @@ class Starved(LoadTest):
         self.pools = [
             self.holder(self.server.url + self.parameters, f"w{i}", idle="5s",
                         ttl=f"{self.ttl}s", renew=f"{self.ttl / 2:.0f}s",
-                        timeout=f"{min(5, self.ttl // 8)}s")
+                        timeout=f"{min(5, self.ttl // 8)}s",
+                        stop={"grace": self.grace})
             for i in range(self.holders)]
         # The first renewal opens a connection.
         worlds.wait_for(lambda: self.renewals(self.server) >= 2 * self.holders,
@@ -364,7 +368,7 @@ class Starved(LoadTest):
 
 
 class StarvedBench(Starved):
-    holders, ttl = 30, 30
+    holders, ttl, grace = 30, 30, "2s"
 
 
 if __name__ == "__main__":
