@@ -15,7 +15,7 @@ function(leasehold_stores_of result commit)
   set(${result} ${stores} PARENT_SCOPE)
 endfunction()
 
-foreach(commit c1ef09b 5a1b991 bc6e999 93212f4 7ce0ba6 fb1c203)
+foreach(commit c1ef09b 5a1b991 bc6e999 93212f4 7ce0ba6 fb1c203 b3dbb2c)
   leasehold_stores_of(stores ${commit})
   foreach(store IN LISTS stores)
     leasehold_test(released.${commit}.${store}
@@ -32,11 +32,11 @@ foreach(commit c1ef09b 5a1b991 bc6e999 93212f4 7ce0ba6 fb1c203)
       ENVIRONMENT "CXX=${quick_compiler}")
   endif()
 endforeach()
-set_tests_properties(released.fb1c203.programs PROPERTIES
-  ENVIRONMENT "CXX=${CMAKE_CXX_COMPILER}")
+set_tests_properties(released.fb1c203.programs released.b3dbb2c.programs
+  PROPERTIES ENVIRONMENT "CXX=${CMAKE_CXX_COMPILER}")
 
 # The released programs. Their nodes need the same CAF as this one.
-foreach(commit c1ef09b bc6e999 93212f4 7ce0ba6 fb1c203)
+foreach(commit c1ef09b bc6e999 93212f4 7ce0ba6 fb1c203 b3dbb2c)
   set(old "${CMAKE_CURRENT_BINARY_DIR}/${commit}")
   leasehold_test(released.${commit}.build
     COMMAND "${here}/build_program" ${commit} "${old}"
@@ -65,7 +65,7 @@ function(leasehold_test_beside commit name store)
 endfunction()
 
 set(python "${Python3_EXECUTABLE}" -B)
-foreach(commit bc6e999 93212f4 7ce0ba6 fb1c203)
+foreach(commit bc6e999 93212f4 7ce0ba6 fb1c203 b3dbb2c)
   leasehold_stores_of(stores ${commit})
   list(REMOVE_ITEM stores export soci-sqlite)
   foreach(store IN LISTS stores)
@@ -73,6 +73,9 @@ foreach(commit bc6e999 93212f4 7ce0ba6 fb1c203)
       ${python} "${here}/beside.py" @OLD@ $<TARGET_FILE:leasehold> ${store})
   endforeach()
 endforeach()
+
+leasehold_test_beside(b3dbb2c beside.soci postgres
+  ${python} "${here}/beside.py" @OLD@ $<TARGET_FILE:leasehold> soci)
 
 set(program_tests
   ${python} "${here}/../apps/program/run.py" $<TARGET_FILE:leasehold>)

@@ -2,7 +2,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """A released program and a new one as one fleet: beside.py OLD NEW STORE
 
-STORE is as for tests/apps/program/run.py; nodes are tested on sqlite.
+STORE is as for tests/apps/program/run.py, or `soci` for the SOCI store on
+PostgreSQL. Nodes are tested on sqlite.
 """
 
 import json
@@ -11,6 +12,7 @@ import re
 import sys
 import unittest
 from pathlib import Path
+from urllib.parse import urlsplit
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "apps/program"))
 
@@ -30,9 +32,24 @@ done
 stop
 """
 
+#: Holds its place of a semaphore until the file `go` is there.
+IN_PLACE = """
+exec 9>"$OUT/lock-$LEASEHOLD_WORK_ID"
+flock -n 9 || echo "$LEASEHOLD_WORK_ID" >>"$OUT/doubled"
+echo "$LEASEHOLD_WORK_ID" >>"$OUT/inside"
+until sleep 0.1; [ -e "$OUT/go" ]; do :; done
+"""
+
 
 class Beside(fleets.FleetTest):
+    is_on_soci = False
+
     def create_table(self):
+        if self.is_on_soci:
+            self.world.url = (
+                "soci:postgresql://host=127.0.0.1 dbname=lease user=lease "
+                f"password=lease port={urlsplit(self.world.url).port}"
+                f" table={self.world.table}")
         self.urls = dict.fromkeys(PROGRAMS, self.owner_url())
         self.ask("old", "schema", "apply")
         self.call("schema", "apply", "-s", self.owner_url())
@@ -99,6 +116,25 @@ class Beside(fleets.FleetTest):
         self.share_wishes()
         self.share_progress()
 
+    def test_on_one_store_they_share_the_places_of_a_semaphore(self):
+        if "--places" not in self.ask("old", "run", "--help"):
+            self.skipTest("that release has no semaphores")
+        job = self.world.script(IN_PLACE)
+        waiters = [
+            self.start(f"{who}-{x}", "lock", "s", "--places", "2", "--", job,
+                       program=PROGRAMS[who])
+            for x in range(4) for who in PROGRAMS]
+        worlds.wait_for(lambda: len(self.world.lines("inside")) == 2, 10,
+                        self.told)
+        for who in PROGRAMS:
+            self.ask(who, "lock", "-n", "s", "--places", "2", "--", "true",
+                     code=75)
+        self.world.write("go", "")
+        for waiter in waiters:
+            self.assert_ends(waiter, 0)
+        self.assertEqual(len(self.world.lines("inside")), len(waiters))
+        self.assertEqual(set(self.world.lines("inside")), {"s#1", "s#2"})
+
     def test_each_through_the_node_of_the_other(self):
         self.urls = {one: self.node(other) for one, other in BOTH_WAYS}
         self.share_units(self.urls)
@@ -139,6 +175,8 @@ class Beside(fleets.FleetTest):
 
 def main():
     old, new, worlds.STORE = sys.argv[1:]
+    if worlds.STORE == "soci":
+        worlds.STORE, Beside.is_on_soci = "postgres", True
     if not os.path.exists(old):
         sys.exit(f"there is no {old}; build_program makes it from the history")
     worlds.PROGRAM = os.path.abspath(new)

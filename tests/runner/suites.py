@@ -38,7 +38,7 @@ PARTS = {
     "seeds": (r"simulation\.\w+\.long", r"simulation\.planted_bugs",
               r"chaos\.long"),
     "releases": (
-        r"released\.(?!fb1c203)\w+\."
+        r"released\.(?!b3dbb2c)\w+\."
         r"(programs|build|beside\..*|repairs|transfer)",
     ),
     "linking": (*WAYS_TO_LINK, r"consumer\.caches"),

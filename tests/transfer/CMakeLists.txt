@@ -14,8 +14,8 @@ function(leasehold_test_transfer name commit)
   set_tests_properties(${name} PROPERTIES FIXTURES_REQUIRED program_${commit}
     LABELS "program;realtime" TIMEOUT 900 SKIP_RETURN_CODE 77)
 endfunction()
-leasehold_test_transfer(transfer fb1c203)
-foreach(commit 93212f4 7ce0ba6)
+leasehold_test_transfer(transfer b3dbb2c)
+foreach(commit 93212f4 7ce0ba6 fb1c203)
   leasehold_test_transfer(released.${commit}.transfer ${commit})
 endforeach()
 

@@ -316,7 +316,7 @@ class Renamed(unittest.TestCase):
 
 class Released(unittest.TestCase):
     def test_their_stores_are_whole_after_a_ring_of_moves(self):
-        for commit, kind in [("c1ef09b", "sqlite"), ("fb1c203", "sqlite"), *(
+        for commit, kind in [("c1ef09b", "sqlite"), ("b3dbb2c", "sqlite"), *(
                 ("93212f4", x) for x in KINDS if x != "firebird")]:
             got = subprocess.run(
                 [RELEASED / "check_data", commit, kind, sys.argv[1], "moved"],

@@ -24,7 +24,7 @@ else:
     def __dir__() -> list[str]:
         return sorted({*globals(), *__all__})
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 
 open = Leases
 
