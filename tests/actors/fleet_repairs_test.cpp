@@ -336,6 +336,22 @@ BOOST_AUTO_TEST_CASE(a_named_time_waits_for_the_retries_of_another) {
   BOOST_TEST(report_of("w").standing.attempts == 1u);
 }
 
+// contract 479
+BOOST_AUTO_TEST_CASE(a_skip_ends_the_attempts_of_the_night_that_had_failed) {
+  next.failures.attempts = 2;
+  next.timing.backoff = 1h;
+  next.fleet.missed = fleet::missed_mode::skip;
+  begin();
+  tell("w", failed("no"));
+  store_skew += 26h;
+  pass(1min);
+  auto mark = runs_of(record(), first_us + 2 * day_us).front();
+  BOOST_TEST_REQUIRE(mark.ending == run_ending::skipped);
+  BOOST_TEST(mark.note.standing.value_or(unit_standing{}).attempts == 0u);
+  BOOST_TEST(make_up(first_us + day_us).ok());
+  BOOST_TEST(due() == first_us + day_us);
+}
+
 BOOST_AUTO_TEST_CASE(the_state_of_an_extra_run_belongs_to_no_night) {
   begin();
   tell("w", succeeded());

@@ -4,8 +4,8 @@
 // Processes restart around the scheduled time (the "due time"), schedules are
 // edited, the store's clock jumps, one member fails every run, and members are
 // cut off. An operator cancels runs, corrects checkpoints and triggers runs for
-// past nights, and these commands may be killed. Each job checks the state that
-// it starts with.
+// past nights, and these commands may be killed. In the end, the work is paused
+// over several nights. Each job checks the state that it starts with.
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/records.hpp"
@@ -58,14 +58,17 @@ public:
       pass(until_morning(day));
       check_causes();
     }
+    auto last = first + nights;
+    for (int i = 0; i < 2; ++i)
+      last = pause_from(last);
     // One night without faults lets all outstanding runs complete.
     trouble_ = 0;
-    go_to_night(first + nights);
+    go_to_night(last);
     pass(4min);
     for (auto& id : wanted_.work_ids)
-      for (auto day = first; day <= first + nights; ++day)
+      for (auto day = first; day <= last; ++day)
         if (!settled_.contains({id, day})
-            && (day == first + nights || !reported_.contains({id, day})))
+            && (day == last || !reported_.contains({id, day})))
           stage_->complain("due", id,
                            "night " + std::to_string(day - first)
                              + " was lost in silence");
@@ -231,6 +234,30 @@ private:
       default:
         return make_up(command, id);
     }
+  }
+
+  /// Pauses all work in the night of `day`, perhaps between two attempts, and
+  /// resumes it some nights later. Returns the day after that.
+  std::int64_t pause_from(std::int64_t day) {
+    mortal_command command{*stage_, members, 100'000};
+    go_to_night(day);
+    pass(std::chrono::milliseconds{luck_.between(15'000, 40'000)});
+    if (!fleet::pause(command, {}, command.waiter()).ok())
+      stage_->complain("pause", {}, "it was refused");
+    pass(until_morning(day));
+    auto begun = due_of_.size();
+    for (auto count = luck_.between(2, 4); count > 0; --count) {
+      go_to_night(++day);
+      pass(count > 1 ? 30s : std::chrono::seconds{luck_.between(5, 200)});
+    }
+    if (due_of_.size() != begun)
+      stage_->complain("pause", {}, "a run has begun in it");
+    if (!fleet::resume(command, {}, command.waiter()).ok())
+      stage_->complain("pause", {}, "it cannot be ended");
+    pass(until_morning(day));
+    operate();
+    pass(20s);
+    return day + 1;
   }
 
   backend::row record_of(const std::string& id) {
@@ -487,6 +514,10 @@ private:
       after_named_run_.insert(op.work_id);
     if (op.kind == backend::op_kind::checkpoint && !op.state)
       clearers_.insert(op.number);
+    if (note.ending == run_ending::skipped && note.standing
+        && note.standing->attempts != 0 && !note.standing->is_named)
+      stage_->complain("attempts", op.work_id,
+                       "a skip has left a retry that never comes");
     auto today = outside().store_time() / day_us;
     auto last = note.due_us != 0
                   ? note.due_us

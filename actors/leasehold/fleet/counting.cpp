@@ -273,9 +273,21 @@ void clear_failure_record(unit_standing& x) {
   x.pause = x.failed_after = {};
 }
 
-void set_tried_time(unit_standing& x, std::int64_t due_us) {
-  if (std::exchange(x.tried_us, due_us) != due_us)
+void turn_to(unit_standing& x, std::int64_t due_us) {
+  if (x.tried_us != due_us)
     clear_attempts(x);
+}
+
+void set_tried_time(unit_standing& x, std::int64_t due_us) {
+  turn_to(x, due_us);
+  x.tried_us = due_us;
+}
+
+void set_owed_time(unit_standing& x, std::int64_t due_us) {
+  // Attempts that were used up stay on record, for `uncount_crash`.
+  if (x.owed_us != due_us && x.attempts != 0)
+    turn_to(x, due_us);
+  x.owed_us = due_us;
 }
 
 void set_named_time(unit_standing& x, std::int64_t due_us, bool has_failed) {
@@ -288,8 +300,7 @@ void set_named_time(unit_standing& x, std::int64_t due_us, bool has_failed) {
 }
 
 void settle(unit_standing& x, std::int64_t due_us, std::int64_t next_us) {
-  x.owed_us = next_us;
-  x.attempts = 0;
+  set_owed_time(x, next_us);
   auto& all = x.settled;
   // `settled` holds the ranges of scheduled times that need no further run.
   // Drop those that were recorded while the clock was far ahead, since they

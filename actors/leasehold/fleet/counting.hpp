@@ -85,9 +85,15 @@ void clear_schedule(unit_standing& x);
 /// failures have caused.
 void clear_failure_record(unit_standing& x);
 
-/// Makes `due_us` the time that the unit is tried for. If that is a change, the
-/// count of attempts starts anew.
+/// The rule by which attempts end without a result: they belong to the time
+/// that was tried, and end when the unit turns to another.
+void turn_to(unit_standing& x, std::int64_t due_us);
+
+/// Turns to `due_us` as the time that the unit is tried for.
 void set_tried_time(unit_standing& x, std::int64_t due_us);
+
+/// Turns to `due_us` as the next time of the schedule to run for.
+void set_owed_time(unit_standing& x, std::int64_t due_us);
 
 /// As `set_tried_time`, for a time that an operator has named. If the last run
 /// was for a later named time and `has_failed`, that later time is recorded as

@@ -93,6 +93,9 @@ void note_end_of_round(unit_past& past, const run_record& line) {
   auto& x = past.standing;
   auto rerun = line.note.rerun;
   past.has_spent_state |= line.ending == run_ending::skipped;
+  // The skips of versions before 0.6 keep the attempts.
+  if (line.ending == run_ending::skipped && x.attempts != 0)
+    turn_to(x, x.owed_us);
   // A checkpoint that an operator has corrected is meant for the next run. So
   // clear `spent_us`, the time from which the checkpoint counts as outdated, if
   // that time had already come.
@@ -184,7 +187,7 @@ veto refuse_if_done(const backend::row& record, std::int64_t due_us,
     return {ec::not_due,
             printable(record.work_id) + " has already succeeded for "
               + internal::due_text(due_us) + ", on " + printable(run->holder_id)
-              + "; only run --again repeats it"};
+              + "; only the option again (run --again) repeats it"};
   return {};
 }
 

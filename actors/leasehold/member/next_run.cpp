@@ -309,13 +309,9 @@ private:
     if (is_changed && x_.owed_us > now_us_)
       return change(times);
     if (auto open_us = first_open(times, next_us_);
-        open_us < x_.owed_us && open_us - next_us_ <= reopening_reach.count()) {
-      // No retry is pending for a time that the schedule has left.
-      if (x_.tried_us != open_us)
-        clear_attempts(x_);
+        open_us < x_.owed_us && open_us - next_us_ <= reopening_reach.count())
       return move_to(open_us, "the store's clock went back");
-    }
-    x_.owed_us = first_open(times, x_.owed_us);
+    set_owed_time(x_, first_open(times, x_.owed_us));
     if (x_.owed_us > now_us_)
       return is_early();
     if (!is_earlier_run_cut_short())
@@ -465,7 +461,8 @@ private:
   }
 
   bool move_to(std::int64_t time_us, const std::string& cause) {
-    auto before = std::exchange(x_.owed_us, time_us);
+    auto before = x_.owed_us;
+    set_owed_time(x_, time_us);
     return write_history_mark(run_ending::scheduled,
                               cause + "; due at " + rfc3339(time_us)
                                 + (before == time_us
@@ -516,7 +513,7 @@ private:
       return aim_at_due_time();
     if (!is_settled)
       x_.missed_us = due_us_;
-    x_.owed_us = first_open(times, next_us_);
+    set_owed_time(x_, first_open(times, next_us_));
     return write_history_mark(run_ending::skipped,
                               is_settled ? "the store's clock jumped ahead"
                                          : "no run began in time");
