@@ -88,6 +88,7 @@
   X(loss_stays_a_crash, "the report of a loss undoes nothing")                 \
   X(broken_member_gives_up, "one member uses up all attempts")                 \
   X(skips_are_silent, "due times are left out without a word")                 \
+  X(skip_keeps_attempts, "a skipped night still awaits a retry")               \
   X(wrong_clock_is_final, "a clock that was ahead cancels later nights")       \
   X(clock_repeats_a_night, "what is done is due again after a step back")      \
   X(queue_is_jumped, "a free place goes to whoever asks first")                \
@@ -106,6 +107,7 @@
   X(restart_removes_nothing, "only a reload records a removal")                \
   X(overlap_is_silent, "two pools share a unit, and nobody says so")           \
   X(make_up_is_timely, "a run for an old night ends the lateness")             \
+  X(repeat_is_timely, "a night that is run again ends the lateness")           \
   X(hand_run_drops_schedule, "runs by hand push a schedule out")               \
   X(named_night_runs_twice, "a pool repeats a night that was done by hand")    \
   X(restart_removes_others, "a member removes the units of its neighbour")     \

@@ -2,8 +2,8 @@
 //
 // The part of the scene "check" that has nights. A scheduled pool and a cron
 // job are down for days, and an operator runs their work by hand and makes up
-// old nights. What `check` would say is compared with the nights that were
-// done.
+// or repeats old nights. What `check` would say is compared with the nights
+// that were done.
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/runner.hpp"
@@ -61,7 +61,7 @@ public:
     auto random = std::make_shared<dice_source>(at.luck.split());
     if (at.outside.name_of(at.me).starts_with("hand")) {
       runner_options options{.lease = lease, .work = work, .random = random};
-      options.policy.keeps_schedule = true;
+      options.policy.keeps_schedule = options.policy.runs_again = true;
       auto runner = *spawn_runner(sys, options);
       at.own(runner.address());
       at.own(sys
@@ -152,8 +152,9 @@ private:
 
   void count_success(const std::string& work_id, duration due) {
     if (work_id == "cron") {
-      if (now() - due <= cron_limit + 36h)
+      if (now() - due <= cron_limit + 36h && due > cron_night_)
         cron_ran_ = now();
+      cron_night_ = std::max(cron_night_, due);
       return;
     }
     if (due != 0s && !done_.insert(due).second)
@@ -181,8 +182,9 @@ private:
   duration night_{0};
   duration covered_{0};
   std::set<duration> done_;
-  /// When "cron" last ran for a recent night.
+  /// When "cron" last ran for a night that was recent and its latest so far.
   duration cron_ran_{0};
+  duration cron_night_{0};
   stage world_;
 };
 

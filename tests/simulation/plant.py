@@ -206,6 +206,11 @@ BUGS = {
         "actors/leasehold/member/next_run.cpp",
         "++note.skipped;",
         "if (BUG) { break; } ++note.skipped;"),
+    "skip_keeps_attempts": (
+        "actors/leasehold/member/next_run.cpp",
+        "set_owed_time(x_, first_open(times, next_us_));",
+        "if (BUG) x_.owed_us = first_open(times, next_us_);"
+        " set_owed_time(x_, first_open(times, next_us_));"),
     "wrong_clock_is_final": (
         "actors/leasehold/member/next_run.cpp",
         "open_us < x_.owed_us",
@@ -282,6 +287,10 @@ BUGS = {
         "actors/leasehold/fleet/lateness.cpp",
         "else if (is_old_night(",
         "else if (!BUG && is_old_night("),
+    "repeat_is_timely": (
+        "actors/leasehold/fleet/lateness.cpp",
+        "|| was_done_before(",
+        "|| !BUG && was_done_before("),
     "hand_run_drops_schedule": (
         "actors/leasehold/runner/runner.cpp",
         "!policy_.keeps_schedule",

@@ -5,8 +5,26 @@
 
 #include <algorithm>
 #include <functional>
+#include <span>
 
 namespace leasehold::fleet {
+
+namespace {
+
+/// Whether one of the `earlier` runs has succeeded for the due time of `run`,
+/// or for a later one. Runs under a clock that was ahead do not count. Nor do
+/// those before a removal, since a pool's times do not compare with dates.
+bool was_done_before(const run_record& run,
+                     std::span<const run_record> earlier) {
+  auto end
+    = std::ranges::find(earlier, run_ending::removed, &run_record::ending);
+  return std::any_of(earlier.begin(), end, [&run](const run_record& x) {
+    return is_success(x.ending) && x.note.due_us >= run.note.due_us
+           && x.began_us <= run.began_us;
+  });
+}
+
+} // namespace
 
 std::int64_t slack_of(const run_note& expected, std::int64_t interval_us) {
   return (expected.late_after.count() != 0
@@ -37,22 +55,28 @@ duration slack_while_held(const unit_report& x, const run_note& expected,
 
 success_time timely_success(const unit_report& x, duration limit) {
   std::optional<std::int64_t> made_up_us;
-  for (auto& run : x.runs) {
-    auto due_us = run.note.due_us;
-    if (!is_success(run.ending))
+  success_time last{x.record ? x.record->details.success_began_us : 0,
+                    x.success_us()};
+  for (auto run = x.runs.begin(); run != x.runs.end(); ++run) {
+    auto due_us = run->note.due_us;
+    if (!is_success(run->ending))
       continue;
-    if (is_for_named_time(run.note) && due_us < x.standing.missed_us)
+    if (is_for_named_time(run->note)
+        && (due_us < x.standing.missed_us
+            || was_done_before(*run, {run + 1, x.runs.end()}))) {
       made_up_us = made_up_us.value_or(0);
-    else if (is_old_night(due_us, run.began_us, limit))
+    } else if (is_old_night(due_us, run->began_us, limit)) {
       made_up_us = std::max(made_up_us.value_or(0), due_us);
-    else if (made_up_us && run.began_us > *made_up_us)
-      return {run.began_us, run.ended_us};
-    else
+    } else if (made_up_us && run->began_us > *made_up_us) {
+      return {run->began_us, run->ended_us, due_us};
+    } else {
+      // With `history=off`, the record may know of a later success.
+      last.due_us = last.began_us < run->ended_us + 1000 ? due_us : 0;
       break;
+    }
   }
-  if (made_up_us)
-    return {*made_up_us, *made_up_us};
-  return {x.record ? x.record->details.success_began_us : 0, x.success_us()};
+  return made_up_us ? success_time{*made_up_us, *made_up_us, *made_up_us}
+                    : last;
 }
 
 due_time due_time_of(const unit_report& x, const run_note& expected) {

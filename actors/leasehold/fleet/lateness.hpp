@@ -31,11 +31,14 @@ inline bool is_old_night(std::int64_t due_us, std::int64_t began_us,
 struct success_time {
   std::int64_t began_us = 0;
   std::int64_t ended_us = 0;
+  /// The time that its run was for, if it had one.
+  std::int64_t due_us = 0;
 };
 
 /// The last success that counts for a unit that must succeed within `limit`. A
 /// run that makes up an old due time counts from that time. One for a time
-/// before a due time that is still missed does not count.
+/// before a due time that is still missed does not count. Nor does one if its
+/// time, or a later one, had succeeded before.
 success_time timely_success(const unit_report& x, duration limit);
 
 /// How long after its due time a unit may wait before it counts as late, if it

@@ -253,11 +253,21 @@ private:
 
   using verdict = std::pair<plugin_code, std::string>;
 
-  /// The end of the last success that counts for the stricter limit.
+  /// Since when the last success counts for `limit`: since its end, or for a
+  /// late unit since its due time.
+  static std::int64_t counted_us(const fleet::unit_report& x, duration limit) {
+    auto last = fleet::timely_success(x, limit);
+    return x.is_late && last.due_us != 0 ? std::min(last.due_us, last.ended_us)
+                                         : last.ended_us;
+  }
+
+  duration stricter_limit() const {
+    return warn_.count() != 0 ? warn_ : within_;
+  }
+
   std::int64_t counted_us(const fleet::unit_report& x) const {
-    auto limit = warn_.count() != 0 ? warn_ : within_;
-    return limit.count() == 0 ? x.success_us()
-                              : fleet::timely_success(x, limit).ended_us;
+    return stricter_limit().count() == 0 ? x.success_us()
+                                         : counted_us(x, stricter_limit());
   }
 
   static std::string state_text(const fleet::unit_report& x,
@@ -285,16 +295,20 @@ private:
     if (x.is_removed)
       return by_condition(x, all);
     auto is_older = [&](duration limit) {
-      auto success_us = fleet::timely_success(x, limit).ended_us;
+      auto success_us = counted_us(x, limit);
       return limit.count() != 0 && x.condition != fleet::unit_condition::retired
              && (success_us == 0 || x.is_misdated
                  || all.now_us - success_us > limit.count());
     };
-    auto text = x.success_us() == 0 ? "has never succeeded"
-                : counted_us(x) != x.success_us()
-                    && (is_older(within_) || is_older(warn_))
-                  ? "has lately succeeded only for earlier times"
-                  : "last succeeded " + time_ago(counted_us(x), all.now_us);
+    auto ended_us = fleet::timely_success(x, stricter_limit()).ended_us;
+    auto text = "last succeeded " + time_ago(ended_us, all.now_us);
+    if (x.success_us() == 0)
+      text = "has never succeeded";
+    else if (ended_us != x.success_us()
+             && (is_older(within_) || is_older(warn_)))
+      text = "has lately succeeded only for earlier times";
+    else if (counted_us(x) != ended_us)
+      text += ", for a time " + time_ago(counted_us(x), all.now_us);
     if (x.condition != fleet::unit_condition::idle)
       text += ", and " + state_text(x, all);
     return {is_older(within_) || x.condition <= fleet::unit_condition::failed
@@ -517,7 +531,8 @@ Prints one line and exits as Nagios plugins do: 0 OK, 1 WARNING, 2 CRITICAL,
 3 UNKNOWN (also for a usage error or a store that does not answer).
 
 With --within or --warn, the end of the last success decides, unless it has only
-made up an old night. Retired and removed work is always OK.
+made up or repeated an old night. If the unit is late, that success counts from
+its due time. Retired and removed work is always OK.
 
 Without them, a unit is CRITICAL if it is quarantined, failing, uncovered or
 late, and a WARNING if it is paused. Either way it is CRITICAL from its last

@@ -42,7 +42,7 @@ std::string options_of_job(const fleet::unit_report& x, std::int64_t now_us) {
   const run_record* newest = nullptr;
   duration limit{0};
   // A run on its own day shows at what hour the job runs, and a make-up does
-  // not.
+  // not. Nor does a repeat, so the first run of a night is preferred.
   auto rank = [](const run_record& run) {
     return std::pair{duration{run.began_us - run.note.due_us}
                        <= fleet::date_margin,
@@ -53,7 +53,7 @@ std::string options_of_job(const fleet::unit_report& x, std::int64_t now_us) {
       continue;
     if (last == nullptr)
       last = newest = &run;
-    if (rank(run) > rank(*newest))
+    if (rank(run) >= rank(*newest))
       newest = &run;
     if (limit.count() == 0)
       limit = run.note.late_after;
