@@ -84,7 +84,7 @@ public:
   /// The previous holder's checkpoint and exit mode.
   const prior& found() const noexcept;
 
-  /// Its due time and attempt, in a pool.
+  /// Its due time, and in a pool its attempt.
   const run_info& info() const noexcept;
 
   /// True once a stop was asked for or the lease is lost. Look at it between
@@ -254,6 +254,15 @@ struct run_options {
   /// A run that stores no checkpoint for so long is stopped, and fails with
   /// work_failed. Zero or less means no limit.
   duration progress_within{0};
+  /// The date or time that the run is for, as `leasehold run --due` takes it:
+  /// "2027-03-01" or "2027-03-01T02:00:00Z". The call fails with not_due if a
+  /// run for it has succeeded, unless `again` is set. With `afresh`, only the
+  /// state of that time is resumed. It cannot be combined with `places`.
+  std::string due{};
+  bool again = false;
+  /// The unit is late if no success follows a run within this time. Zero or
+  /// less means twice `at_most_every`, or never without that.
+  duration late_after{0};
 };
 
 /// A run that succeeded.

@@ -81,7 +81,8 @@ struct lease_options {
   std::function<void(const std::string&)> on_release_wait{};
 
   /// Gets one sentence when an acquire of a place finds a plain lease of the
-  /// semaphore's name held. It must not block. Null means standard error.
+  /// semaphore's name held, or when an acquire waits for a lease that a parent
+  /// of this process holds. It must not block. Null means standard error.
   std::function<void(const std::string&)> on_name_clash{};
 };
 

@@ -66,6 +66,11 @@ struct run_policy {
   /// Reads the history before each run, also after a success. No number of runs
   /// then pushes the schedule of a pool's unit out of its history.
   bool keeps_schedule = false;
+
+  /// Whether a `due_us` at midnight in UTC stands for that date. For a unit of
+  /// a pool, the call then runs for that day's due time, or fails with
+  /// invalid_argument if that time is not known.
+  bool reads_dates = false;
 };
 
 /// The options of a RUNNER.
@@ -101,6 +106,9 @@ struct runner_options {
   /// A run that stores no checkpoint for so long is stopped, and fails with
   /// work_failed. Zero or less means no limit.
   duration progress_within{0};
+  /// The unit is late if no success follows a run within this time. Zero or
+  /// less means twice the call's `at_most_every`, or never without that.
+  duration late_after{0};
 };
 
 /// The first problem, in this order: worker_lease_required,

@@ -37,6 +37,11 @@ client_state open_client(const char* url, const leasehold_options& given) {
   enable_node_urls();
   auto name = url != nullptr ? text("url", url)
                              : internal::environment_value("LEASEHOLD_STORE");
+  if (name.empty() && !internal::environment_value("LEASEHOLD_SOCKET").empty())
+    refuse("no store is given, since a command under a lease does not inherit "
+           "LEASEHOLD_STORE; to use that lease, call current_job() in Python, "
+           "and to take another, pass the store's URL",
+           ec::config_invalid);
   if (name.empty())
     refuse("no store is given; pass a URL or set LEASEHOLD_STORE, for example "
            "to sqlite:leases.db",

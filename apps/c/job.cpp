@@ -14,6 +14,8 @@ namespace {
 
 blocking::run_options run_options_of(const leasehold_terms& terms,
                                      const client_state& owner) {
+  if (terms.due != nullptr && *terms.due == '\0')
+    refuse("due is empty; write a date such as 2027-03-01, or leave it out");
   return {.wait = terms.wait != 0,
           .poll = seconds("poll", terms.poll),
           .timeout = seconds("timeout", terms.timeout),
@@ -22,7 +24,10 @@ blocking::run_options run_options_of(const leasehold_terms& terms,
           .at_most_every = seconds("at_most_every", terms.at_most_every),
           .places = terms.places,
           .time_limit = seconds("time_limit", terms.time_limit),
-          .afresh = terms.afresh != 0};
+          .afresh = terms.afresh != 0,
+          .due = text("due", terms.due),
+          .again = terms.again != 0,
+          .late_after = seconds("late_after", terms.late_after)};
 }
 
 struct job_state {
@@ -150,7 +155,8 @@ int leasehold_request(leasehold_client* client, const char* work_id,
       sized("terms", terms,
             {offsetof(leasehold_terms, afresh),
              offsetof(leasehold_terms, time_limit),
-             offsetof(leasehold_terms, dry_run)})));
+             offsetof(leasehold_terms, dry_run),
+             offsetof(leasehold_terms, due)})));
   });
 }
 
@@ -210,6 +216,16 @@ int leasehold_window(leasehold_job* job, double* left,
       reason = "timeout";
     else if (auto why = x->run.stop_reason(); why != release_reason::none)
       reason = name_of<release_reason::unused>(why);
+  });
+}
+
+int leasehold_due(leasehold_job* job, int64_t* seconds) {
+  return guarded([&] {
+    auto& time = output("seconds", seconds);
+    auto x = jobs::get(job);
+    x->run.begin().value();
+    time = std::chrono::floor<std::chrono::seconds>(duration{x->run.due_us()})
+             .count();
   });
 }
 

@@ -125,6 +125,12 @@ typedef struct leasehold_terms {
   double time_limit;    /* none: a longer run is stopped, and has failed */
   double grace;         /* 10: from the time limit to the end of renewals */
   int64_t dry_run;      /* stores nothing, and is no run; since 0.5.0 */
+  /* The rest is there since 0.6.0. `due` is the date or time that the run is
+   * for, as in "2027-03-01" or "2027-03-01T02:00:00Z". With `afresh`, only a
+   * checkpoint of that time is resumed. */
+  const char* due;   /* fail with NOT_DUE if a run for it has succeeded */
+  int64_t again;     /* run for `due` even then */
+  double late_after; /* the unit is late if no success follows in this time */
 } leasehold_terms;
 
 /** A granted lease. The job owns it. Later versions may append fields. */
@@ -177,6 +183,11 @@ int leasehold_watch(leasehold_job* job, int event, int* descriptor);
  * "stop" or "timeout" once the work should end, and else NULL. */
 int leasehold_window(leasehold_job* job, double* left,
                      const char** stop_reason);
+
+/** The time that the run is for, in seconds since the Unix epoch; or 0. A date
+ * is midnight in UTC, unless the unit has a schedule. Waits for the grant as
+ * leasehold_await does. Since 0.6.0. */
+int leasehold_due(leasehold_job* job, int64_t* seconds);
 
 /** Stores progress and extends the lease, both or neither. Size 0 clears it.
  * This and the next two wait out an outage for as long as the lease lasts. */

@@ -446,8 +446,25 @@ BOOST_AUTO_TEST_CASE(a_store_that_is_down_is_the_answer) {
   BOOST_TEST(held->checkpoint("x").matches(ec::unavailable));
   BOOST_TEST(held->read().matches(ec::unavailable));
   BOOST_TEST(a.run("w", never()).matches(ec::unavailable));
+  BOOST_TEST(
+    a.run("w", never(), {.due = "1970-01-03"}).matches(ec::unavailable));
   BOOST_TEST(calls == 0);
   BOOST_TEST(held->held());
+}
+
+// contract 481
+BOOST_AUTO_TEST_CASE(a_night_succeeds_once_unless_it_is_run_again) {
+  std::vector<std::int64_t> nights;
+  auto work = [&nights](blocking::work_context& job) {
+    nights.push_back(job.info().due_us / 86'400'000'000);
+    return blocking::succeeded();
+  };
+  BOOST_TEST(a.run("w", work, {.due = "1970-01-03", .late_after = 26h}).ok());
+  BOOST_TEST((a.read_history("w").value().at(0).note.late_after == 26h));
+  BOOST_TEST(b.run("w", work, {.due = "1970-01-03"}).matches(ec::not_due));
+  BOOST_TEST(b.run("w", work, {.due = "1970-01-03", .again = true}).ok());
+  BOOST_TEST(b.run("w", work, {.due = "soon"}).matches(ec::invalid_argument));
+  BOOST_TEST((nights == std::vector<std::int64_t>{2, 2}));
 }
 
 BOOST_AUTO_TEST_CASE(a_wait_that_has_seen_the_holder_outlasts_an_outage) {

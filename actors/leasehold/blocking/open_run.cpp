@@ -58,11 +58,12 @@ struct open_run::impl {
   /// Held while a read, renewal or checkpoint passes `check` and is sent, so
   /// that the release in `finish` cannot overtake it.
   std::mutex order;
-  /// Once this is true, other threads may read `tok`, `found` and the pointers
-  /// in `signals`.
+  /// Once this is true, other threads may read `tok`, `found`, `due_us` and
+  /// the pointers in `signals`.
   std::atomic<bool> has_begun{false};
   leasehold::token tok;
   prior found;
+  std::int64_t due_us = 0;
   std::optional<std::stop_callback<std::function<void()>>> on_stop;
 };
 
@@ -140,6 +141,7 @@ result<void> open_run::begin() {
     if (auto* job = x.handoff->wait_for_job(x.finishing.get_token())) {
       x.tok = job->token();
       x.found = job->found();
+      x.due_us = job->info().due_us;
       x.has_begun = true;
     }
   });
@@ -155,6 +157,10 @@ const token& open_run::token() const noexcept {
 
 const prior& open_run::found() const noexcept {
   return impl_->found;
+}
+
+std::int64_t open_run::due_us() const noexcept {
+  return impl_->due_us;
 }
 
 duration open_run::window_left() const noexcept {

@@ -56,6 +56,7 @@ public:
   /// @pre `begin` has succeeded.
   const leasehold::token& token() const noexcept;
   const prior& found() const noexcept;
+  std::int64_t due_us() const noexcept;
   duration window_left() const noexcept;
   release_reason stop_reason() const noexcept;
 

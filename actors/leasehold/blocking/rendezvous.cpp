@@ -2,10 +2,32 @@
 #include "leasehold/blocking/rendezvous.hpp"
 
 #include "leasehold/runner/runner.hpp"
+#include "leasehold/schedule/due_text.hpp"
 
 #include <utility>
 
 namespace leasehold::blocking {
+
+namespace {
+
+/// The time that `options.due` names, or 0 without one; or why it is invalid.
+std::variant<std::int64_t, std::string>
+due_time_in(const run_options& options) {
+  if (options.due.empty() && options.again)
+    return "again repeats the run for a due time; also give due";
+  if (options.due.empty())
+    return 0;
+  if (options.places != 0)
+    return "the places of a semaphore have no due times; leave out due or "
+           "places";
+  auto got
+    = leasehold::internal::parse_past_due(options.due, system_store_clock()());
+  if (auto* why = std::get_if<std::string>(&got))
+    why->insert(0, "due ");
+  return got;
+}
+
+} // namespace
 
 runner_actor
 rendezvous::start(host& owner, std::string_view work_id,
@@ -26,7 +48,10 @@ rendezvous::start(host& owner, std::string_view work_id,
   setup.afresh = options.afresh;
   setup.skips_retired = options.skips_retired;
   setup.progress_within = options.progress_within;
+  setup.late_after = options.late_after;
   setup.policy = std::move(policy);
+  setup.policy.runs_again = options.again;
+  setup.policy.reads_dates = leasehold::internal::parse_date(options.due) != 0;
   setup.policy.repeat = [self](auto&, const run_report& got, bool) {
     self->answer(got);
     return std::nullopt;
@@ -37,9 +62,13 @@ rendezvous::start(host& owner, std::string_view work_id,
     self->answer(
       leasehold::internal::failed_run(code_of(why), leasehold::render(why)));
   });
-  post_anon(runner, run_work{std::string{work_id}, options.wait, options.poll,
-                             options.timeout, 0, options.at_most_every,
-                             options.places});
+  auto due = due_time_in(options);
+  if (auto* why = std::get_if<std::string>(&due))
+    answer(leasehold::internal::failed_run(ec::invalid_argument, *why));
+  else
+    post_anon(runner, run_work{std::string{work_id}, options.wait, options.poll,
+                               options.timeout, 0, options.at_most_every,
+                               options.places, std::get<std::int64_t>(due)});
   return runner;
 }
 

@@ -332,6 +332,7 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
     x.freed_meanwhile = false;
     attempt(id);
   } else if (got.code == ec::lease_held && x.request.wait) {
+    parents_.on_wait(work_id, got.holder_id, got.number);
     x.next_poll
       = next_poll_time(x.request, duration{got.expires_us - got.now_us});
     if (x.request.style == wait_style::quick && !store_notifies_)

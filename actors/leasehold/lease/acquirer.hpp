@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/lease/outage_wait.hpp"
+#include "leasehold/lease/own_parent.hpp"
 #include "leasehold/lease/repeater.hpp"
 #include "leasehold/lease/state_fetcher.hpp"
 #include "leasehold/lease/turns.hpp"
@@ -208,6 +209,7 @@ private:
   /// By work ID, for the calls that take turns with other processes.
   std::unordered_map<std::string, streak> streaks_;
   jump_watch jumps_;
+  parent_watch parents_{options_};
   /// Maps the ticket of a request to the ID of its acquisition, for `cancel`.
   std::unordered_multimap<std::uint64_t, std::uint64_t> tickets_;
   /// Scheduled poll times, which waiters with a `spread` may join.

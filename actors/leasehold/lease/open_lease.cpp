@@ -42,6 +42,10 @@ caf::expected<lease_plan> default_plan(const caf::actor_system& sys,
                   {}};
   if (auto why = configure(sys, plan))
     return why;
+  if (plan.url.empty() && !environment_value("LEASEHOLD_SOCKET").empty())
+    return fail(ec::config_invalid,
+                "no store is given, since a command under a lease does not "
+                "inherit LEASEHOLD_STORE; use --leasehold.store=URL");
   if (plan.url.empty())
     return fail(ec::config_invalid,
                 "no store is given; use --leasehold.store=URL or set "

@@ -247,11 +247,13 @@ void semaphore_queues::on_list(queue& line, const backend::listing& got) {
   // A new record waits until the one that it replaces is deleted.
   auto is_deleting = line.pending > 1;
   std::vector<call*> attempts;
+  auto has_to_wait = false;
   for (std::size_t i = 0; i < front.size(); ++i) {
     auto& x = *front[i];
     plan_poll(line, x.request, choice);
     x.place = choice.places[i];
     x.is_busy = !x.place.empty();
+    has_to_wait = has_to_wait || (!x.is_busy && x.request.wait);
     if (x.is_busy)
       attempts.push_back(&x);
     else if (!line.impatient.contains(x.id)
@@ -262,6 +264,8 @@ void semaphore_queues::on_list(queue& line, const backend::listing& got) {
     if (auto& x = calls_.at(id); id <= line.listed_for && !x.is_busy)
       answer(x,
              x.refusal ? x.refusal : no_free_place(line.name, choice.waiters));
+  if (has_to_wait)
+    warn_of_parents(line, got);
   if (!attempts.empty())
     io_.list({.work_id = line.name}, [this, &line, attempts](auto& plain) {
       warn_of_plain_lease(line, plain);
@@ -301,11 +305,16 @@ void semaphore_queues::warn_of_plain_lease(queue& line,
   for (auto& x : got.rows)
     if (fleet::is_held(x, got.now_us) && x.number != line.warned_of) {
       line.warned_of = x.number;
-      if (options_.on_name_clash)
-        options_.on_name_clash(fleet::describe_other_form(x));
-      else
-        log_line(fleet::describe_other_form(x));
+      warn_of_name(options_, fleet::describe_other_form(x));
     }
+}
+
+void semaphore_queues::warn_of_parents(const queue& line,
+                                       const backend::listing& got) {
+  const fleet::semaphore_sizes own{{line.name, line.places}};
+  for (auto& x : got.rows)
+    if (fleet::is_held(x, got.now_us) && fleet::is_place_of(own, x.work_id))
+      parents_.on_wait(x.work_id, x.holder_id, x.number);
 }
 
 // -- calls --------------------------------------------------------------------

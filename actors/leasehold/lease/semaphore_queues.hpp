@@ -5,6 +5,7 @@
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/lease/outage_wait.hpp"
 #include "leasehold/lease/outbox.hpp"
+#include "leasehold/lease/own_parent.hpp"
 
 #include <set>
 
@@ -114,6 +115,8 @@ private:
 
   void warn_of_plain_lease(queue& line, const backend::listing& got);
 
+  void warn_of_parents(const queue& line, const backend::listing& got);
+
   void try_place(call& x);
 
   void on_attempt(call& x, const caf::expected<grant>& won);
@@ -132,6 +135,7 @@ private:
   outbox& outbox_;
   const lease_options& options_;
   fleet::actor_port<lease_impl> io_;
+  parent_watch parents_{options_};
   bool store_notifies_ = false;
   bool is_closed_ = false;
   std::map<std::string, queue> queues_;

@@ -3,14 +3,17 @@
 
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/view_poller.hpp"
 #include "leasehold/fleet/wishes.hpp"
+#include "leasehold/fleet_actor/named_time.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/protocol/alarms.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/runner/start_plan.hpp"
+#include "leasehold/schedule/due_text.hpp"
 #include "leasehold/settings/overrides.hpp"
 #include "leasehold/slot/slot.hpp"
 
@@ -139,6 +142,8 @@ private:
     run_report report{};
     bool awaits_holder = false;
     bool is_stopped = false;
+    /// Whether `request.due_us` is a date that has yet to be read.
+    bool has_date = false;
   };
 
   // -- accepting, stopping and tracking calls ---------------------------------
@@ -160,7 +165,9 @@ private:
     while (calls_.contains(last_id_));
     auto promise = make_response_promise<run_result>();
     tickets_.emplace(request.ticket, last_id_);
-    begin_run(calls_[last_id_] = {last_id_, std::move(request), promise});
+    auto& x = calls_[last_id_] = {last_id_, std::move(request), promise};
+    x.has_date = policy_.reads_dates && is_midnight(x.request.due_us);
+    begin_run(x);
     return promise;
   }
 
@@ -229,6 +236,13 @@ private:
     return result;
   }
 
+  /// The call with this ID; null if it has ended or is in another stage.
+  call* call_in(call_stage stage, std::uint32_t id) {
+    auto pos = calls_.find(id);
+    return pos != calls_.end() && pos->second.stage == stage ? &pos->second
+                                                             : nullptr;
+  }
+
   /// Changes the stage of a call. If the call is still in that stage at
   /// `until`, on_alarm is called.
   void enter(call& x, call_stage stage, time_point until = time_point::max()) {
@@ -267,10 +281,49 @@ private:
   }
 
   void prepare(call& x, duration timeout) {
-    if (poller_ && (policy_.reads_wishes_first || obstacle_to(x) != nullptr))
+    if (x.has_date)
+      read_date(x);
+    else if (poller_
+             && (policy_.reads_wishes_first || obstacle_to(x) != nullptr))
       read_wishes(x, call_stage::reading, [this](call& y) { decide(y); });
     else
       attempt(x, timeout);
+  }
+
+  /// Replaces the call's date by the due time that it names, and goes on.
+  void read_date(call& first) {
+    enter(first, call_stage::reading);
+    list_for(first, fleet::view_query(), [this](call& x, auto& members) {
+      list_for(x, fleet::past_query(x.request.work_id),
+               [this, all = fleet::to_view(members)](call& y, auto& own) {
+                 if (own.rows.empty())
+                   own.rows.emplace_back().work_id = y.request.work_id;
+                 take_date(y, all, own.rows.front());
+               });
+    });
+  }
+
+  void take_date(call& x, const fleet::view& all, const backend::row& record) {
+    auto got = fleet::read_date(x.request.due_us, all, record);
+    if (auto* why = std::get_if<std::string>(&got))
+      return end_run(x, failed_run(ec::invalid_argument, std::move(*why)));
+    x.request.due_us = std::get<std::int64_t>(got);
+    x.has_date = false;
+    prepare(x, time_left(x));
+  }
+
+  /// Passes a listing to `then`, unless it fails or the call has left the stage
+  /// `reading` meanwhile.
+  void list_for(call& x, backend::list_query query,
+                std::function<void(call&, backend::listing&)> then) {
+    io_->list(std::move(query),
+              [this, id = x.id, fn = std::move(then)](backend::listing& got) {
+                auto* own = call_in(call_stage::reading, id);
+                if (own != nullptr && got.code != ec::none)
+                  on_report(*own, failed_run(got.code, got.detail, got.also));
+                else if (own != nullptr)
+                  fn(*own, got);
+              });
   }
 
   /// Starts an attempt, waits or gives up, according to the pause and handover
@@ -395,9 +448,8 @@ private:
   void read_wishes(call& x, call_stage stage, std::function<void(call&)> then) {
     enter(x, stage);
     poller_->check([this, id = x.id, stage, fn = std::move(then)] {
-      auto pos = calls_.find(id);
-      if (pos != calls_.end() && pos->second.stage == stage)
-        fn(pos->second);
+      if (auto* own = call_in(stage, id))
+        fn(*own);
     });
   }
 
@@ -432,8 +484,10 @@ private:
       enter(x, call_stage::attempting);
       x.number = plan.start.number;
       auto veto = poller_->verdict(x.request.work_id, holder_id_);
+      auto is_dry_run = options_->foreign && options_->foreign->is_dry_run;
       if (veto.code == ec::none && !plan.warning.empty())
-        (policy_.on_old_state ? policy_.on_old_state : log_line)(plan.warning);
+        (policy_.on_old_state ? policy_.on_old_state : log_line)(
+          (is_dry_run ? "a real run of " : "") + plan.warning);
       answer_grant(x.actor, plan.start, std::move(veto));
     });
   }
@@ -560,6 +614,8 @@ runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
   shared.afresh = options.afresh;
   shared.skips_retired = options.skips_retired;
   shared.progress_within = options.progress_within;
+  shared.late_after
+    = std::clamp(options.late_after, duration::zero(), max_duration);
   shared.foreign = std::move(foreign);
   shared.reports_outages = options.policy.waits_out_outages;
   shared.waits_for_release = options.policy.waits_for_release;

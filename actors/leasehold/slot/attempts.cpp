@@ -41,19 +41,22 @@ void slot::begin_attempt(slot_start start) {
     return step(unit_events::give_back{ec::retire}, failed_run(ec::retire, {}));
   if (options_->failures)
     x.policy = options_->failures();
-  // A dry run marks its entry in the history as one without work, in case it
-  // crashes.
-  x.is_in_history = options_->foreign && options_->foreign->is_dry_run;
-  if (x.is_in_history)
-    return ask_before_start<prior>(
-      note_request(x.held.tok,
-                   with_run_details({.ending = run_ending::scheduled})),
-      [this] { on_start(); });
   auto is_spent = start.discards_state
                   || (options_->afresh
                       && (start.has_spent_state
                           || (found.state && found.exit == exit_mode::finished
                               && follows_success(found))));
+  x.is_in_history = options_->foreign && options_->foreign->is_dry_run;
+  if (x.is_in_history) {
+    // A dry run marks its entry in the history as one without work, in case it
+    // crashes. It gets the due time and the state that a real run would get.
+    auto mark = with_run_details({.ending = run_ending::scheduled});
+    x.start.due_us = start.note.due_us;
+    if (is_spent)
+      found.state.reset();
+    return ask_before_start<prior>(note_request(x.held.tok, mark),
+                                   [this] { on_start(); });
+  }
   if (!is_spent || !found.state) {
     start.note.discarded_us = 0;
     return note_start(std::move(start.note), is_spent);

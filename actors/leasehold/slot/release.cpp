@@ -79,8 +79,9 @@ run_note slot::with_run_details(run_note result) const {
   if (single_->call.places != 0)
     fleet::note_place(result);
   result.period = single_->call.at_most_every;
-  if (result.late_after == duration::zero())
-    result.late_after = run_->start.late_after;
+  for (auto limit : {options_->pace().late_after, run_->start.late_after})
+    if (result.late_after == duration::zero())
+      result.late_after = limit;
   result.due_us = run_->start.due_us;
   result.discarded_us = run_->start.discarded_us;
   result.standing = run_->start.standing;

@@ -438,7 +438,6 @@ private:
                           && result_.exit == exit_mode::none);
     if (errors_ && has_failed)
       note_.output = errors_->text();
-    note_.late_after = plan_.late_after;
     result_.note = note_;
     result_.note.is_lock = false;
     auto is_held = job_.window->held();

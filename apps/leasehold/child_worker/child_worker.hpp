@@ -79,9 +79,6 @@ struct child_plan {
   /// Whether the history entry of a failed run includes the end of the
   /// command's standard error.
   bool keeps_stderr = false;
-  /// How long after its scheduled time the unit counts as late if it has not
-  /// succeeded. The worker only copies this into the run's history entry.
-  duration late_after{0};
   /// False for tables of plain locks, whose tokens are random.
   bool has_tokens = true;
   /// Whether a success clears the checkpoint.

@@ -3,7 +3,6 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/config/load_part.hpp"
 #include "leasehold/exit_code.hpp"
-#include "leasehold/fleet_actor/named_time.hpp"
 #include "leasehold/globals.hpp"
 #include "leasehold/process/start_failure.hpp"
 #include "leasehold/run/run_program.hpp"
@@ -202,16 +201,10 @@ std::vector<std::string> argv_of(const globals& flags, bool shell) {
 }
 
 std::int64_t read_due(const std::string& text) {
-  auto got = internal::parse_due(text);
+  auto got = internal::parse_past_due(text, system_store_clock()());
   if (auto* why = std::get_if<std::string>(&got))
     fail(exit_code::usage, "--due " + *why);
-  auto due_us = std::get<std::int64_t>(got);
-  // Today's date is up to 14 hours ahead of UTC.
-  if (duration{due_us - system_store_clock()()} > 14h)
-    fail(exit_code::usage,
-         fmt::format("--due {} lies ahead; name a time that has come",
-                     internal::due_text(due_us)));
-  return due_us;
+  return std::get<std::int64_t>(got);
 }
 
 /// Fails if an option is invalid.
@@ -242,6 +235,7 @@ run_settings check(const globals& flags, const run_words& words) {
     result.wait.reset();
   if (!words.due.empty())
     result.due_us = read_due(words.due);
+  result.is_date = internal::parse_date(words.due) != 0;
   if (!words.at_most_every.empty())
     result.at_most_every
       = reader.read("--at-most-every", words.at_most_every, 1ms);
@@ -309,42 +303,17 @@ backend::failure prepare(const backend::store_source& source,
                                                        : found;
 }
 
-/// Sets the due time that `date` names, which depends on the unit's schedule.
-backend::failure read_date(const backend::store_source& source,
-                           const std::string& date, run_settings& settings) {
-  auto session = source.open();
-  auto members = session->list(fleet::view_query());
-  auto own
-    = members.code == ec::none ? list_one(*session, settings.work_id) : members;
-  if (own.code != ec::none)
-    return {own.code, own.also, own.detail};
-  if (own.rows.empty())
-    own.rows.emplace_back().work_id = settings.work_id;
-  auto got = fleet::read_date(date, fleet::to_view(members), own.rows.front());
-  if (auto* why = std::get_if<std::string>(&got))
-    fail(exit_code::usage, fmt::format("--due {}: {}", date, *why));
-  settings.due_us = std::get<std::int64_t>(got);
-  return {};
-}
-
-/// Calls `prepare`, and `read_date` if `due` is a date. Waits out an outage;
-/// that time counts against `--wait`.
+/// Calls `prepare`. Waits out an outage; that time counts against `--wait`.
 backend::failure prepare_in_time(const backend::store_source& source,
                                  std::optional<config::schema_policy> policy,
-                                 const std::string& due, run_settings& settings,
-                                 bool has_wait_option) {
+                                 run_settings& settings, bool has_wait_option) {
   using std::chrono::steady_clock;
   auto begin = steady_clock::now();
   auto limit = settings.wait.value_or(max_duration);
   auto allowance
     = has_wait_option ? limit : restart_allowance(source, settings.ttl);
-  auto ready = prepare_within(limit, allowance, settings.quiet, [&] {
-    auto found = prepare(source, policy);
-    if (found.ok() && internal::parse_date(due) != 0)
-      if (auto why = read_date(source, due, settings); !why.ok())
-        return why;
-    return found;
-  });
+  auto ready = prepare_within(limit, allowance, settings.quiet,
+                              [&] { return prepare(source, policy); });
   settings.waited
     = std::chrono::duration_cast<duration>(steady_clock::now() - begin);
   return ready;
@@ -376,7 +345,7 @@ int run_words_of(const globals& flags, const run_words& words) {
   // While an unused session exists, the check leaves a SQLite file open for the
   // one that takes the lease.
   auto unused = source.single_writer() ? source.open() : nullptr;
-  auto ready = prepare_in_time(source, policy, words.due, settings,
+  auto ready = prepare_in_time(source, policy, settings,
                                words.wait_option->count() > 0 || is_timed);
   require_ok(source, ready);
   if (is_timed)

@@ -15,9 +15,4 @@ std::vector<pid_t> find_at_work(const std::string& work_id,
                                 const std::string& holder_id,
                                 std::int64_t number);
 
-/// Whether this process descends from the holder of a lease. That shows in the
-/// environment of an ancestor, or in a holder ID of the default form.
-bool is_held_by_ancestor(const std::string& work_id,
-                         const std::string& holder_id, std::int64_t number);
-
 } // namespace leasehold::process

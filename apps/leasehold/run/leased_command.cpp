@@ -40,7 +40,6 @@ child_plan leased_command::plan() {
   result.result = [this](auto& how) { return collect_result(how); };
   result.state_time = [this] { return state_out_->written(); };
   result.keeps_stderr = settings_.keeps_stderr;
-  result.late_after = settings_.late_after;
   result.is_afresh = settings_.afresh;
   result.is_lock = settings_.is_lock;
   return result;

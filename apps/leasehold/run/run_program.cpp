@@ -249,31 +249,26 @@ private:
     if constexpr (std::is_same_v<Options, runner_options>) {
       options.time_limit = settings_.time_limit;
       options.afresh = settings_.afresh;
+      options.late_after = settings_.late_after;
     }
     options.policy = {
       .reads_wishes_first = true,
       .waits_for_resume = settings_.waits_for_resume,
       .waits_out_outages = true,
       .explains_losses = true,
-      .on_wait
-      = [this, store](auto&, ec why, auto& x) { on_wait(store, why, x); },
+      .on_wait = [this](auto&, ec why, auto& x) { display_.on_wait(why, x); },
       .repeat = [this](auto&, auto& run, bool) { return on_term(run); },
       .on_old_state = [](auto& text) { print_diagnostic(text); },
       .slowest_poll = poll_interval,
       .runs_again = settings_.runs_again,
       .keeps_schedule
       = plan.has_tokens && !settings_.is_lock && !settings_.is_election,
+      .reads_dates = settings_.is_date,
     };
     return options;
   }
 
   // -- in the actors' threads -------------------------------------------------
-
-  void on_wait(const backend_actor& store, ec why, const std::string& detail) {
-    display_.on_wait(why, detail);
-    if (why == ec::lease_held && !settings_.is_election)
-      warn_of_own_parent(display_, store, settings_.work_id, settings_.places);
-  }
 
   void tell_of_wait(const std::string& text) const {
     if (!settings_.quiet)

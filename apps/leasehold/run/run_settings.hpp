@@ -48,6 +48,8 @@ struct run_settings {
   bool afresh = false;
   /// The scheduled time that this run is for; 0 if there is none.
   std::int64_t due_us = 0;
+  /// It was given as a date, and is that date's midnight in UTC.
+  bool is_date = false;
   /// Run even if that time has succeeded.
   bool runs_again = false;
   std::uint32_t places = 0;

@@ -318,7 +318,12 @@ async def async_block(request: Request) -> AsyncIterator[AsyncJob]:
         try:
             job.check()
             with job._cancelled_by_loss(request.has_time_limit):
-                yield job
+                try:
+                    yield job
+                except SystemExit as ending:
+                    # `Hold` lets the exception go on after the release.
+                    if not job._is_done_at(ending):
+                        raise
                 await job._let_calls_start()
             if os.getpid() != process:
                 return

@@ -33,7 +33,8 @@ class Paused(NotGranted):
 
 
 class NotDue(NotGranted):
-    """The last success is more recent than `at_most_every`."""
+    """The run for `due` has succeeded already, or the last success is more
+    recent than `at_most_every`."""
 
 
 class Stopped(NotGranted):

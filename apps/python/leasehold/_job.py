@@ -11,13 +11,13 @@ from . import _hooks as hooks
 from ._errors import Error, LeaseLost, error
 from ._last_commit import LastCommit
 from ._library import in_seconds
-from ._log import DEBUG, log
+from ._log import DEBUG, WARNING, log
 from ._run import (ABANDONED, FINISHED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED,
                    WITHOUT_ROUTINES, Grant, Patience, Request, Run, wait_for)
 from ._state import State
 
 if TYPE_CHECKING:
-    from datetime import timedelta
+    from datetime import datetime, timedelta
 
     from ._drivers import Driver
     from ._transaction import Call
@@ -43,7 +43,7 @@ class BaseJob:
         self.work_id = grant.work_id
         self.holder = grant.holder
         self.prior = grant.prior
-        #: After the block: whether a stop has cut its work short.
+        #: After the block: whether it counts as cut short by a stop.
         self.was_stopped = False
         self._request, self._run, self._grant = request, run, grant
         self._state = State(run, grant, request.address)
@@ -52,7 +52,10 @@ class BaseJob:
         self._failure: str | None = None
         self._loss: tuple[str, str] | None = None
         self._exit, self._is_complete = FINISHED, False
-        if request.is_dry_run and request.is_afresh and self.prior.completed:
+        # The reason of a stop that the block has neither read nor overruled.
+        self._unread_stop: str | None = None
+        if request.is_dry_run and request.is_afresh and (
+                self.prior.completed or not grant.state):
             self._state.pretend(b"")
         log(DEBUG, "%r was acquired with token %d; prior exit: %s",
             self.work_id, grant.token, self.prior.exit)
@@ -62,6 +65,16 @@ class BaseJob:
     def token(self) -> int:
         """The fencing token."""
         return self._grant.token
+
+    @property
+    def due(self) -> "datetime | None":
+        """The time that this run is for, in UTC; or None. A date is midnight
+        in UTC, unless the unit has a schedule."""
+        from datetime import datetime, timezone
+        if not (due := self._grant.due):
+            return None
+        return (datetime.fromisoformat(due) if isinstance(due, str)
+                else datetime.fromtimestamp(due, timezone.utc))
 
     @property
     def raw_state(self) -> bytes:
@@ -152,9 +165,14 @@ class BaseJob:
         self._state.pretend(state)
 
     def _takes_plain_checkpoint(self, table: str | None) -> bool:
-        """Whether `checkpoint_in` falls back to a plain checkpoint, because a
-        store in memory cannot take part in a transaction."""
-        return self._grant.store == "memory" and not table
+        """Whether `checkpoint_in` falls back to a plain checkpoint. A store in
+        memory cannot take part in a transaction, and a dry run must not."""
+        if self._grant.store == "memory" and not table:
+            return True
+        if self._request.is_dry_run:
+            from ._transaction import routine_of
+            routine_of(self._grant, table)  # This raises as in a real run.
+        return self._request.is_dry_run
 
     def _store_in(self, driver: "Driver", state: bytes,
                   table: str | None) -> None:
@@ -197,8 +215,12 @@ class BaseJob:
                         ) from None
 
     def _check_end(self, patience: Patience) -> None:
-        self.check()
-        if self._is_complete and self._status()[1] == "timeout":
+        reason = self._status()[1]
+        if self._loss:
+            raise error(*self._loss)
+        if self._exit == FINISHED and not self._is_complete:
+            self._unread_stop = reason
+        if reason == "timeout":
             self._is_complete = False
         if self._last_commit.check(patience, self._may_call_routine(),
                                    self._exit == ABANDONED):
@@ -217,6 +239,12 @@ class BaseJob:
             if why.code == "invalid_argument":
                 self._run.deny_success("fail")
 
+    def _is_done_at(self, ending: SystemExit) -> bool:
+        """Whether the block ends normally although the script exits in it. A
+        pool needs that only to get the exit code for a retirement."""
+        return ending.code in (None, 0) and (self._exit == RETIRED or (
+            self._is_complete and not self._request.is_pooled))
+
     def _fail(self, why: str) -> None:
         """Ends the run as a failure, though its block raises nothing."""
         self._exit = FINISHED if self._request.is_pooled else ABANDONED
@@ -233,6 +261,8 @@ class BaseJob:
         log(DEBUG, "the block of %r has ended", self.work_id)
         is_normal = cause is None or is_exit_of_script(self._request, cause)
         self.was_stopped = self._exit == ABANDONED and not self._failure
+        if self._unread_stop and is_normal and not self._failure:
+            self._note_unread_stop()
         if self._request.is_dry_run:
             self._end_dry_run()
         else:
@@ -260,6 +290,20 @@ class BaseJob:
                 wait_for(self._run, ON_LOSS, 0.05)
             self._run.release(ABANDONED, failure if has_failed else None,
                               patience)
+
+    def _note_unread_stop(self) -> None:
+        """The block has ended after a stop that it never read. Nothing shows
+        whether it has done its work, or has noticed the stop in its own way.
+        """
+        request = self._request
+        if request.is_pooled:
+            self.was_stopped = True
+        elif (request.is_afresh or self._grant.due) and not (
+                request.is_dry_run or self._unread_stop == "timeout"):
+            log(WARNING, "the block of %r has ended after a stop request that "
+                "it never read, so it counts as a success and will not be "
+                "resumed; read job.stop_requested before you leave early, or "
+                "call job.complete() when the work is done", self.work_id)
 
     def _end_dry_run(self) -> None:
         self._run.deny_success("stop")
@@ -305,7 +349,12 @@ def block(request: Request) -> Iterator[Job]:
         job, process = Job(request, run, run.grant()), os.getpid()
         try:
             job.check()
-            yield job
+            try:
+                yield job
+            except SystemExit as ending:
+                # `Hold` lets the exception go on after the release.
+                if not job._is_done_at(ending):
+                    raise
             if os.getpid() == process:
                 job._last_commit.let_connection_go()
                 job._check_end(Patience())

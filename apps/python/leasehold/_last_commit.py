@@ -45,15 +45,12 @@ class LastCommit:
               is_stopped: bool) -> bool:
         """Returns whether the run has failed because its last checkpoint_in
         was not committed. Some such cases raise instead; see `_report`."""
-        state, is_dry_run = self._state, self._request.is_dry_run
-        if not (state.is_stale or is_dry_run and self._had_connection):
+        state = self._state
+        if not state.is_stale:
             return False
         known, stored = state.known, self._read_final_state(patience)
         has_progress = stored != self._grant.state
-        if is_dry_run and has_progress:
-            log(WARNING, "the dry run of %r has committed a checkpoint_in; "
-                "roll its transaction back instead", self._grant.work_id)
-        if is_dry_run or not self._had_connection or (
+        if not self._had_connection or (
                 state.uncommitted is None and not self._has_seen_rollback):
             return False
         if (may_have_own_sql and stored != known

@@ -15,7 +15,7 @@ from ._hold import Hold
 from ._request import OwnRequest
 
 if TYPE_CHECKING:
-    from datetime import timedelta
+    from datetime import date, timedelta
 
 # A literal, because the module `signal` takes long to import.
 SIGTERM = 15
@@ -63,7 +63,9 @@ class Leases:
              at_most_every: "float | timedelta | None" = None,
              poll: "float | timedelta | None" = None, afresh: bool = False,
              time_limit: "float | timedelta | None" = None,
-             grace: "float | timedelta" = 10, dry_run: bool = False) -> Hold:
+             grace: "float | timedelta" = 10, dry_run: bool = False,
+             due: "date | str | None" = None, again: bool = False,
+             late_after: "float | timedelta | None" = None) -> Hold:
         """Holds a lease for a `with` or `async with` block.
 
         Entering the block raises NotGranted unless the lease is free. With
@@ -71,8 +73,14 @@ class Leases:
         long. `places` makes the lease a semaphore with that many places.
         With `afresh`, a success clears the checkpoint. A block that passes its
         `time_limit` is asked to stop, loses its lease after `grace`, and
-        raises TimedOut. A `dry_run` rolls its transactions back on purpose: it
-        stores no plain checkpoint either, and does not count as a run.
+        raises TimedOut. A `dry_run` only pretends to store checkpoints, and
+        does not count as a run.
+
+        `due` names the night that the run is for: a date, a datetime with a
+        time zone, or the text of `leasehold run --due`. If that night has
+        succeeded, entering raises NotDue, unless `again` is true. With
+        `afresh`, only a checkpoint of that night is resumed. `leasehold check`
+        reports the work as late if no success follows within `late_after`.
         """
         terms = c.Terms(
             sizeof(c.Terms), bool(wait if timeout is None else timeout),
@@ -80,8 +88,10 @@ class Leases:
             c.positive("timeout", timeout or None), c.positive("poll", poll),
             c.positive("at_most_every", at_most_every), bool(afresh),
             c.positive("time_limit", time_limit),
-            c.positive("grace", 1e-6 if c.in_seconds(grace) == 0 else grace))
-        return Hold(OwnRequest(self._clients, work_id, terms, bool(dry_run)))
+            c.positive("grace", 1e-6 if c.in_seconds(grace) == 0 else grace),
+            bool(dry_run), c.due_text(due), bool(again),
+            c.positive("late_after", late_after))
+        return Hold(OwnRequest(self._clients, work_id, terms))
 
     def lead(self, name: str) -> Hold:
         """Waits for a term as the leader of an election."""

@@ -32,7 +32,8 @@ class Terms(Structure):
                 ("timeout", c_double), ("poll", c_double),
                 ("at_most_every", c_double), ("afresh", c_int64),
                 ("time_limit", c_double), ("grace", c_double),
-                ("dry_run", c_int64)]
+                ("dry_run", c_int64), ("due", c_char_p), ("again", c_int64),
+                ("late_after", c_double)]
 
 
 class Grant(Structure):
@@ -114,6 +115,22 @@ def text(name: str, value: str | None) -> bytes | None:
     if "\0" in value:
         raise ValueError(f"{name} contains a NUL character; remove it")
     return value.encode(errors="surrogateescape")
+
+
+def due_text(value: object) -> bytes | None:
+    """Converts a due time to the text that the C library reads."""
+    if value is None or isinstance(value, str):
+        return text("due", value)
+    from datetime import date, datetime, timezone
+    if not isinstance(value, date):
+        raise TypeError(f"due={value!r} is no date or time; pass "
+                        "datetime.date.today(), for example")
+    if isinstance(value, datetime):
+        if value.utcoffset() is None:
+            raise ValueError(f"due={value!r} has no time zone; pass its "
+                             ".date(), or .astimezone() for this machine's")
+        value = value.astimezone(timezone.utc)
+    return value.isoformat().encode()
 
 
 def in_seconds(value: Any) -> Any:

@@ -5,8 +5,8 @@ import _thread
 import os
 import time
 from contextlib import suppress
-from ctypes import (POINTER, byref, c_char_p, c_double, c_int, c_size_t,
-                    c_void_p, string_at)
+from ctypes import (POINTER, byref, c_char_p, c_double, c_int, c_int64,
+                    c_size_t, c_void_p, string_at)
 from functools import partial
 
 from . import _green as green
@@ -130,12 +130,15 @@ class OwnRun:
         if self._is_place:
             # The warning about a plain lock of this name precedes the block.
             follow_library(os.getpid())()
-        x = found.contents
+        x, due = found.contents, c_int64()
+        # A library before version 0.6 tells no due time.
+        if hasattr(c.library(), "leasehold_due"):
+            self._call("leasehold_due", byref(due))
         prior = Prior(x.prior_exit.decode(), x.prior_reason.decode(),
                       x.prior_holder.decode())
         return Grant(x.work_id.decode(), x.holder.decode(), x.token,
                      string_at(x.state, x.state_size), prior, x.table.decode(),
-                     x.store.decode())
+                     x.store.decode(), due.value)
 
     def window(self) -> tuple[float, str | None]:
         left, reason = c_double(), c_char_p()

@@ -18,8 +18,8 @@ from ._errors import Error, LeaseLost, Unavailable, error
 from ._green import is_readable
 from ._hold import Hold
 from ._log import WARNING, log
-from ._run import (ABANDONED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED, Grant,
-                   Patience, Prior, Request, wait_for)
+from ._run import (ABANDONED, FINISHED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED,
+                   Grant, Patience, Prior, Request, wait_for)
 from ._signals import Handler
 
 # How long to wait for the pool to recreate a socket that a cleaner of /tmp has
@@ -146,6 +146,8 @@ class PoolRun:
         self._path, self._process = path, os.getpid()
         self._pipes = {x: os.pipe() for x in (ON_ANSWER, ON_STOP, ON_LOSS)}
         self._passed: set[int] = set()
+        # A signal that the pool knows nothing of has stopped the block.
+        self._is_cut_short = False
         self._announce(ON_ANSWER)
 
     def __del__(self) -> None:
@@ -210,7 +212,7 @@ class PoolRun:
                       variable("PRIOR_HOLDER"))
         return Grant(variable("WORK_ID"), variable("HOLDER_ID"),
                      int(variable("TOKEN") or 0),
-                     self.read(None), prior, "", "")
+                     self.read(None), prior, "", "", variable("DUE"))
 
     def window(self) -> tuple[float, str | None]:
         reply = self._ask(None, op="window")
@@ -264,7 +266,8 @@ class PoolRun:
                 not isinstance(cause, (LeaseLost, SystemExit))):
             last_exception[self._process] = type(cause).__name__
             hooks.active.at_end_of_script(warn_of_caught_exception)
-        if cause is not None or is_stopped and not self.is_stopped_by_pool:
+        self._is_cut_short = is_stopped and not self.is_stopped_by_pool
+        if cause is not None or self._is_cut_short:
             self._tell("incomplete" if variable("AFRESH") else "retract")
         else:
             self._tell("complete" if is_complete else "retract")
@@ -274,4 +277,10 @@ class PoolRun:
         """Only notes the exit mode. The pool releases the lease, according to
         the script's exit code."""
         self.exit = mode
+        if mode == FINISHED and self._is_cut_short:
+            # The block has not read the signal, so the script goes on.
+            log(WARNING, "the block of %r has ended after a stop signal, so "
+                "its run is no success; call job.complete() when the work is "
+                "done", variable("WORK_ID"))
+            self.deny_success("stop")
         self._announce(ON_STOP, ON_LOSS)

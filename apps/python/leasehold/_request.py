@@ -24,16 +24,16 @@ unended: dict[tuple[object, ...], dict[object, set[OwnRun]]] = {}
 
 
 class OwnRequest(Request):
-    def __init__(self, clients: Clients, work_id: str, terms: c.Terms,
-                 is_dry_run: bool) -> None:
+    def __init__(self, clients: Clients, work_id: str, terms: c.Terms) -> None:
         self._clients, self.name, self._terms = clients, work_id, terms
         self._work = c.text("work_id", work_id)
         self.address, self.has_time_limit = clients.url, bool(terms.time_limit)
-        self.is_afresh, self.is_dry_run = bool(terms.afresh), is_dry_run
-        terms.dry_run = is_dry_run
-        if not is_dry_run:
-            # A library before version 0.5 refuses terms that have this field.
-            terms.size = c.Terms.dry_run.offset
+        self.is_afresh = bool(terms.afresh)
+        self.is_dry_run = bool(terms.dry_run)
+        # An older library refuses terms with fields that it does not know.
+        if terms.due is None and not terms.again and not terms.late_after:
+            terms.size = (c.Terms.due if terms.dry_run
+                          else c.Terms.dry_run).offset
 
     def is_prepared(self) -> bool:
         return self._clients.own() is not None

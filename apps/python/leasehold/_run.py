@@ -34,6 +34,7 @@ class Grant(NamedTuple):
     prior: Prior
     table: str
     store: str  #: its kind; empty if only the pool knows it
+    due: "int | str"  #: in seconds, or as a pool writes it; false if none
 
 
 class Patience:

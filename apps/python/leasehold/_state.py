@@ -95,7 +95,7 @@ class State:
         self.known, self.uncommitted = state, None
 
     def pretend(self, state: bytes) -> None:
-        """Keeps the plain checkpoint of a dry run, without storing it."""
+        """Keeps the checkpoint of a dry run, without storing it."""
         self.known, self.uncommitted = state, None
         self.is_stale = self.is_in_doubt = False
         self.is_pretended = True
@@ -104,7 +104,7 @@ class State:
     def offering(self, state: bytes) -> Iterator[None]:
         """Surrounds the statement that puts a state into a transaction."""
         self.is_stale = self.is_in_doubt = True
-        self.is_pretended, self._newest = False, None
+        self._newest = None
         yield
         paused_until.pop(self._address, None)
         self.is_repeat = state == self.known or bool(

@@ -5,6 +5,7 @@ import os
 import signal
 import tempfile
 from contextlib import ExitStack, contextmanager
+from datetime import date
 from pathlib import Path
 from typing import Any, Iterator
 from urllib.parse import quote
@@ -103,19 +104,22 @@ class Store:
 
     @contextmanager
     def run(self, work_id: str, *, afresh: bool = False,
-            retired_exit: int | None = None) -> Iterator[None]:
+            retired_exit: int | None = None, due: date | str | None = None,
+            again: bool = False) -> Iterator[None]:
         """Holds a lease for `current_job()`, as `leasehold run` does.
 
         Call your script's code in the block. An exit with 0 or `retired_exit`
-        ends the block quietly, and any other is passed on as SystemExit.
+        ends the block quietly, and any other is passed on as SystemExit. If
+        the run for `due` has succeeded already, entering raises NotDue.
         """
         with (Leases(self.url) as leases,
-              leases.hold(work_id, afresh=afresh) as job,
+              leases.hold(work_id, afresh=afresh, due=due, again=again) as job,
               variables(SOCKET=NO_SOCKET, WORK_ID=work_id,
                         HOLDER_ID=job.holder, TOKEN=str(job._grant.token),
                         PRIOR_EXIT=job.prior.exit,
                         PRIOR_REASON=job.prior.reason,
                         PRIOR_HOLDER=job.prior.holder,
+                        DUE=f"{job.due:%Y-%m-%dT%H:%M:%SZ}" if job.due else "",
                         AFRESH="1" * afresh),
               self._redirect.as_pool(job) as pool):
             try:

@@ -41,11 +41,15 @@ std::string name_neighbours(const fleet::schedule& times,
          + due_text(times.next(time_us));
 }
 
+cctz::time_zone zone_of(const fleet::schedule& times) {
+  return find_zone(times.text().substr(times.text().rfind(' ') + 1))
+    .value_or(cctz::utc_time_zone());
+}
+
 std::variant<std::int64_t, std::string>
 due_on_day(const std::string& text, std::int64_t midnight_us,
            const fleet::schedule& times) {
-  auto zone = find_zone(times.text().substr(times.text().rfind(' ') + 1))
-                .value_or(cctz::utc_time_zone());
+  auto zone = zone_of(times);
   cctz::civil_day day{cctz::civil_second{} + midnight_us / 1'000'000};
   auto first_us = times.next(epoch_us_of(cctz::convert(day, zone)) - 1);
   auto end_us = epoch_us_of(cctz::convert(day + 1, zone));
@@ -94,6 +98,22 @@ parse_due(std::string_view text, const fleet::schedule* times) {
     return due_text(time_us) + " is no due time of the schedule "
            + printable(times->text()) + name_neighbours(*times, time_us);
   return time_us;
+}
+
+std::variant<std::int64_t, std::string> parse_past_due(std::string_view text,
+                                                       std::int64_t now_us) {
+  auto got = parse_due(text);
+  // Today's date is up to 14 hours ahead of UTC.
+  if (auto* due_us = std::get_if<std::int64_t>(&got);
+      due_us != nullptr && duration{*due_us - now_us} > std::chrono::hours{14})
+    return due_text(*due_us) + " lies ahead; name a time that has come";
+  return got;
+}
+
+std::int64_t date_in(const fleet::schedule& times, std::int64_t time_us) {
+  cctz::civil_day day{cctz::convert(
+    cctz::time_point<duration>{duration{time_us}}, zone_of(times))};
+  return epoch_us_of(cctz::convert(day, cctz::utc_time_zone()));
 }
 
 } // namespace leasehold::internal

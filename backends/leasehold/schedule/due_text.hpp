@@ -34,4 +34,12 @@ std::int64_t parse_date(std::string_view text);
 std::variant<std::int64_t, std::string>
 parse_due(std::string_view text, const fleet::schedule* times = nullptr);
 
+/// As `parse_due` without a schedule, for the time that a run is for. It also
+/// refuses a time that has not come anywhere on earth at `now_us`.
+std::variant<std::int64_t, std::string> parse_past_due(std::string_view text,
+                                                       std::int64_t now_us);
+
+/// The date of a time in the zone of a schedule, as midnight in UTC.
+std::int64_t date_in(const fleet::schedule& times, std::int64_t time_us);
+
 } // namespace leasehold::internal

@@ -39,8 +39,8 @@ class InNewYork(fleets.FleetTest):
             2027, 3, day, hour, tzinfo=zoneinfo.ZoneInfo(self.zone)
         ).astimezone(datetime.timezone.utc)
 
-    def night(self, day):
-        return self.moment(day, 2).strftime("%Y-%m-%dT%H:%M:%SZ")
+    def night(self, day, hour=2):
+        return self.moment(day, hour).strftime("%Y-%m-%dT%H:%M:%SZ")
 
     def set_clock(self, day, hour):
         ahead = self.moment(day, hour).timestamp() - time.time()
@@ -67,10 +67,10 @@ class InNewYork(fleets.FleetTest):
         remedy, = [x["remedy"] for x in units if x["remedy"]]
         self.call(*shlex.split(remedy)[1:-1], *LOG)
 
-    def start_pool(self):
+    def start_pool(self, hour=2, zone=None):
         pool = self.pool("a", [self.world.script(LOG[2])], pool={
-            "schedule": {"cron": "0 2 * * *", "timezone": self.zone},
-            "afresh": True})
+            "schedule": {"cron": f"0 {hour} * * *",
+                         "timezone": zone or self.zone}, "afresh": True})
         self.await_members("a")
         self.call("trigger", "w", "--wait")
         return pool
@@ -152,6 +152,92 @@ class InNewYork(fleets.FleetTest):
             self.cron(day)
         self.assertEqual(self.last_run(), "2027-03-19T00:00:00Z")
         self.check(0)
+
+    # contract 468
+    def test_a_date_keeps_its_night_after_a_move_from_cron_to_a_pool(self):
+        for day in 3, 4, 5:
+            self.set_clock(day, 22)
+            self.cron(day, job=["false"] if day == 4 else LOG,
+                      code=int(day == 4))
+        self.set_clock(6, 10)
+        self.start_pool(22)
+        self.cron(4)
+        self.assertEqual(self.last_run(), "2027-03-04T00:00:00Z")
+        for day in "345":
+            self.call("trigger", "w", "--due", f"2027-03-0{day}", code=77)
+        self.cron(2)
+        self.assertEqual(self.last_run(), self.night(2, 22))
+        self.call("run", "w", "--due", self.night(5, 22), "--", "true")
+        both = f"2027-03-05T00:00:00Z or {self.night(5, 22)}"
+        self.assertIn(both, self.cron(5, code=64).err)
+        self.assertIn(both, self.call("trigger", "w", "--due", "2027-03-05",
+                                      code=64).err)
+
+    # contract 468
+    def test_a_date_keeps_its_night_after_a_change_of_the_schedule(self):
+        self.set_clock(5, 23)
+        pool = self.start_pool(2)
+        self.cron(4, job=["false"], code=1)
+        self.cron(5)
+        pool.stop()
+        self.start_pool(22)
+        self.cron(4)
+        self.assertEqual(self.last_run(), self.night(4))
+
+    # contract 468
+    def test_only_midnight_in_utc_takes_dates_while_the_pool_is_down(self):
+        # In March, 19:00 in New York is midnight in UTC.
+        for hour, zone, code in (19, "America/New_York", 64), (0, "UTC", 0):
+            self.set_clock(5, 12)
+            pool = self.start_pool(hour, zone)
+            self.cron(3)
+            pool.stop()
+            self.cron(4, code=code)
+
+    # contract 468
+    def test_a_due_time_is_not_taken_for_the_date_of_the_next_day(self):
+        self.set_clock(5, 12)
+        self.cron(4)
+        self.start_pool(19, "America/New_York")
+        self.assertIn("next day's date", self.cron(3, code=64).err)
+
+    # contract 468
+    def test_a_date_hides_no_night_of_a_job_that_another_triggers(self):
+        self.set_clock(6, 12)
+        self.start_pool(19, "America/New_York")
+        self.pool("b", ["true"], work=["report"],
+                  pool={"name": "q", "only-triggered": True})
+        self.await_members("a", "b")
+        self.call("trigger", "report", "--due", "2027-03-04T00:00Z", "--wait")
+        self.assertIn("can mean", self.call(
+            "run", "report", "--due", "2027-03-04", "--", "true", code=64).err)
+
+    # contract 467
+    def test_neither_a_repeat_nor_an_older_night_hides_the_latest(self):
+        for day in 1, 3:
+            self.set_clock(day, 2)
+            self.cron(day)
+        self.set_clock(4, 5)
+        self.check(2)
+        for words in (3, "--again"), (2,):
+            self.cron(*words)
+            self.check(2)
+        self.follow_remedy()
+        self.assertEqual(self.last_run(), "2027-03-04T00:00:00Z")
+        self.check(0)
+
+    # contract 480
+    def test_the_success_of_a_late_unit_counts_from_its_due_time(self):
+        self.set_clock(1, 9)
+        self.start_pool().stop()
+        self.set_clock(2, 23)
+        self.call("run", "w", "--due", self.night(2), "--", "true")
+        self.call("check", "w", "--within", "3h")
+        self.set_clock(3, 5)
+        self.assertIn("for a time", self.call(
+            "check", "w", "--within", "26h", code=2).out)
+        self.call("check", "w", "--warn", "26h", code=1)
+        self.assertIn("is late", self.call("check", "w", "--within=28h").out)
 
     # contract 467
     def test_no_number_of_runs_by_hand_hides_the_schedule(self):

@@ -52,6 +52,28 @@ BOOST_AUTO_TEST_CASE(the_next_holder_sees_the_exit) {
   BOOST_TEST(after(LEASEHOLD_RETIRED, nullptr) == "retired none");
 }
 
+// contract 481
+BOOST_AUTO_TEST_CASE(a_night_resumes_only_itself_and_succeeds_once) {
+  std::int64_t due = -1;
+  BOOST_TEST((ok(leasehold_due(job, &due)) && due == 0));
+  auto terms = with(&leasehold_terms::due, "2026-03-01");
+  terms.afresh = 1;
+  for (auto is_retry : {false, true}) {
+    BOOST_REQUIRE(ok(acquire("night", terms)));
+    BOOST_TEST((grant->state != nullptr) == is_retry);
+    BOOST_TEST(ok(leasehold_checkpoint(job, "1", 1)));
+    BOOST_TEST(ok(release(LEASEHOLD_ABANDONED, "it broke")));
+  }
+  terms.due = "2026-03-02";
+  BOOST_REQUIRE(ok(acquire("night", terms)));
+  BOOST_TEST(!grant->state);
+  BOOST_TEST((ok(leasehold_due(job, &due)) && due == 1'772'409'600));
+  BOOST_TEST(ok(release()));
+  BOOST_TEST(gives(acquire("night", terms), LEASEHOLD_NOT_DUE, "2026-03-02"));
+  terms.again = 1;
+  BOOST_TEST(ok(acquire("night", terms)));
+}
+
 BOOST_AUTO_TEST_CASE(a_held_lease_is_refused_and_leaves_no_job) {
   BOOST_TEST(gives(acquire("work"), LEASEHOLD_LEASE_HELD, "work"));
   BOOST_TEST((!job && !grant));

@@ -162,6 +162,86 @@ class Stops(HolderTest):
             """), "15 False\nTrue\n")
 
 
+# contract 482
+class UnreadStops(HolderTest):
+    def test_hold_warns_if_the_success_keeps_the_work_from_resuming(self):
+        for number, (terms, step, warns) in enumerate((
+                ({"afresh": True}, id, True), ({}, id, False),
+                ({"due": "2026-03-01"}, id, True),
+                ({"afresh": True, "dry_run": True}, id, False),
+                ({"afresh": True}, leasehold.Job.complete, False),
+                ({"afresh": True}, leasehold.Job.retire, False),
+                ({"afresh": True}, leasehold.Job.sleep, False))):
+            leases = self.open()
+            with self.assertLogs("leasehold", "DEBUG") as log:
+                with leases.hold(f"w{number}", **terms) as job:
+                    leases.stop()
+                    step(job)
+            self.assertEqual("never read" in str(log.output), warns, number)
+            self.assertEqual(job.was_stopped, step is leasehold.Job.sleep)
+
+    def stop_script(self, work, victim, step, *options):
+        """Runs a script that notices TERM in its own way."""
+        return self.world.run("run", work, *options, "--", *self.python(f"""
+            logging.getLogger("leasehold").filters.clear()
+            stops = []
+            signal.signal(signal.SIGTERM, lambda *_: stops.append(1))
+            with leasehold.current_job() as job:
+                job.checkpoint(1)
+                os.kill(int({victim}), signal.SIGTERM)
+                while not stops:
+                    time.sleep(0.01)
+                {step}
+            print(job.was_stopped)
+            """))
+
+    def test_a_script_is_told_of_a_stop_that_it_never_read(self):
+        victims = 'job.holder.split(":")[1]', "os.getpid()"
+        for number, (victim, step, options) in enumerate(itertools.product(
+                victims, ("pass", "job.complete()"), ([], ["--afresh"]))):
+            got = self.stop_script(f"w{number}", victim, step, *options)
+            is_stopped = step == "pass"
+            self.assertEqual(got.out, f"{is_stopped}\n", got.err)
+            self.assertEqual("is no success" in got.err,
+                             is_stopped and victim == victims[1], got.err)
+            self.assertEqual(self.last_run(f"w{number}")["ending"]
+                             != "succeeded", is_stopped, number)
+            self.assertEqual(self.successor(f"w{number}").state,
+                             1 if is_stopped or not options else None)
+
+
+class Exits(HolderTest):
+    def test_an_exit_with_0_after_the_last_word_is_a_normal_end(self):
+        for step, code, ending in (
+                ("complete", 0, "succeeded"), ("complete", None, "succeeded"),
+                ("retire", 0, "retired"), ("complete", 3, "failed"),
+                ("check", 0, "stopped")):
+            def in_block():
+                with self.leases.hold("w", afresh=True) as job:
+                    getattr(job, step)()
+                    raise SystemExit(code)
+
+            async def in_task():
+                async with self.leases.hold("w", afresh=True) as job:
+                    getattr(job, step)()
+                    raise SystemExit(code)
+
+            for run in in_block, lambda: asyncio.run(in_task()):
+                with self.assertRaises(SystemExit) as got:
+                    run()
+                self.assertEqual(
+                    (got.exception.code, self.last_run()["ending"]),
+                    (code, ending), step)
+
+    def test_a_script_that_retires_and_exits_has_retired(self):
+        self.world.run("run", "w", "--retired-exit=10", "--", *self.python("""
+            with leasehold.current_job(retired_exit=10) as job:
+                job.retire()
+                sys.exit(0)
+            """))
+        self.assertEqual(self.last_run()["ending"], "retired")
+
+
 class Exceptions(HolderTest):
     def ran(self, shell, *options):
         """Runs a line of shell, in which `job` has a block for each argument.

@@ -69,6 +69,23 @@ class Turns(HolderTest):
                 self.assertEqual(said.count("do not exclude"), count)
         self.assertNotIn("holds itself", said)
 
+    # contract 483
+    def test_a_script_knows_the_lease_of_its_parent(self):
+        for places in None, 1:
+            options = ["--places", "1"] if places else []
+            got = self.world.run("run", "w", *options, "--", *self.python(f"""
+                logging.getLogger("leasehold").filters.clear()
+                leases = leasehold.open({self.world.url!r})
+                logging.getLogger("leasehold").addFilter(
+                    lambda x: leases.stop() or True)
+                try:
+                    leases.hold("w", wait=True, places={places}).__enter__()
+                except leasehold.Stopped:
+                    leasehold.open()
+                """), env=self.environment())
+            self.assertRegex(got.err, r"its own parent .* current_job\(\)")
+            self.assertRegex(got.err, r"not inherit .* current_job\(\)")
+
     def test_a_command_knows_the_lease_of_its_parent(self):
         with self.open().hold("w"):
             child = self.world.spawn(

@@ -87,12 +87,22 @@ class Unstored(HolderTest):
         with self.leases.hold("w", **terms) as job:
             self.assertEqual(job.state, 1)
 
-    def test_a_dry_run_that_commits_is_told(self):
-        with self.assertLogs("leasehold") as log:
+    # contract 455
+    def test_a_dry_run_that_commits_moves_no_checkpoint(self):
+        async def in_task(db):
+            async with self.leases.hold("w", dry_run=True) as job:
+                with db:
+                    await job.checkpoint_in(db, 3)
+                return await job.read_state()
+
+        self.seed("w")
+        with self.assertNoLogs("leasehold", "WARNING"):
             with self.leases.hold("w", dry_run=True) as job:
                 with self.connect() as db:
-                    job.checkpoint_in(db, 1)
-        self.assertIn("has committed", str(log.output))
+                    job.checkpoint_in(db, 2)
+                self.assertEqual(job.state, 2)
+            self.assertEqual(asyncio.run(in_task(db)), 3)
+        self.assertEqual(self.successor().state, 1)
 
     def test_a_script_with_afresh_keeps_its_state_without_an_exception(self):
         for dry_run, afresh in itertools.product((False, True), repeat=2):
