@@ -27,7 +27,7 @@ caf::behavior do_steps(caf::event_based_actor* self, const assignment& job) {
   return {[=](int step) {
     std::cout << job.tok.holder_id() << ": step " << step << '\n';
     if (step == 6)
-      return finish(self, job, completed("")); // "" clears the checkpoint
+      return finish(self, job, completed());
     checkpoint(self, job, std::to_string(step)).await([](confirmation) {});
   }};
 }
@@ -37,6 +37,7 @@ void run_once(const char* url, lease_options holder, worker_factory work) {
   holder.margin = 500ms;
   lease_system sys;
   runner_options options;
+  options.afresh = true;
   options.lease = *open_lease(sys, url, holder);
   options.work = std::move(work);
   caf::scoped_actor self{sys};

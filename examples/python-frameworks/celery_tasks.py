@@ -4,7 +4,7 @@
 import multiprocessing
 import time
 from contextlib import suppress
-from datetime import timedelta
+from datetime import date
 
 import leasehold
 from celery import Celery, signals
@@ -22,7 +22,7 @@ def tell_the_pool(**_: object) -> None:
 
 @app.task(name="export", expires=60)
 def export() -> None:
-    daily = leases.hold("export", at_most_every=timedelta(days=1), afresh=True)
+    daily = leases.hold("export", due=date.today(), afresh=True)
     with suppress(leasehold.NotGranted), daily as job:
         for page in range(job.state or 0, 3600):
             if is_stopping.value:

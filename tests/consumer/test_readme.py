@@ -3,6 +3,7 @@
 
 import os
 import re
+import time
 
 from building import BUILD, ROOT, BuildTest, python_takeover, run
 
@@ -21,7 +22,9 @@ class Readme(BuildTest):
         (self.work / "invoices.py").write_text(python_takeover()[0])
         # Other tests are using this build, so it must not change.
         dry = 'cmake() { command cmake "$@" -- -t commands || exit; }\n'
-        env = {"PATH": os.environ["PATH"], "PYTHONDONTWRITEBYTECODE": "1"}
+        env = {"PATH": os.environ["PATH"], "PYTHONDONTWRITEBYTECODE": "1",
+               # It is about noon there, so the date cannot change meanwhile.
+               "TZ": f"UTC{time.gmtime().tm_hour - 12:+}"}
         for _ in range(2):
             got = run("sh", "-c", dry + "".join(blocks), cwd=self.work,
                       env=env)
@@ -29,3 +32,4 @@ class Readme(BuildTest):
             python, last, shell = got.partition("b: invoice 5")
             self.assert_takeover(python + last)
             self.assert_takeover(shell)
+            self.assertIn("has already succeeded", shell)

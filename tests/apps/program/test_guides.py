@@ -12,12 +12,13 @@ from readers import Reader, blocks_in, can_follow, text_of
 #: For each block that is tested elsewhere: how it begins, and the test that
 #: runs it.
 RUN_ELSEWHERE = {
-    "export LEASEHOLD_STORE=sqlite:leases.db\njob=":
+    "export LEASEHOLD_STORE=sqlite:invoices.db":
         "tests/apps/program/test_readme.py",
-    "import leasehold, sys": "tests/consumer/wheel_cases.py",
+    "import datetime, leasehold, sys": "tests/consumer/wheel_cases.py",
     "export PATH=\"$PWD/build": "tests/consumer/test_readme.py",
     "cmake --build build/release": "tests/consumer/test_readme.py",
-    "timeout --foreground -s KILL 2.8": "tests/consumer/test_readme.py",
+    "rm -f invoices.db": "tests/consumer/test_readme.py",
+    "0 2 * * *": "tests/bindings/python/test_nights.py",
     "# standby.yaml": "tests/apps/program/test_standby.py",
     "WEIGHT=100": "tests/apps/program/test_standby.py",
     "defaults\n  mode tcp": "tests/apps/program/test_standby.py",
@@ -161,6 +162,7 @@ class Run(Tour, worlds.ProgramTest):
 
     def follow(self, reader):
         reader.open("run")
+        reader.type(f"export TZ={worlds.NOON}")
         self.assertIn(f"run number {self.round}", reader.through("counter"))
         self.assertEqual("backing up" in reader.through("nightly"),
                          self.round == 1)

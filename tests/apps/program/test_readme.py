@@ -24,7 +24,8 @@ class Readme(worlds.ProgramTest):
 
         def output():
             # Inside a run, the program is on the PATH.
-            got = self.world.run("run", "readme", "--", "env", "TZ=UTC",
+            got = self.world.run("run", "readme", "--", "env",
+                                 f"TZ={worlds.NOON}",
                                  f"LEASEHOLD_STORE={self.world.url}",
                                  "sh", "-c", "exec 2>&1\n" + script, limit=60)
             self.assertEqual(got.code, 0, got.out + got.err)
@@ -38,10 +39,8 @@ class Readme(worlds.ProgramTest):
         self.assertLessEqual(len(invoices(first)), 6)
         self.assertRegex(first, r"(?s)succeeded +b.*crashed +a")
         self.assertFalse(self.world.show("invoices")["state_bytes"])
-        self.world.run("run", "invoices", "--", "sh", "-c",
-                       "echo 4 | leasehold checkpoint put; false")
-        # The first holder completes that run, so the second starts afresh.
-        self.assertEqual(invoices(output()), [5, 1, 2, 3, 4, 5])
+        self.assertEqual(invoices(again := output()), [])
+        self.assertIn("has already succeeded", again)
 
 
 class Snippets(worlds.ProgramTest):

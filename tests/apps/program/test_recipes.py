@@ -18,6 +18,8 @@ class Recipes(worlds.ProgramTest):
         self.reader = Reader(self.world, {})
         self.reader.open("recipes")
         self.reader.through("export LEASEHOLD_STORE")
+        self.reader.type(f"export TZ={worlds.NOON}")
+        self.today = self.reader.type("date -I").strip()
 
     def save(self, *names):
         """Saves these files of the guide, and skips the blocks before them."""
@@ -28,7 +30,8 @@ class Recipes(worlds.ProgramTest):
 
     def start(self, *options):
         """Starts the guide's next `leasehold run`, with further options."""
-        words = shlex.split(self.reader.blocks[0].text.splitlines()[0])
+        words = shlex.split(self.reader.blocks[0].text.splitlines()[0].replace(
+            "$(date -I)", self.today))
         return self.world.spawn(
             [*words[:3], *options, *words[3:]], cwd=self.world.folder,
             env=self.world.environment({"LEASEHOLD_STORE": self.world.url}),
@@ -54,7 +57,7 @@ class Recipes(worlds.ProgramTest):
         self.world.write("go", "")
         self.assertNotIn("ready", late.communicate(timeout=100)[0])
         self.assertEqual(late.returncode, 79)
-        self.assertEqual(self.world.read(f"page-2.{token}.txt"),
+        self.assertEqual(self.world.read(f"page-2.{self.today}.{token}.txt"),
                          b"page 2 by a\n")
         got = self.reader.type("cat $(leasehold checkpoint get report)")
         self.assertEqual(re.findall(r"page (\d) by (.*)", got), pages)

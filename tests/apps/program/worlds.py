@@ -32,6 +32,9 @@ STORE = "sqlite"
 #: A busy machine may take so many times as long as an idle one.
 PATIENCE = 10
 
+#: A time zone in which it is about noon, so that no test sees its date change.
+NOON = f"UTC{time.gmtime().tm_hour - 12:+}"
+
 #: Held while a file is open for writing and while a process is made: a file
 #: that is open for writing, be it in a fork of ours, cannot be executed.
 FORKING = threading.Lock()

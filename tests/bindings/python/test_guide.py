@@ -12,8 +12,9 @@ PLAIN, TRANSACTION, *RECIPES, POOL, TESTS, DJANGO_TEST = samples(
 
 
 class Guide(HolderTest):
-    def test_only_work_with_afresh_is_repeated(self):
-        self.assertEqual(self.output_of(PLAIN * 2).count("invoice"), 6)
+    def test_finished_work_is_not_repeated(self):
+        self.assertRegex(self.output_of(PLAIN * 2, TZ=worlds.NOON),
+                         r"^(invoice \d\n){3}.* has already succeeded .*\n$")
         self.assertEqual(self.output_of(TRANSACTION * 2), "3 rows\n" * 2)
 
     def test_the_script_runs_under_the_program(self):

@@ -79,6 +79,7 @@ class Recipes(HolderTest):
         self.world.url += "_new"  # The recipes create their table.
         self.variables = self.environment(
             PYTHONPATH=f"{RECIPES}:{os.environ['PYTHONPATH']}",
+            TZ=worlds.NOON,
             CELERY_BROKER_URL=os.environ["LEASEHOLD_TEST_REDIS"])
         subprocess.run([sys.executable, "-m", "django", "migrate", "-v0",
                         "--run-syncdb", "--settings", "shop.settings"],
