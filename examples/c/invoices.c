@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Holder "a" is asked to stop after two invoices, and "b" resumes from its
-// checkpoint.
+// checkpoint. "c" comes too late for today's invoices.
 
 #include <leasehold.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
 enum { total = 5 };
@@ -25,15 +26,23 @@ static void save(leasehold_job* job, int sent) {
   check(leasehold_checkpoint(job, state, (size_t)size));
 }
 
-static void send_invoices(const char* url, const char* holder, int stop_at) {
+static void send_invoices(const char* url, const char* holder, const char* day,
+                          int stop_at) {
   leasehold_options options = {.size = sizeof options, .holder = holder};
   leasehold_client* client;
   check(leasehold_open(url, &options, &client));
 
-  leasehold_terms terms = {.size = sizeof terms, .wait = 1, .afresh = 1};
+  leasehold_terms terms
+    = {.size = sizeof terms, .wait = 1, .afresh = 1, .due = day};
   leasehold_job* job;
   const leasehold_grant* grant;
-  check(leasehold_acquire(client, "invoices", &terms, &job, &grant));
+  int code = leasehold_acquire(client, "invoices", &terms, &job, &grant);
+  if (code == LEASEHOLD_NOT_DUE) {
+    printf("%s: the night is done\n", holder);
+    check(leasehold_close(client));
+    return;
+  }
+  check(code);
   int sent = grant->state ? atoi(grant->state) : 0;
   printf("%s: found %d sent, prior exit %s\n", holder, sent, grant->prior_exit);
 
@@ -55,6 +64,10 @@ static void send_invoices(const char* url, const char* holder, int stop_at) {
 
 int main(int argc, char** argv) {
   const char* url = argc > 1 ? argv[1] : "sqlite:c.db";
-  send_invoices(url, "a", 2);
-  send_invoices(url, "b", -1);
+  char today[16];
+  time_t now = time(NULL);
+  strftime(today, sizeof today, "%Y-%m-%d", localtime(&now));
+  send_invoices(url, "a", today, 2);
+  send_invoices(url, "b", today, -1);
+  send_invoices(url, "c", today, -1);
 }

@@ -187,7 +187,7 @@ veto refuse_if_done(const backend::row& record, std::int64_t due_us,
     return {ec::not_due,
             printable(record.work_id) + " has already succeeded for "
               + internal::due_text(due_us) + ", on " + printable(run->holder_id)
-              + "; only the option again (run --again) repeats it"};
+              + "; to repeat it, use run --again, or `again` in code"};
   return {};
 }
 

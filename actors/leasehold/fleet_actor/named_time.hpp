@@ -1,21 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Which due time an operator names, and whether a unit may run for it.
+// Whether a trigger may run a unit for the time that an operator names.
 #pragma once
 
 #include "leasehold/fleet/requests.hpp"
 #include "leasehold/fleet/wishes.hpp"
 
-#include <variant>
-
 namespace leasehold::fleet {
-
-/// The due time that a date names for a run outside of a pool, or else why it
-/// names none. `midnight_us` is the start of that date in UTC. If the unit has
-/// no record, `record` has only its work ID.
-std::variant<std::int64_t, std::string> read_date(std::int64_t midnight_us,
-                                                  const view& all,
-                                                  const backend::row& record);
 
 /// Sets `call.due_us` to the time that the trigger `request` names, or returns
 /// why the unit cannot run for that time. `who` is a member of the unit's pool,

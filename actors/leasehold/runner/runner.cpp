@@ -6,7 +6,7 @@
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/view_poller.hpp"
 #include "leasehold/fleet/wishes.hpp"
-#include "leasehold/fleet_actor/named_time.hpp"
+#include "leasehold/fleet_actor/due_reading.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/protocol/alarms.hpp"
 #include "leasehold/protocol/invariant.hpp"

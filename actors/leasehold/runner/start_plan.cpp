@@ -40,8 +40,8 @@ std::string warn_of_old_state(const run_work& call, const slot_start& start,
   return title + " resumes the checkpoint of a run that began at "
          + due_text(past.unfinished_us) + ", more than "
          + format_duration(call.at_most_every)
-         + " ago; to start each period anew, name its time with the option due "
-           "(--due)";
+         + " ago; to start each period anew, name its time with --due, or "
+           "`due` in code";
 }
 
 } // namespace

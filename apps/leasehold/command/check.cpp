@@ -134,7 +134,8 @@ public:
     }
     if (pools_.insert(x.pool).second)
       warn(failing_members(all)[x.pool]);
-    if (auto success_us = counted_us(x); success_us != 0 && !x.is_removed)
+    if (auto success_us = counted_us(x, stricter_limit(), all.now_us);
+        success_us != 0 && !x.is_removed)
       oldest_ = std::max(oldest_.value_or(duration{0}),
                          duration{all.now_us - success_us});
   }
@@ -254,20 +255,22 @@ private:
   using verdict = std::pair<plugin_code, std::string>;
 
   /// Since when the last success counts for `limit`: since its end, or for a
-  /// late unit since its due time.
-  static std::int64_t counted_us(const fleet::unit_report& x, duration limit) {
+  /// late unit since its due time. A pause does not make a success newer.
+  static std::int64_t counted_us(const fleet::unit_report& x, duration limit,
+                                 std::int64_t now_us) {
+    if (limit.count() == 0)
+      return x.success_us();
     auto last = fleet::timely_success(x, limit);
-    return x.is_late && last.due_us != 0 ? std::min(last.due_us, last.ended_us)
-                                         : last.ended_us;
+    auto is_late
+      = x.is_late
+        || (x.condition == fleet::unit_condition::paused
+            && (x.has_skipped || (x.due_us != 0 && x.due_us < now_us)));
+    return is_late && last.due_us != 0 ? std::min(last.due_us, last.ended_us)
+                                       : last.ended_us;
   }
 
   duration stricter_limit() const {
     return warn_.count() != 0 ? warn_ : within_;
-  }
-
-  std::int64_t counted_us(const fleet::unit_report& x) const {
-    return stricter_limit().count() == 0 ? x.success_us()
-                                         : counted_us(x, stricter_limit());
   }
 
   static std::string state_text(const fleet::unit_report& x,
@@ -295,7 +298,7 @@ private:
     if (x.is_removed)
       return by_condition(x, all);
     auto is_older = [&](duration limit) {
-      auto success_us = counted_us(x, limit);
+      auto success_us = counted_us(x, limit, all.now_us);
       return limit.count() != 0 && x.condition != fleet::unit_condition::retired
              && (success_us == 0 || x.is_misdated
                  || all.now_us - success_us > limit.count());
@@ -307,8 +310,10 @@ private:
     else if (ended_us != x.success_us()
              && (is_older(within_) || is_older(warn_)))
       text = "has lately succeeded only for earlier times";
-    else if (counted_us(x) != ended_us)
-      text += ", for a time " + time_ago(counted_us(x), all.now_us);
+    else if (auto from_us = counted_us(x, stricter_limit(), all.now_us);
+             from_us != ended_us)
+      text += " (counted from its due time, " + time_ago(from_us, all.now_us)
+              + ")";
     if (x.condition != fleet::unit_condition::idle)
       text += ", and " + state_text(x, all);
     return {is_older(within_) || x.condition <= fleet::unit_condition::failed

@@ -506,7 +506,8 @@ leasehold schema apply once. With --config, store.schema decides.)");
   cmd.add_option(
     "--due", words.due,
     "The date or time that the run is for. Exit with 0 instead of running if "
-    "it has succeeded; with --afresh, resume only a checkpoint of that time");
+    "it has succeeded; waits for a present holder. With --afresh, resume only "
+    "a checkpoint of that time");
   cmd
     .add_flag("--again", words.settings.runs_again,
               "Run even if the time in --due has succeeded")

@@ -202,6 +202,17 @@ class InNewYork(fleets.FleetTest):
         self.assertIn("next day's date", self.cron(3, code=64).err)
 
     # contract 468
+    def test_the_first_date_after_a_pool_is_not_its_last_night(self):
+        self.set_clock(5, 12)
+        pool = self.start_pool(19, "America/New_York")
+        self.call("trigger", "w", "--due", "2027-03-03", "--wait")
+        pool.stop()
+        self.call("remove", "w")
+        told = self.cron(4, code=64).err
+        self.call("run", "w", "--due", told.split()[-2], "--", *LOG)
+        self.assertEqual(self.last_run(), "2027-03-04T12:00:00Z")
+
+    # contract 468
     def test_a_date_hides_no_night_of_a_job_that_another_triggers(self):
         self.set_clock(6, 12)
         self.start_pool(19, "America/New_York")
@@ -211,6 +222,19 @@ class InNewYork(fleets.FleetTest):
         self.call("trigger", "report", "--due", "2027-03-04T00:00Z", "--wait")
         self.assertIn("can mean", self.call(
             "run", "report", "--due", "2027-03-04", "--", "true", code=64).err)
+
+    # contract 468
+    def test_without_a_schedule_a_date_must_fit_utc_and_the_local_zone(self):
+        self.set_clock(9, 12)
+        self.pool("b", ["true"], pool={"only-triggered": True})
+        self.await_members("b")
+        self.call("trigger", "w", "--due", self.night(1, 12), "--wait")
+        self.call("trigger", "w", "--due", "2027-03-01", code=77)
+        night = self.night(5, 22 if self.zone == InNewYork.zone else 2)
+        self.call("trigger", "w", "--due", night, "--wait")
+        for date in "2027-03-05", night[:10]:
+            self.assertIn(night, self.call("trigger", "w", "--due", date,
+                                           code=64).err)
 
     # contract 467
     def test_neither_a_repeat_nor_an_older_night_hides_the_latest(self):
@@ -234,10 +258,12 @@ class InNewYork(fleets.FleetTest):
         self.call("run", "w", "--due", self.night(2), "--", "true")
         self.call("check", "w", "--within", "3h")
         self.set_clock(3, 5)
-        self.assertIn("for a time", self.call(
+        self.assertIn("from its due time", self.call(
             "check", "w", "--within", "26h", code=2).out)
         self.call("check", "w", "--warn", "26h", code=1)
         self.assertIn("is late", self.call("check", "w", "--within=28h").out)
+        self.call("pause", "w")
+        self.call("check", "w", "--within", "26h", code=2)
 
     # contract 467
     def test_no_number_of_runs_by_hand_hides_the_schedule(self):

@@ -213,7 +213,7 @@ class InNewYork(HolderTest):
 
     def test_the_first_job_of_the_python_guide(self):
         code = sample("docs/guides/python.md", "python", "tonight")
-        self.play(self.script(code), range(3))
+        self.play(self.script(code.replace('.db"', '.db", ttl=3')), range(3))
 
     def test_the_crontab_line(self):
         self.play(self.crontab_line(), range(1, 6))
