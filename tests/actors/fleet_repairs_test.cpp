@@ -344,9 +344,9 @@ BOOST_AUTO_TEST_CASE(a_skip_ends_the_attempts_of_the_night_that_had_failed) {
   begin();
   tell("w", failed("no"));
   store_skew += 26h;
-  pass(1min);
+  advance(1min);
   auto mark = runs_of(record(), first_us + 2 * day_us).front();
-  BOOST_TEST_REQUIRE(mark.ending == run_ending::skipped);
+  BOOST_TEST_REQUIRE(to_string(mark.ending) == "skipped");
   BOOST_TEST(mark.note.standing.value_or(unit_standing{}).attempts == 0u);
   BOOST_TEST(make_up(first_us + day_us).ok());
   BOOST_TEST(due() == first_us + day_us);
