@@ -49,7 +49,8 @@ class Guide(NodeTest):
         for end in worlds.Pool.kill, worlds.Pool.stop:
             self.certificates()
             nodes = {x: self.start_node(x) for x in HOSTS}
-            client = self.shell(CLIENT)
+            # The second round repeats the night of the first.
+            client = self.shell(CLIENT.replace("--due", "--again --due"))
             output = client.stdout.readline()
             for name in nodes:
                 end(nodes[name])
