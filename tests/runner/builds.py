@@ -107,7 +107,7 @@ class Build:
             log = self.logs / f"{name}.{suffix}"
             log.write_text(output, "utf-8")
             status = statuses.get(name, "")
-            verdicts[name] = judge(status, output)
+            verdicts[name] = judge(status, output, self.totals.is_strict)
             if verdicts[name] != PASSED:
                 self.totals.excerpts[self.prefix + name] = excerpt(output)
                 say(f"---- {log}" + f"\n{output}" * (status in QUIET))

@@ -79,6 +79,10 @@ class Verdicts(InFolder):
         self.assertEqual(self.totals(slow=HANG, server=server, good=":"), [
             "Tried twice: slow, server", "3 passed, 0 failed, 0 skipped"])
 
+    def test_a_strict_run_gives_a_timeout_no_second_try(self):
+        self.assertEqual(self.totals(is_strict=True, slow=HANG),
+                         ["FAILED: slow", "0 passed, 1 failed, 0 skipped"])
+
     def test_a_failure_is_shown_while_other_tests_run(self):
         shown = self.folder / "shown"
         with open(shown, "w") as file, contextlib.redirect_stdout(file):

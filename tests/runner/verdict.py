@@ -32,9 +32,10 @@ FAILURE = re.compile("|".join([
 ]), re.M)
 
 
-def judge(status, output):
+def judge(status, output, is_strict):
     """Returns the verdict on a test. `status` is what CTest has reported, such
-    as "Passed"; empty if it has not reported the test."""
+    as "Passed"; empty if it has not reported the test. A strict run takes a
+    timeout for a hang of the product."""
     if CRASH.search(output):
         return FAILED
     if status == "Passed":
@@ -43,7 +44,7 @@ def judge(status, output):
         return FAILED
     if status in ("Skipped", "Not Run (Disabled)"):
         return SKIPPED
-    if status == "Timeout" and not FAILED_CASE.search(output):
+    if status == "Timeout" and not (is_strict or FAILED_CASE.search(output)):
         return AGAIN
     if status == "Failed" and NO_SERVER.search(output):
         return AGAIN
