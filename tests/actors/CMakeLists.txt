@@ -34,7 +34,7 @@ leasehold_add_test(fleet
           snapshot_reader_test.cpp semaphore_test.cpp service_test.cpp
           turns_test.cpp
           short_outage_test.cpp stop_order_test.cpp removal_test.cpp
-          records_test.cpp endings_test.cpp
+          records_test.cpp endings_test.cpp fleet_takeover_test.cpp
   LINK leasehold::testing
   LABELS unit)
 

@@ -290,8 +290,8 @@ void set_owed_time(unit_standing& x, std::int64_t due_us) {
   x.owed_us = due_us;
 }
 
-void set_named_time(unit_standing& x, std::int64_t due_us, bool has_failed) {
-  if (has_failed && x.tried_us > due_us && x.is_named) {
+void set_named_time(unit_standing& x, std::int64_t due_us, bool is_undone) {
+  if (is_undone && x.tried_us > due_us && x.is_named) {
     x.missed_us = std::max(x.missed_us, x.tried_us);
     x.has_given_up = true;
   }

@@ -96,9 +96,9 @@ void set_tried_time(unit_standing& x, std::int64_t due_us);
 void set_owed_time(unit_standing& x, std::int64_t due_us);
 
 /// As `set_tried_time`, for a time that an operator has named. If the last run
-/// was for a later named time and `has_failed`, that later time is recorded as
+/// was for a later named time and `is_undone`, that later time is recorded as
 /// missed.
-void set_named_time(unit_standing& x, std::int64_t due_us, bool has_failed);
+void set_named_time(unit_standing& x, std::int64_t due_us, bool is_undone);
 
 /// Records that the scheduled time `due_us` needs no further run, and that
 /// `next_us` is the next one to run for.

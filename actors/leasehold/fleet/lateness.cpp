@@ -34,20 +34,22 @@ std::int64_t slack_of(const run_note& expected, std::int64_t interval_us) {
     .count();
 }
 
+bool may_be_service(const run_note& expected) {
+  return expected.late_after.count() == 0 && expected.next_us == 0
+         && std::max(expected.rerun, expected.period) < std::chrono::minutes{1};
+}
+
 duration slack_while_held(const unit_report& x, const run_note& expected,
                           const due_time& due) {
   if (expected.late_after.count() != 0)
     return duration{due.slack_us};
   if (expected.next_us != 0)
     return duration{expected.next_us - expected.due_us} + least_lateness;
-  // Work that repeats in less than a minute may be a service, whose run need
-  // never end. So it is never late while it runs.
-  auto interval = std::max(expected.rerun, expected.period);
-  if (interval < std::chrono::minutes{1} || !x.record)
+  if (may_be_service(expected) || !x.record)
     return max_duration;
   auto& last = x.record->details;
   return std::max(
-    {interval, most_lateness,
+    {expected.rerun, expected.period, most_lateness,
      10
        * std::clamp(duration{last.success_ended_us - last.success_began_us},
                     duration{0}, max_duration)});

@@ -45,6 +45,10 @@ success_time timely_success(const unit_report& x, duration limit);
 /// runs every `interval_us`.
 std::int64_t slack_of(const run_note& expected, std::int64_t interval_us);
 
+/// Whether the work may be a service, whose run need never end. Such work has
+/// no schedule and no limit for lateness, and repeats in less than a minute.
+bool may_be_service(const run_note& expected);
+
 /// How long after its due time a unit that is running counts as late.
 duration slack_while_held(const unit_report& x, const run_note& expected,
                           const due_time& due);

@@ -48,6 +48,7 @@ void each_key(member& x, F&& f) {
   f("list", x.list);
   f("removals", x.removals);
   f("repairs", x.knows_repairs);
+  f("offers", x.has_offers);
   f("roster", x.roster);
 }
 

@@ -60,6 +60,10 @@ void add_run(unit_past& past, const run_record& run,
   if (run.note.is_afresh && !run.note.standing)
     catch_up_due_time(past, run.began_us);
   auto has_failed = count_run(past.standing, run);
+  if (has_failed)
+    past.failed_on.push_back(run.holder_id);
+  else
+    past.failed_on.clear();
   past.failed_us = has_failed ? run.updated_us : 0;
   if (run.ending == run_ending::crashed)
     past.crashed_us = run.ended_us;
@@ -143,8 +147,10 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
     } else if (past.last) {
       past.found = predecessor(*past.last, record.previous_exit);
       if (run.ending == run_ending::reset
-          || run.ending == run_ending::cancelled)
+          || run.ending == run_ending::cancelled) {
         past.failed_us = 0;
+        past.failed_on.clear();
+      }
     } else if (success_us == 0 && !record.state_bytes) {
       past.found.emplace();
     }

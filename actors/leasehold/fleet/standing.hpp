@@ -6,6 +6,8 @@
 #include "leasehold/fleet/counting.hpp"
 #include "leasehold/fleet/wishes.hpp"
 
+#include <algorithm>
+
 namespace leasehold::fleet {
 
 /// What the record of a unit says of its past.
@@ -51,6 +53,26 @@ struct unit_past {
 
   /// The due time that has succeeded last, if the history has one.
   std::int64_t done_us = 0;
+
+  /// The holder of each of the latest runs, as far as those have all failed.
+  std::vector<std::string> failed_on = {};
+
+  bool has_failed_twice_on(std::string_view holder_id) const {
+    return std::ranges::count(failed_on, holder_id) >= 2;
+  }
+
+  bool has_failed_twice_anywhere() const {
+    return std::ranges::any_of(
+      failed_on, [this](auto& x) { return has_failed_twice_on(x); });
+  }
+
+  /// Whether the last run has left its work undone: it has failed, or was cut
+  /// short before its due time had succeeded, and no operator has settled that.
+  bool is_left_undone() const {
+    return failed_us != 0
+           || (last && last->number == newest && !is_success(last->ending)
+               && standing.tried_us != done_us);
+  }
 
   /// The due time of the unfinished run that the checkpoint belongs to; 0 if
   /// there is none.

@@ -72,21 +72,31 @@ duration time_to_recover(duration length, bool is_repeated) {
 
 /// Whether the last failure still counts. It does until a success, or until an
 /// attempt has run clearly longer than the failed one. An attempt that was
-/// stopped early proves nothing.
-bool is_failing(const std::vector<run_record>& runs, std::int64_t now_us) {
-  std::int64_t longest_us = 0;
-  for (auto& x : runs) {
-    auto length_us = (x.ended_us == 0 ? now_us : x.ended_us) - x.began_us;
-    if (is_success(x.ending) || x.is_detached || x.ending == run_ending::reset
-        || x.ending == run_ending::cancelled)
-      return false;
-    if (x.ending == run_ending::failed)
-      return duration{longest_us} < time_to_recover(
-               duration{length_us},
-               &x != &runs.back() && (&x)[1].ending == run_ending::failed);
-    longest_us = std::max(longest_us, length_us);
-  }
-  return false;
+/// stopped early proves nothing. A service may never succeed, so a minute is
+/// enough for it after a single failure, or on another holder.
+bool is_failing(const std::vector<run_record>& runs, bool is_service,
+                std::int64_t now_us) {
+  auto length_of = [now_us](const run_record& x) {
+    return duration{(x.ended_us == 0 ? now_us : x.ended_us) - x.began_us};
+  };
+  auto failure = std::ranges::find_if(runs, [](const run_record& x) {
+    return is_success(x.ending) || x.is_detached
+           || x.ending == run_ending::reset || x.ending == run_ending::cancelled
+           || x.ending == run_ending::failed;
+  });
+  if (failure == runs.end() || failure->ending != run_ending::failed
+      || failure->is_detached)
+    return false;
+  auto is_repeated
+    = failure + 1 != runs.end() && failure[1].ending == run_ending::failed;
+  auto needed = time_to_recover(length_of(*failure), is_repeated);
+  return std::none_of(runs.begin(), failure, [&](const run_record& x) {
+    auto needs_a_minute
+      = is_service && x.note.due_us == 0 && failure->note.due_us == 0
+        && (!is_repeated || x.holder_id != failure->holder_id);
+    return length_of(x) >= needed
+           || (needs_a_minute && length_of(x) >= std::chrono::minutes{1});
+  });
 }
 
 /// Whether the work has stored a new state since a single failure. If `record`
@@ -331,11 +341,12 @@ void unit_judge::decide(unit_report& x, const list_status& listed,
                    && (last->ending == run_ending::stopped
                        || last->ending == run_ending::handed_over)
                    && now_us - last->ended_us <= least_lateness.count();
-  auto failing = (is_failing(x.runs, now_us)
+  auto awaits_trigger = lister != nullptr && lister->only_triggered;
+  auto is_service = may_be_service(expected) && !awaits_trigger;
+  auto failing = (is_failing(x.runs, is_service, now_us)
                   && !((held || is_moving) && x.record
                        && has_recovered(x.runs, *x.record)))
                  || (!held && x.standing.failures > 1);
-  auto awaits_trigger = lister != nullptr && lister->only_triggered;
   auto due = awaits_trigger ? due_time{} : due_time_of(x, expected);
   x.due_us = due.at_us;
   auto pool = pools_.find(x.pool);

@@ -109,6 +109,8 @@ struct member {
   /// The member obeys triggers for a named time and for alarms, and recognises
   /// a lease that an operator's command holds. Earlier versions do not.
   bool knows_repairs = false;
+  /// Some unit keeps failing on this member, and waits for another to take it.
+  bool has_offers = false;
 
   friend bool operator==(const member&, const member&) = default;
 };

@@ -119,6 +119,7 @@ void agent::count_remaining() {
   self_.held = static_cast<std::uint32_t>(std::ranges::count_if(
     permits_.units, [](auto& x) { return x.state.has_grant(); }));
   self_.room = 0;
+  self_.has_offers = false;
   // Members that run an earlier version of leasehold ignore this member's
   // `stopping` flag. So also publish a low `max_held`, which makes them take
   // over its share.
@@ -515,6 +516,8 @@ void agent::replan() {
   auto most = plan_.limit.value_or(
     how_.max_held != 0 ? std::min(how_.max_held, self_.units) : self_.units);
   self_.room = most - std::min(most, self_.held + failing);
+  self_.has_offers = planner_.has_offers();
+  scan_.offering = offering_peers();
   scan_.plan(waiting, plan_.held_by_others, plan_.members, self_.held < most);
   for (auto& x : permits_.units)
     if (x.state.is_wanted()
@@ -524,61 +527,15 @@ void agent::replan() {
       how_.wanted.observer->on_elsewhere(*x.id);
 }
 
-void agent::describe_problems() {
-  auto& all = self_.problems;
-  all.clear();
-  add_unit_problems(all, view_poller_.seen(), self_, permits_);
-  if (ignores_rerun_)
-    all.push_back({"the table is too old for rerun, which therefore applies to "
-                   "each process; run leasehold schema apply",
-                   self_.pool});
-  else if (has_missed_history_ && planner_.lacks_history())
-    all.push_back({"the store keeps no history, so each process counts "
-                   "failures and due times by itself; apply its schema, and "
-                   "leave history= at 2 or more",
-                   self_.pool});
-  removals_.is_list_in_doubt = false;
-  if (how_.wanted.current_problems)
-    for (auto& x : how_.wanted.current_problems()) {
-      removals_.is_list_in_doubt
-        |= !x.pool.empty() && x.pool == self_.pool && x.work_id.empty();
-      all.push_back(std::move(x));
-    }
-  limit_problems(all);
-}
-
-void agent::describe_work() {
-  auto& all = view_poller_.seen();
-  self_.list = removals_.list();
-  self_.removals = removals_.count();
-  self_.late_after = how_.wanted.late_after;
-  self_.only_triggered = how_.wanted.only_triggered;
-  describe_problems();
-  if (auto& times = how_.wanted.schedule; !times) {
-    self_.rerun = self_.only_triggered ? 0s : how_.rerun;
-  } else if (all.now_us >= self_.next_us || all.now_us < self_.due_us) {
-    self_.due_us = times->latest(all.now_us);
-    self_.next_us = times->next(all.now_us);
-    self_.schedule = times->text();
-    self_.schedule_id = times->id();
-  }
-  auto conflict = schedule_conflict(all, self_);
-  if (!std::exchange(has_conflict_, !conflict.empty()) && has_conflict_)
-    how_.wanted.observer->on_warning(ec::config_invalid, conflict);
-  auto oldest = std::ranges::find_if(all.members, [this](auto& x) {
-    return x.pool == self_.pool && x.digest == self_.digest
-           && (x.id == self_.id || !x.roster.empty());
-  });
-  if (oldest != all.members.end() && oldest->id != self_.id) {
-    self_.roster.clear();
-    roster_of_.reset();
-  } else if (std::exchange(roster_of_, self_.digest) != self_.digest) {
-    std::vector<std::string_view> work_ids;
-    for (auto& x : permits_.units)
-      if (x.digest != 0)
-        work_ids.emplace_back(*x.id);
-    self_.roster = encode_roster(work_ids);
-  }
+std::set<std::string> agent::offering_peers() const {
+  std::set<std::string> result;
+  auto is_full = how_.max_held != 0 && self_.held >= how_.max_held;
+  if (is_full || plan_.drained || track_.takes_work_last())
+    return result;
+  for (auto& x : view_poller_.seen().members)
+    if (x.has_offers && x.id != self_.id && are_peers(x, self_))
+      result.insert(x.holder_id);
+  return result;
 }
 
 void agent::set_limit(std::optional<std::uint32_t> limit) {

@@ -135,6 +135,9 @@ private:
   /// permits from it.
   void replan();
 
+  /// The members whose offers this one can take: see member::has_offers.
+  std::set<std::string> offering_peers() const;
+
   /// Counts the runs that a stopping pool still has.
   void count_remaining();
 

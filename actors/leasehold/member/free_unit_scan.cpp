@@ -34,7 +34,7 @@ void free_unit_scan::plan(std::uint32_t waiting, std::uint64_t held_by_others,
                           std::uint32_t members, bool has_room) {
   auto now = io_.now();
   auto slow = how_.takeover_delay / 2;
-  has_room_ = has_room;
+  has_room_ = has_room || !offering.empty();
   min_interval_ = 20ms + per_row * waiting;
   if (waiting <= held_by_others)
     covered_at_ = now;
@@ -43,7 +43,7 @@ void free_unit_scan::plan(std::uint32_t waiting, std::uint64_t held_by_others,
   pause_ = std::max(how_.idle,
                     std::min({pause_, slow, per_row * waiting * members}));
   auto interval = now - covered_at_ >= slow ? slow : routine_interval;
-  auto when = began_ + (has_room ? pause_ : std::max(interval, how_.idle));
+  auto when = began_ + (has_room_ ? pause_ : std::max(interval, how_.idle));
   next_at_ = std::min(next_at_, when);
 }
 
@@ -94,7 +94,6 @@ void free_unit_scan::classify(unit& x, const backend::row* record,
                               std::int64_t now_us) {
   auto now = io_.now();
   auto free_since = std::max(x.wanted_since, takeovers_from_);
-  auto cannot_wait = false;
   if (record != nullptr) {
     auto expiry = now
                   + std::clamp(duration{record->expires_us - now_us},
@@ -107,27 +106,40 @@ void free_unit_scan::classify(unit& x, const backend::row* record,
       return;
     }
     free_since = std::max(free_since, expiry);
-    // If another member has abandoned the unit twice in a row, count the
-    // takeover delay from when this member began to wait. Otherwise that
-    // member's retries would keep the unit from all others.
-    auto keeps_failing = record->exit == exit_mode::abandoned
-                         && record->previous_exit == exit_mode::abandoned
-                         && record->previous_holder_id == record->holder_id
-                         && record->holder_id != how_.holder_id;
-    cannot_wait = record->exit == exit_mode::retired
-                  || (keeps_failing
-                      && now - std::max(x.wanted_since, takeovers_from_)
-                           >= how_.takeover_delay);
   }
   if (comes_last)
     free_since += how_.takeover_delay;
-  if (cannot_wait || now - free_since >= how_.takeover_delay) {
+  if ((record != nullptr && cannot_wait(x, *record))
+      || now - free_since >= how_.takeover_delay) {
     permits_.step(x, unit_events::queue{.urgent = true});
     return;
   }
   next_at_ = std::min(next_at_, free_since + how_.takeover_delay);
   if (x.state.phase == unit_phase::parked)
     found_.push_back(x.index);
+}
+
+bool free_unit_scan::cannot_wait(const unit& x,
+                                 const backend::row& record) const {
+  using enum exit_mode;
+  if (record.exit == retired)
+    return true;
+  auto is_unfinished_twice
+    = record.exit != finished
+      && (record.previous_exit == abandoned || record.previous_exit == expired);
+  if (!is_unfinished_twice || record.holder_id == how_.holder_id)
+    return false;
+  // A third member may have tried the lease since the failure.
+  if (offering.contains(record.holder_id)
+      || offering.contains(record.previous_holder_id))
+    return true;
+  // A member of an earlier version offers nothing, and nor does one without a
+  // history. Its retries must not keep the unit from all others, so count the
+  // takeover delay from when this member began to wait.
+  return record.exit == abandoned && record.previous_exit == abandoned
+         && record.previous_holder_id == record.holder_id
+         && io_.now() - std::max(x.wanted_since, takeovers_from_)
+              >= how_.takeover_delay;
 }
 
 void free_unit_scan::finish() {

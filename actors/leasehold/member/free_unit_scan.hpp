@@ -6,6 +6,7 @@
 #include "leasehold/slot/dispatcher.hpp"
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -47,10 +48,18 @@ public:
   /// others for twice the takeover delay.
   bool comes_last = false;
 
+  /// The holder IDs of the members that ask the others to take the units which
+  /// keep failing on them. Those units are taken even beyond the share.
+  std::set<std::string> offering;
+
 private:
   void read_page();
 
   void classify(unit& x, const backend::row* record, std::int64_t now_us);
+
+  /// Whether to try a free unit now, whatever the share. The planner then reads
+  /// its history under the lease, and gives it back during a backoff.
+  bool cannot_wait(const unit& x, const backend::row& record) const;
 
   void finish();
 

@@ -168,6 +168,15 @@ private:
     return from_us != 0 && is_within(time, from_us);
   }
 
+  /// Whether the unit keeps failing on this member, and another should run it.
+  /// After another member's failure, that has to be one with a better record.
+  bool lets_others_go_first() const {
+    return facts_.has_other_member && rules_.head_start > 0s
+           && facts_.past.has_failed_twice_on(rules_.holder_id)
+           && (facts_.past.failed_on.back() == rules_.holder_id
+               || facts_.has_sounder_peer);
+  }
+
   /// When the pause after the last failure ends; 0 if there is none.
   std::int64_t retry_us() const {
     auto& last = facts_.past.last;
@@ -180,16 +189,33 @@ private:
       // A first crash is more likely the fault of a machine than of the unit,
       // so there is no backoff.
       return 0;
-    if (last->holder_id == rules_.holder_id)
-      pause += rules_.head_start;
-    return internal::end_of_pause(facts_.past.failed_us, pause, facts_.now_us);
+    auto is_own = last->holder_id == rules_.holder_id;
+    auto end_of = [this](std::int64_t from_us, duration time) {
+      return internal::end_of_pause(from_us, time, facts_.now_us);
+    };
+    if (!lets_others_go_first())
+      return end_of(facts_.past.failed_us,
+                    is_own ? pause + rules_.head_start : pause);
+    // The others get their chance only when the lease is free, and that of work
+    // which has thrown must lapse first. After another member's failure, this
+    // one comes just behind that member's own retry.
+    auto lead = is_own ? std::max(rules_.head_start, offer_time)
+                       : rules_.head_start + rules_.pool.poll;
+    return std::max(end_of(facts_.past.failed_us, pause + lead),
+                    last->ended_us != 0 ? end_of(last->ended_us, lead)
+                                        : facts_.expires_us + lead.count());
   }
 
   void start_or_back_off() {
+    auto& last = facts_.past.last;
+    auto is_own = last && last->holder_id == rules_.holder_id;
     // The extra microsecond allows for our clock and the store's being rounded
     // differently.
     if (auto until_us = retry_us();
         until_us > facts_.now_us + 1 && !is_forced()) {
+      // Ask early, so that the others know when the backoff ends.
+      if (is_own && lets_others_go_first())
+        out_.offered_us = until_us - 2 * offer_time.count();
       wait(until_us, true);
       return;
     }
@@ -197,13 +223,17 @@ private:
       wait(never_us, true);
       return;
     }
-    auto& last = facts_.past.last;
     out_.act = action::run;
     if (rules_.pool.deadline > 0s && deadline_us() >= facts_.now_us)
       out_.until_us = deadline_us() + 1;
-    out_.is_urgent = is_forced()
-                     || (last && last->ending == run_ending::failed
-                         && last->holder_id != rules_.holder_id);
+    // Once a unit keeps failing somewhere, the pauses decide who is next, and
+    // not the shares.
+    auto ignores_share
+      = !is_own
+        || (facts_.past.has_failed_twice_anywhere() && !has_ended_round_);
+    out_.is_urgent
+      = is_forced()
+        || (last && last->ending == run_ending::failed && ignores_share);
     if (facts_.has_trigger || x_.attempts == 0)
       clear_attempts(x_);
     if (facts_.has_trigger) {
@@ -229,7 +259,8 @@ private:
 
   bool aim_at_named_time(std::int64_t time_us) {
     out_.has_spent_state = x_.tried_us != time_us;
-    set_named_time(x_, out_.note.due_us = time_us, facts_.past.failed_us != 0);
+    set_named_time(x_, out_.note.due_us = time_us,
+                   facts_.past.is_left_undone());
     return false;
   }
 

@@ -17,6 +17,10 @@ inline constexpr auto never_us = std::numeric_limits<std::int64_t>::max();
 /// other members.
 inline constexpr duration last_attempt_wait = std::chrono::minutes{10};
 
+/// How long after its backoff a member leaves a unit to the others, if the unit
+/// has failed on it twice.
+inline constexpr duration offer_time = std::chrono::seconds{5};
+
 /// The inputs of `plan_run` that are the same for all units of a pool.
 struct run_rules {
   const options& pool;
@@ -69,6 +73,10 @@ struct unit_facts {
   /// Only for a store without history: the unit has failed on this member, and
   /// has attempts left.
   bool owes_retry = false;
+  /// When the record's lease ends, unless it is renewed.
+  std::int64_t expires_us = 0;
+  /// The unit has failed twice here, but not on some other member of the pool.
+  bool has_sounder_peer = false;
 };
 
 struct next_run {
@@ -97,6 +105,8 @@ struct next_run {
   /// cleared even without that option.
   bool has_spent_state = false;
   bool discards_state = false;
+  /// For `wait`: from when this member asks the others to take the unit.
+  std::int64_t offered_us = never_us;
 };
 
 next_run plan_run(const run_rules& rules, const unit_facts& facts);

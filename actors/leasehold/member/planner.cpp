@@ -96,6 +96,12 @@ backend::due_rule planner::rule_for(const unit& x) const {
                                : backend::due_rule{.since_end = how_.rerun};
 }
 
+bool planner::has_offers() const {
+  return std::ranges::any_of(entries_, [now_us = store_now()](auto& x) {
+    return x.second.offered_us <= now_us;
+  });
+}
+
 void planner::check(const unit& x, const internal::slot_asks& grant) {
   if (grant.state == 0 && !needs_entries() && !entries_.contains(*x.id))
     return found_.checked.push_back({grant.index, {}, {grant.number}});
@@ -223,6 +229,7 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
                  == exit_mode::retired;
     if (!is_retired)
       facts.details = record->details;
+    facts.expires_us = record->expires_us;
     lacks_history_ = !record->history;
     // A record keeps its old entries after the store's history is turned off.
     // So the store also counts as dropping history if the unit's last failure
@@ -268,6 +275,12 @@ void planner::add_pool_facts(const unit& x, const entry& known,
   facts.known_us = store_time(x.added);
   facts.reachable_since_us = store_time(std::max(x.added, outage_at_));
   facts.has_other_member = how_.track.has_other_member(*x.id);
+  facts.has_sounder_peer
+    = facts.past.has_failed_twice_on(how_.holder_id)
+      && std::ranges::any_of(how_.fleet.seen().members, [&](const member& who) {
+           return who.pool == how_.pool.name && !who.drained
+                  && !facts.past.has_failed_twice_on(who.holder_id);
+         });
   if (how_.track.takes_work_last())
     facts.own_failure_us = store_time(how_.track.failed_at());
   if (!how_.has_queue)
@@ -349,6 +362,7 @@ void planner::take(unit& x, const backend::row* record) {
     plan = {.until_us = facts.now_us + left.count(),
             .is_watched = true,
             .is_quarantined = left > max_duration / 2};
+  known.offered_us = plan.offered_us;
   auto is_taken = record != nullptr && is_held(*record, facts.now_us);
   if (plan.act == action::wait) {
     if (std::exchange(known.told_us, plan.until_us) != plan.until_us)

@@ -111,6 +111,9 @@ public:
   void execute_with_retries(std::vector<backend::operation> ops, moment until,
                             const port::on_outcomes& then);
 
+  /// See member::has_offers.
+  bool has_offers() const;
+
   /// Whether the store keeps no history of runs, as of the last read.
   bool lacks_history() const {
     return lacks_history_ || drops_history_;
@@ -152,6 +155,8 @@ private:
     moment rests_until = long_ago;
     /// The token of the last run that has failed here.
     std::int64_t failed = 0;
+    /// See next_run::offered_us.
+    std::int64_t offered_us = never_us;
   };
 
   /// Receives a unit's row. The row is null if there is no record, or if the

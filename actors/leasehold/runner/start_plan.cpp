@@ -68,7 +68,7 @@ start_plan plan_start(const run_work& call, const slot_asks& grant, bool afresh,
                             && (standing.tried_us != call.due_us
                                 || (policy.runs_again && past.has_spent_state));
     fleet::set_named_time(standing, start.note.due_us = call.due_us,
-                          past.failed_us != 0);
+                          past.is_left_undone());
     // `is_named` says that the caller chose this due time. It stays false if a
     // pool has to run that time anyway (`owed_us`), so that the count of
     // attempts for that time is kept.

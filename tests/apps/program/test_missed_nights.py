@@ -250,6 +250,17 @@ class InNewYork(fleets.FleetTest):
         self.assertEqual(self.last_run(), "2027-03-04T00:00:00Z")
         self.check(0)
 
+    # contract 467
+    def test_an_older_night_does_not_hide_one_that_was_stopped(self):
+        self.set_clock(1, 2)
+        self.cron(1)
+        self.set_clock(3, 2)
+        self.cron(3, code=143, job=["sh", "-c", "kill $PPID; exec sleep 600"])
+        self.cron(2)
+        self.check(2)
+        self.cron(3)
+        self.check(0)
+
     # contract 480
     def test_the_success_of_a_late_unit_counts_from_its_due_time(self):
         self.set_clock(1, 9)

@@ -1,0 +1,72 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// What an agent publishes about its pool, for the commands that show the fleet.
+#include "leasehold/fleet/roster.hpp"
+#include "leasehold/member/agent.hpp"
+#include "leasehold/member/own_problems.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace leasehold::fleet {
+
+using namespace std::chrono_literals;
+
+void agent::describe_problems() {
+  auto& all = self_.problems;
+  all.clear();
+  add_unit_problems(all, view_poller_.seen(), self_, permits_);
+  if (ignores_rerun_)
+    all.push_back({"the table is too old for rerun, which therefore applies to "
+                   "each process; run leasehold schema apply",
+                   self_.pool});
+  else if (has_missed_history_ && planner_.lacks_history())
+    all.push_back({"the store keeps no history, so each process counts "
+                   "failures and due times by itself; apply its schema, and "
+                   "leave history= at 2 or more",
+                   self_.pool});
+  removals_.is_list_in_doubt = false;
+  if (how_.wanted.current_problems)
+    for (auto& x : how_.wanted.current_problems()) {
+      removals_.is_list_in_doubt
+        |= !x.pool.empty() && x.pool == self_.pool && x.work_id.empty();
+      all.push_back(std::move(x));
+    }
+  limit_problems(all);
+}
+
+void agent::describe_work() {
+  auto& all = view_poller_.seen();
+  self_.list = removals_.list();
+  self_.removals = removals_.count();
+  self_.late_after = how_.wanted.late_after;
+  self_.only_triggered = how_.wanted.only_triggered;
+  describe_problems();
+  if (auto& times = how_.wanted.schedule; !times) {
+    self_.rerun = self_.only_triggered ? 0s : how_.rerun;
+  } else if (all.now_us >= self_.next_us || all.now_us < self_.due_us) {
+    self_.due_us = times->latest(all.now_us);
+    self_.next_us = times->next(all.now_us);
+    self_.schedule = times->text();
+    self_.schedule_id = times->id();
+  }
+  auto conflict = schedule_conflict(all, self_);
+  if (!std::exchange(has_conflict_, !conflict.empty()) && has_conflict_)
+    how_.wanted.observer->on_warning(ec::config_invalid, conflict);
+  auto oldest = std::ranges::find_if(all.members, [this](auto& x) {
+    return x.pool == self_.pool && x.digest == self_.digest
+           && (x.id == self_.id || !x.roster.empty());
+  });
+  if (oldest != all.members.end() && oldest->id != self_.id) {
+    self_.roster.clear();
+    roster_of_.reset();
+  } else if (std::exchange(roster_of_, self_.digest) != self_.digest) {
+    std::vector<std::string_view> work_ids;
+    for (auto& x : permits_.units)
+      if (x.digest != 0)
+        work_ids.emplace_back(*x.id);
+    self_.roster = encode_roster(work_ids);
+  }
+}
+
+} // namespace leasehold::fleet
