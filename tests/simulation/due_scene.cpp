@@ -281,22 +281,26 @@ private:
     steps_[{id, past.standing.tried_us}].insert(++state.front() - '0');
     std::ignore
       = fleet::correct_checkpoint(command, {id, before.number, state});
-    auto after = past_of(id);
+    // If the command was killed, members read its entry once its lease lapses.
+    auto now = record_of(id);
+    auto after = fleet::past_of(
+      now, std::max(outside().store_time(), now.expires_us + 1));
     // The checks below apply only if no member has acquired the unit meanwhile.
-    if (auto now = record_of(id); internal::operator_in(now.holder_id)
-                                  && now.previous_holder_id == before.holder_id
-                                  && past.last && after.last
-                                  && after.last->number == past.last->number
-                                  && after.last->ending == past.last->ending
-                                  && before.exit != exit_mode::none) {
+    if (internal::operator_in(now.holder_id)
+        && now.previous_holder_id == before.holder_id && past.last && after.last
+        && after.last->number == past.last->number
+        && after.last->ending == past.last->ending
+        && before.exit != exit_mode::none) {
       fleet::note_progress(past.standing, fleet::state_digest(before.state));
       fleet::note_progress(after.standing, fleet::state_digest(now.state));
       // Compare the counts as they are stored, where durations are rounded.
-      if (encode_note({.standing = after.standing})
-            != encode_note({.standing = past.standing})
+      auto was = encode_note({.standing = past.standing});
+      auto is = encode_note({.standing = after.standing});
+      if (is != was
           || now.details.success_ended_us != before.details.success_ended_us)
         stage_->complain("correction", id,
-                         "it has changed more than the state");
+                         "it has changed more than the state: " + was + " to "
+                           + is);
     }
   }
 

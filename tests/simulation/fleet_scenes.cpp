@@ -116,7 +116,12 @@ private:
              "ran before it was due");
       if (x.succeeded_us == 0)
         continue;
-      auto slot = x.granted_us / minute.count();
+      // A run that was cut short may be finished in the next minute.
+      auto slot = (by_cron ? x.due_us : x.granted_us) / minute.count();
+      expect(!by_cron || x.due_us <= x.granted_us, "once", x.work,
+             "ran for a time that had not come");
+      expect(!by_cron || x.due_us >= due_us[x.work], "once", x.work,
+             "ran twice for one due time");
       done.emplace(x.work, slot);
       due_us[x.work] = by_cron ? (slot + 1) * minute.count()
                                : x.succeeded_us + rerun.count();

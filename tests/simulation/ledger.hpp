@@ -26,6 +26,8 @@ struct ledger {
     /// store's clock.
     std::int64_t granted_us = 0;
     std::int64_t succeeded_us = 0;
+    /// The due time that the work was told.
+    std::int64_t due_us = 0;
   };
 
   /// The longest time that a run takes. With zero, a run lasts until it is
