@@ -70,6 +70,10 @@ defaults:
   stop:
     # The signal that asks a command to stop.
     signal: TERM
+    # Whether stop.signal goes to the command alone, and not to its
+    # descendants. That suits a command that stops its own children, such as
+    # gunicorn or nginx. KILL still reaches all.
+    spare-children: false
     # How long a command has to stop before it is killed. The grace period
     # never outlasts the lease.
     grace: 10s

@@ -38,7 +38,7 @@ pools:
     rerun: 1h
     backoff: 30s
     cleanup: 3s
-    stop: {signal: SIGINT, grace: 2s, command: [/bin/echo, "{work}"]}
+    stop: {signal: SIGINT, spare-children: true, grace: 2s, command: [/bin/echo, "{work}"]}
     run:
       command: [/bin/echo, "{work}"]
       directory: /tmp

@@ -406,6 +406,12 @@ CLI::Option* add_places(CLI::App& cmd, run_words& words) {
     ->check(CLI::Range(1u, fleet::max_places));
 }
 
+void add_spare_children(CLI::App& cmd, run_words& words) {
+  cmd.add_flag("--spare-children", words.settings.spares_children,
+               "Send the stop signal, TERM and INT to the command alone, which "
+               "stops its children itself; KILL still reaches all");
+}
+
 void add_process_options(CLI::App& cmd, run_words& words) {
   auto& settings = words.settings;
   cmd
@@ -417,6 +423,7 @@ void add_process_options(CLI::App& cmd, run_words& words) {
     .add_option("--stop-signal", words.stop_signal,
                 "Signal sent to the command when the lease is lost")
     ->capture_default_str();
+  add_spare_children(cmd, words);
   cmd
     .add_option("--retired-exit", settings.retired_codes,
                 "Exit code that retires the work, so that later runs with this "
@@ -548,6 +555,7 @@ other. The records of places stay.)");
   cmd.add_flag("-x,-e,--exclusive")
     ->description("Ignored: a lock without --places has one holder");
   add_places(cmd, words);
+  add_spare_children(cmd, words);
   add_held_exit(cmd, words, "-E,--conflict-exit-code");
 }
 

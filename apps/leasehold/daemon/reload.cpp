@@ -83,6 +83,7 @@ void reload_settings(live_settings& live, const config::pool& fresh,
   next.timeout = fresh.timeout;
   next.on_failure = fresh.on_failure;
   next.stop.signal = fresh.stop.signal;
+  next.stop.spares_children = fresh.stop.spares_children;
   next.stop.command = fresh.stop.command;
   live.set(std::move(next));
 }

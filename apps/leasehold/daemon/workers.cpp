@@ -109,6 +109,7 @@ process::child_spec spec_of(const config::pool& settings,
   spec.output_file = config::output_file_of(run, work_id);
   spec.label = settings.name + "/" + work_id;
   spec.stop_signal = settings.stop.signal;
+  spec.spares_children = settings.stop.spares_children;
   for (auto& word : settings.stop.command)
     spec.stop_command.push_back(expand(word));
   set_limits(spec, settings.ttl, settings.stop.grace);

@@ -197,9 +197,15 @@ void child::stop(std::string_view reason) {
   is_stopping_ = true;
   if (phase_ < phase::leaving)
     result_.stop_requested = true;
-  tell(guard_message::ask_all, spec_.stop_signal);
+  ask(spec_.stop_signal);
   grace_end_ = context_.loop.now() + spec_.grace;
   check();
+}
+
+void child::ask(int number) {
+  has_spared_rest_ = spec_.spares_children && phase_ < phase::leaving;
+  tell(has_spared_rest_ ? guard_message::ask_command : guard_message::ask_all,
+       number);
 }
 
 void child::kill() {
@@ -221,7 +227,7 @@ void child::ask_to_stop(int number) {
     return;
   asked_to_stop_ = number;
   note_reason("stop");
-  tell(guard_message::ask_all, number);
+  ask(number);
   if (phase_ == phase::leaving)
     await_leftovers();
 }
@@ -235,7 +241,7 @@ void child::check() {
     if (*grace_end_ <= now && phase_ == phase::leaving && !is_stopping_) {
       // The leftovers have not had the stop signal yet.
       is_stopping_ = true;
-      tell(guard_message::ask_all, spec_.stop_signal);
+      ask(spec_.stop_signal);
       grace_end_ = now + std::min<window_time>(spec_.grace, escalation_delay);
     }
     if (*grace_end_ <= now) {
@@ -420,9 +426,9 @@ void child::on_end(const guard_message& message) {
 // Leftovers get time to finish: a wrapper shell exits at once while the real
 // work saves its checkpoint, and a `tee` or a mailer briefly outlives its job.
 void child::await_leftovers() {
-  if (is_stopping_)
+  if (is_stopping_ && !has_spared_rest_)
     return;
-  if (asked_to_stop_ != 0) {
+  if (is_stopping_ || asked_to_stop_ != 0) {
     context_.loop.arm(leftover_timer_, context_.loop.now() + escalation_delay,
                       [this] { stop_leftovers(); });
     return;
@@ -438,8 +444,11 @@ void child::await_leftovers() {
 }
 
 void child::stop_leftovers() {
+  // The command has not stopped them, and the grace period is running already.
+  if (is_stopping_ && has_spared_rest_)
+    return ask(spec_.stop_signal);
   // Many programs take a repeated signal as a request to abort.
-  if (asked_to_stop_ != spec_.stop_signal) {
+  if (asked_to_stop_ != spec_.stop_signal || has_spared_rest_) {
     stop();
     return;
   }

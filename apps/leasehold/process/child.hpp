@@ -126,6 +126,9 @@ private:
   void set_result(const guard_message& message);
   void await_leftovers();
   void stop_leftovers();
+
+  /// Sends a signal that asks for a stop.
+  void ask(int number);
   void start_killing();
   void on_guard_gone();
   void await_strays();
@@ -144,6 +147,8 @@ private:
   /// The signal; 0 if it was not.
   int asked_to_stop_ = 0;
   bool is_stopping_ = false;
+  /// The last signal of `ask` has gone to the command alone.
+  bool has_spared_rest_ = false;
   /// The command has asked that its exit code 0 count as 1.
   bool has_reported_failure_ = false;
   /// What the command has last said of its work, if anything.

@@ -76,6 +76,9 @@ struct child_spec {
   /// The lease that the child works under. Without one it may live for ever.
   std::shared_ptr<const lease_window> window;
   int stop_signal = SIGTERM;
+  /// While the child lives, a signal that asks for a stop goes to it alone, and
+  /// not to its descendants.
+  bool spares_children = false;
   /// From the stop signal to SIGKILL, if the window leaves that much; also for
   /// what the child leaves behind when it ends by itself.
   duration grace = std::chrono::seconds{10};

@@ -76,6 +76,7 @@ process::child_spec leased_command::begin_term(const assignment& job) {
   spec.ignored_signals = ignored_signals_;
   spec.passed = settings_.repeats() ? passed_ : std::move(passed_);
   spec.stop_signal = settings_.stop_signal;
+  spec.spares_children = settings_.spares_children;
   if (!settings_.stop_command.empty())
     spec.stop_command = {"/bin/sh", "-c", settings_.stop_command};
   set_limits(spec, settings_.ttl, settings_.grace);

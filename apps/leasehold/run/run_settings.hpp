@@ -56,6 +56,8 @@ struct run_settings {
   bool keeps_stderr = false;
 
   int stop_signal = SIGTERM;
+  /// See process::child_spec.
+  bool spares_children = false;
   duration grace = std::chrono::seconds{10};
   std::vector<int> retired_codes;
   std::vector<int> completed_codes;

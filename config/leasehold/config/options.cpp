@@ -69,6 +69,11 @@ constexpr bool reloadable = false;
   option{prefix "stop.signal", signal, "TERM", "TERM INT HUP QUIT USR1 USR2",  \
     "The signal that asks a command to stop.",                                 \
     "INT", reloadable},                                                        \
+  option{prefix "stop.spare-children", choice, "false", "true false",          \
+    "Whether stop.signal goes to the command alone, and not to its "           \
+    "descendants. That suits a command that stops its own children, such as "  \
+    "gunicorn or nginx. KILL still reaches all.",                              \
+    "true", reloadable},                                                       \
   option{prefix "stop.grace", duration, "10s", any_duration,                   \
     "How long a command has to stop before it is killed. The grace period "    \
     "never outlasts the lease.",                                               \

@@ -29,6 +29,8 @@ struct stop_options {
   std::vector<std::string> command;
   /// How long running work may go on before it gets the signal.
   duration finish{0};
+  /// The signal goes to the command alone, and not to its descendants.
+  bool spares_children = false;
 };
 
 enum class output_mode : std::uint8_t { prefix, inherit, file, discard };

@@ -149,6 +149,14 @@ private:
         report_leftovers();
         ask_all(received.number);
         break;
+      case guard_message::ask_command:
+        is_stopping_ = true;
+        if (!has_ended_) {
+          // The command cannot stop children that are suspended.
+          signal_group(SIGCONT);
+          ask(task_.command, received.number);
+        }
+        break;
       case guard_message::kill_at:
         task_.kill_at = received.time;
         break;

@@ -22,6 +22,8 @@ struct guard_message {
     /// Send the signal `number` to all descendants of the command. From then
     /// on, the command counts as stopping.
     ask_all = 'a',
+    /// As `ask_all`, but only the command's own process gets the signal.
+    ask_command = 'c',
     /// Kill all of the command's processes at `time`, in nanoseconds of
     /// CLOCK_BOOTTIME; 0 means never.
     kill_at = 'e',

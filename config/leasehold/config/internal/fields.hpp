@@ -108,6 +108,7 @@ void for_each_pool_field(Pool& x, Visitor visit) {
   visit("afresh", x.afresh);
   visit("only-triggered", x.only_triggered);
   visit("late-after", x.late_after);
+  visit("stop.spare-children", x.stop.spares_children);
 }
 
 } // namespace leasehold::config::internal
