@@ -72,16 +72,18 @@ public:
   ///
   /// If `list` is set, it replaces `options.work_ids`, and the pool outlives
   /// its units. It is called on a thread of its own, with the pause `every`
-  /// between calls; zero or less means 1 s. If it throws or names an invalid
-  /// work ID, that is logged, and the pool keeps its units. The pool begins
-  /// with the first good list.
+  /// between calls; zero or less means 1 s. If it throws, names an invalid work
+  /// ID or takes over a minute, the pool keeps its units, and that is logged
+  /// and published as a problem of the member. The pool begins with the first
+  /// good list.
   pool_actor add_pool(pool_options options, unit_source list = {},
                       duration every = std::chrono::seconds{1});
 
   /// Makes this process a candidate in the election `name`, from the start of
   /// the service. Without a `policy.repeat`, it competes again after each term
   /// and a pause of `backoff`, at least 1 s, until its work retires or fails
-  /// for good.
+  /// for good. After two failed terms in a row it pauses for at least 3 s, so
+  /// that a standby takes over.
   void add_election(std::string name, leader_options options);
 
   /// Spawns the REGION of a type, which begins at once. Null after an error.
@@ -106,7 +108,9 @@ public:
   /// start again. In a `list` it only asks for the stop, and returns at once.
   ///
   /// Returns the exit code: 1 after an error, a dead unit or election, work
-  /// that did not stop, or stop_mode::now; otherwise 0.
+  /// that did not stop, or stop_mode::now; otherwise 0. A dead unit that had
+  /// failed for good in another process before counts only if all parts have
+  /// ended by themselves.
   int stop(stop_mode how = stop_mode::stop);
 
 private:

@@ -28,6 +28,9 @@ struct system_settings {
   std::vector<std::string> own_arguments;
 };
 
+// Ends the process with 1 if work that was given up still runs in `sys`.
+void exit_if_work_is_stuck(const caf::actor_system& sys) noexcept;
+
 } // namespace detail
 
 /// An actor system that registers leasehold's message types, and the types in
@@ -49,6 +52,17 @@ public:
   /// lease_config. Exits with 0 after `--help`, and with 1 after a mistake.
   lease_system(int argc, char** argv) : lease_system(nullptr, argc, argv) {
     // nop
+  }
+
+  lease_system(const lease_system&) = delete;
+  lease_system& operator=(const lease_system&) = delete;
+
+  /// Waits for all actors, as every actor system does. But work that was given
+  /// up after its grace period gets only a second. If it still runs then, this
+  /// says so, flushes the standard streams, and ends the process with 1, so
+  /// that no further destructor runs.
+  ~lease_system() { // NOLINT(*-use-override): not virtual in each CAF
+    detail::exit_if_work_is_stuck(*this);
   }
 
   /// What followed the options on the command line.

@@ -25,7 +25,7 @@ struct event_log_options {
 
 /// Returns an observer that fits every `observer` option. It writes a line for
 /// each problem: a store call that failed, a lost lease, or a run or an entity
-/// that failed.
+/// that failed. It also says when the store answers again after an outage.
 ///
 ///     auto log = log_events(); // for each `observer`, also `fleet.observer`
 ///

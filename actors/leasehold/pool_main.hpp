@@ -32,7 +32,8 @@ caf::expected<pool_result> run_to_end(caf::actor_system& sys,
 /// a third ends the process.
 ///
 /// Returns 1 after an error, a dead unit, work that did not stop, or a second
-/// signal; otherwise 0.
+/// signal; otherwise 0. After a signal, a dead unit does not count if it had
+/// failed for good in another process before.
 [[nodiscard]] int pool_main(caf::actor_system& sys,
                             const caf::expected<lease_actor>& lease,
                             std::vector<std::string> work_ids,

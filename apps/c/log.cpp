@@ -51,7 +51,10 @@ void replace_writer(int writer) {
 } // namespace
 
 lease_observer_ptr c::make_log() {
-  auto lines = log_events({.write = [](bool, auto& line) { send_line(line); }});
+  auto lines = log_events({.write = [](bool is_problem, auto& line) {
+    if (is_problem)
+      send_line(line);
+  }});
   // Log only outages, pauses, and problems with keeping a lease. The caller
   // learns of every other problem from the result of its call.
   return stream_events_to({[lines](const event_view& x) {

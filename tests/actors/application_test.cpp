@@ -389,6 +389,16 @@ BOOST_AUTO_TEST_CASE(a_handover_in_the_kit_takes_the_same_short_time_each_run) {
     BOOST_TEST(hand_over() == took);
 }
 
+BOOST_AUTO_TEST_CASE(the_log_says_once_that_an_outage_is_over) {
+  std::vector<std::string> lines;
+  auto log = log_events(
+    {.write = [&](bool, const std::string& x) { lines.push_back(x); }});
+  for (auto code : {ec::none, ec::unavailable, ec::none, ec::none})
+    log->on_event({.kind = event_kind::renew, .result = {code}});
+  BOOST_TEST_REQUIRE(lines.size() == 2u);
+  BOOST_TEST(lines[1] == "the store answers again");
+}
+
 BOOST_AUTO_TEST_SUITE_END()
 
 } // namespace application_test

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The children of a worker end when the worker does, or when its lease is lost.
+#include "leasehold/run_history.hpp"
 #include "leasehold/test_kit.hpp"
 
 #include "support/printing.hpp"
@@ -125,6 +126,12 @@ struct fixture {
     for (auto& child : children)
       for (int i = 0; i < 9; ++i)
         post_anon(child, i);
+  }
+
+  run_record last_run(const std::string& work_id) {
+    auto got = kit.ask<backend::listing>(
+      kit.store(), list_request{{.work_id = work_id, .with_history = true}});
+    return runs_of(got.value().rows.at(0), got->now_us).at(0);
   }
 
   int steps = 0;
@@ -366,6 +373,45 @@ BOOST_AUTO_TEST_CASE(children_work_during_the_grace_period_and_end_with_it) {
   kit.advance(1s);
   BOOST_TEST(ended == children.size());
   BOOST_TEST(kit.record("w")->exit == exit_mode::abandoned);
+}
+
+// contract 487
+BOOST_AUTO_TEST_CASE(the_failure_of_a_child_is_in_the_history_of_each_ending) {
+  auto work = worker_from([](plain* self, const assignment& job) {
+    auto how = job.tok.work_id();
+    spawn_worker_child(
+      self, job, [](plain* me) { me->quit(caf::exit_reason::user_shutdown); });
+    spawn_worker_child(self, job, [how](plain* me) {
+      if (how == "retired")
+        throw std::runtime_error{"disk full"};
+      me->quit(fail(ec::work_failed, "disk full"));
+    });
+    return caf::behavior{[=](int) {
+      finish(self, job, how == "retired" ? retired() : failed("no"));
+    }};
+  });
+  for (std::string how : {"retired", "failed", "stopped"}) {
+    const auto& run = kit.start(how, work);
+    kit.advance(1s);
+    if (how == "stopped")
+      post_anon(run.runner, stop_runs{});
+    else
+      post_anon(run.worker, 0);
+    BOOST_TEST(kit.await(run, 1s));
+    auto got = last_run(how);
+    BOOST_TEST(to_string(got.ending) == how);
+    auto& text = how == "stopped" ? got.note.reason : got.note.detail;
+    BOOST_TEST(text.find("a child failed") < text.find("disk full"), text);
+    BOOST_TEST(text.find("disk full") != text.npos, text);
+  }
+}
+
+// contract 487
+BOOST_AUTO_TEST_CASE(a_child_that_ends_with_its_worker_has_not_failed) {
+  const auto& run = start();
+  post_anon(run.worker, 0);
+  BOOST_TEST(kit.await(run, 1s));
+  BOOST_TEST(last_run("w").note.detail.find("child") == std::string::npos);
 }
 
 BOOST_AUTO_TEST_CASE(a_child_that_is_spawned_after_the_end_never_begins) {

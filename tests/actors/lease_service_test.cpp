@@ -1,5 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/actor_port.hpp"
+#include "leasehold/backend/memory.hpp"
 #include "leasehold/leasehold.hpp"
+#include "leasehold/service/list_follower.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -81,7 +84,31 @@ struct fixture {
         seen.add("failed " + std::string{x.work_id});
       if (x.kind == event_kind::fleet_view)
         seen.add("view");
+      if (x.kind == event_kind::slot_dead)
+        seen.add("dead " + std::string{x.work_id});
     }});
+  }
+
+  /// Waits until the members have published exactly these problems.
+  bool problems_become(const std::string& wanted) {
+    auto store = caf::actor_cast<backend_actor>(
+      fleet::facts_of(service.lease())->store_address);
+    caf::scoped_actor self{sys};
+    for (int i = 0; i < 12'000; ++i, std::this_thread::sleep_for(10ms)) {
+      std::string text;
+      post(self, list_request{fleet::view_query()})
+        .request(store, caf::infinite)
+        .receive(
+          [&text](const backend::listing& got) {
+            for (auto& who : fleet::to_view(got).members)
+              for (auto& x : who.problems)
+                text += x.pool + ": " + x.text;
+          },
+          [&text](const caf::error& why) { text = render(why); });
+      if (text == wanted)
+        return true;
+    }
+    return false;
   }
 
   notes seen;
@@ -176,11 +203,79 @@ BOOST_AUTO_TEST_CASE(a_dead_unit_or_election_gives_1) {
 }
 
 // contract 475
+BOOST_AUTO_TEST_CASE(a_dead_unit_spoils_only_the_stop_of_its_first_process) {
+  auto store = spawn_backend(sys, backend::memory_store{}.share());
+  auto options = pool_of(ending_with(failed_for_good("no")));
+  for (std::size_t round = 1; round <= 3; ++round) {
+    lease_service own{sys, {.observer = observer()}};
+    lease_options terms;
+    terms.holder_id = std::to_string(round);
+    options.lease = *spawn_lease(sys, store, terms);
+    options.timing.backoff = 1ms;
+    options.outlives_units = round < 3;
+    own.add_pool(options);
+    own.start();
+    BOOST_TEST(seen.await("dead w", round));
+    BOOST_TEST((round < 3 ? own.stop() : own.run()) == (round == 2 ? 0 : 1));
+  }
+}
+
+// contract 488
+BOOST_AUTO_TEST_CASE(a_list_that_fails_is_a_problem_of_its_member) {
+  std::atomic<bool> fails{true};
+  auto options = pool_of(patient());
+  options.fleet.name = "p";
+  options.fleet.poll = 20ms;
+  service.add_pool(
+    options,
+    [&fails]() -> std::vector<std::string> {
+      if (fails)
+        throw std::runtime_error{"password=secret"};
+      return {"a"};
+    },
+    10ms);
+  service.start();
+  // Before the first list, and after it.
+  for (auto is_broken : {true, false, true, false}) {
+    fails = is_broken;
+    BOOST_TEST(problems_become(
+      is_broken ? "p: the function that lists its units has failed; its log "
+                  "says why"
+                : ""));
+    BOOST_TEST((is_broken || seen.await("+a")));
+  }
+  BOOST_TEST(service.stop() == 0);
+}
+
+// contract 488
+BOOST_AUTO_TEST_CASE(a_list_that_hangs_is_a_problem_until_it_returns) {
+  std::binary_semaphore gate{0};
+  internal::list_follower list{{"p",
+                                [&gate] {
+                                  gate.acquire();
+                                  return std::vector<std::string>{};
+                                },
+                                1h, 10ms}};
+  std::jthread thread{[&](const std::stop_token& stop) {
+    list.follow(
+      stop, [this](const auto&) { seen.add("list"); },
+      [this] { seen.add("problem"); });
+  }};
+  BOOST_TEST(seen.await("problem"));
+  BOOST_TEST(list.problems().at(0).text.find("not returned within 10ms")
+             != std::string::npos);
+  gate.release();
+  BOOST_TEST(seen.await("list"));
+  BOOST_TEST(list.problems().empty());
+}
+
+// contract 475
 BOOST_AUTO_TEST_CASE(work_that_does_not_stop_gives_1) {
   auto gate = std::make_shared<std::counting_semaphore<>>(0);
   auto deaf = run_function([this, gate](work_context& job) {
     seen.add("+" + job.token().work_id());
     gate->acquire();
+    seen.add("freed");
     return succeeded();
   });
   auto pool = pool_of(deaf);
@@ -195,6 +290,7 @@ BOOST_AUTO_TEST_CASE(work_that_does_not_stop_gives_1) {
   BOOST_TEST(service.stop() == 1);
   BOOST_TEST(other.stop() == 1);
   gate->release(2);
+  BOOST_TEST(seen.await("freed", 2));
 }
 
 BOOST_AUTO_TEST_CASE(one_observer_hears_all_parts_and_failed_work_runs_again) {

@@ -8,6 +8,7 @@
 #include "leasehold/worker/closer.hpp"
 #include "leasehold/worker/family.hpp"
 #include "leasehold/worker/start.hpp"
+#include "leasehold/worker/stuck_work.hpp"
 
 #include <utility>
 
@@ -55,6 +56,7 @@ void activation::forget_worker() {
 
 void activation::abandon_worker() {
   auto& host = shared_.host;
+  note_stuck_work(host.self->system(), tok_.work_id(), control_, worker_);
   host.options.observer->on_slot_stuck(tok_, host.options.timeout);
   post(host.self, stop_request{tok_}).send(host.options.lease);
   window_->lose(ec::lease_window_exhausted);
@@ -256,6 +258,7 @@ void activation::release() {
       host.self->context());
   if (result.note.detail.empty())
     result.note.detail = result.detail;
+  add_child_failures(*control_, result.note.detail);
   close_run(
     host.options.lease, facts,
     {tok_, std::move(result.state), std::move(result.note), shared_.repeats},

@@ -21,8 +21,13 @@ struct pool_report {
   std::uint64_t lists = 0;
   /// Unless the pool is working: the answer that run_pool gets, or would get.
   caf::expected<pool_result> result{pool_result{}};
-  /// A worker has not ended within its grace period.
-  bool has_stuck_work = false;
+  /// The result is bad, and not only because of units that had failed for good
+  /// in another pool before. Only then does it spoil a clean stop.
+  bool has_failed_here = false;
+
+  bool has_failed() const {
+    return !result || result->dead > 0;
+  }
 };
 
 /// Called in the POOL when its stage changes, and after each list.

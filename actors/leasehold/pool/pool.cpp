@@ -4,6 +4,7 @@
 #include "leasehold/pool/pool_class.hpp"
 #include "leasehold/slot/semaphore_place.hpp"
 
+#include <algorithm>
 #include <utility>
 
 namespace leasehold::internal {
@@ -250,7 +251,8 @@ bool pool::awaits_releases() {
 void pool::follow(std::uint32_t index, unit_events::follow report,
                   run_tally tally) {
   permits_.step(permits_.units[index], report);
-  has_stuck_work_ = has_stuck_work_ || report.is_stuck;
+  if (report.phase == unit_phase::dead && tally != run_tally::failed_again)
+    slots_[index].has_died_here = true;
   if (agent_) {
     agent_->on_tally(permits_.units[index], tally);
     agent_->review(permits_.units[index]);
@@ -455,9 +457,16 @@ pool_stage pool::current_stage() const {
 void pool::tell_watcher(pool_stage stage) {
   if (!watcher_ || (stage == told_.stage && lists_ == told_.lists))
     return;
-  told_ = {stage, lists_, pool_result{}, has_stuck_work_};
-  if (stage != pool_stage::working)
+  told_ = {stage, lists_};
+  if (stage != pool_stage::working) {
     told_.result = result_of_run();
+    told_.has_failed_here
+      = (!told_.result && told_.result.error() != ec::pool_all_slots_dead)
+        || std::ranges::any_of(permits_.units, [this](auto& x) {
+             return x.state.phase == unit_phase::dead
+                    && slots_[x.index].has_died_here;
+           });
+  }
   watcher_(told_);
 }
 

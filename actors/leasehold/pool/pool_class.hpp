@@ -60,6 +60,8 @@ private:
     bool is_unread = false;
     /// The scan has found the unit retired.
     bool was_retired = false;
+    /// This pool was the first in which the unit has failed for good.
+    bool has_died_here = false;
     /// The place of the semaphore that the unit's current attempt or run uses.
     std::shared_ptr<semaphore_place> place;
   };
@@ -203,7 +205,6 @@ private:
   /// What the watcher was told last.
   pool_report told_;
   std::uint64_t lists_ = 0;
-  bool has_stuck_work_ = false;
 };
 
 } // namespace leasehold::internal

@@ -2,11 +2,14 @@
 #include "leasehold/pool_main.hpp"
 
 #include "leasehold/log_events.hpp"
+#include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/pool/stop_signals.hpp"
+#include "leasehold/worker/stuck_work.hpp"
 
 #include <atomic>
 #include <cstdio>
 #include <memory>
+#include <optional>
 #include <utility>
 
 namespace leasehold {
@@ -20,13 +23,15 @@ void print_error(const std::string& text) {
 /// Runs a pool until it has ended. `listen` is called with a function that
 /// stops the pool, and its result is kept alive while the pool runs.
 template <class Listen>
-caf::expected<pool_result> run_pool_here(caf::actor_system& sys,
-                                         pool_options options, Listen listen) {
+caf::expected<pool_result>
+run_pool_here(caf::actor_system& sys, pool_options options,
+              internal::pool_watcher watcher, Listen listen) {
   std::stop_source stopping;
   if (options.work)
     options.work
       = internal::stopped_by(stopping.get_token(), std::move(options.work));
-  auto pool = spawn_pool(sys, std::move(options));
+  auto pool
+    = internal::spawn_watched_pool(sys, std::move(options), std::move(watcher));
   if (!pool)
     return pool.error();
   caf::expected<pool_result> result{pool_result{}};
@@ -60,7 +65,7 @@ caf::expected<pool_result> run_to_end(caf::actor_system& sys,
 caf::expected<pool_result> run_to_end(caf::actor_system& sys,
                                       pool_options options,
                                       const std::stop_token& stop) {
-  return run_pool_here(sys, std::move(options), [&](auto stop_it) {
+  return run_pool_here(sys, std::move(options), {}, [&](auto stop_it) {
     return std::stop_callback{stop, [stop_it] { stop_it(stop_mode::stop); }};
   });
 }
@@ -74,27 +79,29 @@ int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
   pool_options options;
   options.lease = *lease;
   options.work_ids = std::move(work_ids);
-  options.work = std::move(work);
-  auto has_stuck_work = std::make_shared<std::atomic<bool>>(false);
-  options.observer = stream_events_to(
-    {[has_stuck_work, log = log_events()](const event_view& x) {
-      log->on_event(x);
-      if (x.kind == event_kind::slot_stuck)
-        *has_stuck_work = true;
-    }});
-  auto is_cut_short = false;
-  auto got = run_pool_here(sys, std::move(options), [&](auto stop_it) {
+  auto is_stuck = std::make_shared<std::atomic<bool>>(false);
+  if (work)
+    options.work = internal::flag_if_stuck(is_stuck, std::move(work));
+  options.observer = log_events();
+  auto has_failed_here = std::make_shared<std::atomic<bool>>(true);
+  auto watcher = [has_failed_here](const internal::pool_report& x) {
+    *has_failed_here = x.has_failed_here;
+  };
+  std::optional<stop_mode> stop;
+  auto got = run_pool_here(sys, std::move(options), watcher, [&](auto stop_it) {
     return internal::stop_signals{
       internal::stop_in_steps(sys, [&, stop_it](stop_mode how) {
-        is_cut_short = how == stop_mode::now;
+        stop = how;
         stop_it(how);
       })};
   });
+  auto is_cut_short = stop == stop_mode::now;
   caf::anon_send_exit(*lease, is_cut_short ? caf::exit_reason::kill
                                            : caf::exit_reason::user_shutdown);
   if (!got)
     print_error(render(got.error()));
-  return got && got->dead == 0 && !is_cut_short && !*has_stuck_work ? 0 : 1;
+  auto has_failed = (!got || got->dead > 0) && (!stop || *has_failed_here);
+  return has_failed || is_cut_short || *is_stuck ? 1 : 0;
 }
 
 } // namespace leasehold

@@ -4,6 +4,7 @@
 #include "leasehold/errors.hpp"
 
 #include <algorithm>
+#include <atomic>
 #include <cstdio>
 #include <map>
 #include <mutex>
@@ -99,6 +100,14 @@ std::string progress_in(const event_view& x) {
   }
 }
 
+/// Whether the event tells how the store has answered a call.
+bool is_of_store(const event_view& x) {
+  using enum event_kind;
+  return x.kind <= forget || x.kind == fleet_view
+         || ((x.kind == slot_backoff || x.kind == election_failed)
+             && x.tok.empty());
+}
+
 class event_logger {
 public:
   explicit event_logger(event_log_options options)
@@ -110,6 +119,8 @@ public:
   }
 
   void read(const event_view& x) {
+    if (is_of_store(x))
+      follow_outage(x.result.code);
     auto line = problem_in(x);
     auto is_problem = !line.empty();
     if (!is_problem && options_.verbose)
@@ -144,6 +155,17 @@ private:
     std::uint64_t left_out = 0;
   };
 
+  void follow_outage(ec code) {
+    if (is_outage(code))
+      is_store_away_ = true;
+    if (code != ec::none || !is_store_away_ || !is_store_away_.exchange(false))
+      return;
+    std::lock_guard guard{mtx_};
+    // A store that fails only some calls seems to return again and again.
+    if (auto note = admit({.kind = event_kind::fleet_view}))
+      options_.write(false, "the store answers again" + *note);
+  }
+
   /// Applies the rate limit to a problem. Returns the text to append to its
   /// line, or nothing if the line must be left out.
   std::optional<std::string> admit(const event_view& x) {
@@ -162,6 +184,7 @@ private:
   }
 
   event_log_options options_;
+  std::atomic<bool> is_store_away_{false};
   std::mutex mtx_;
   std::map<std::pair<event_kind, ec>, quota> quotas_;
 };

@@ -106,7 +106,14 @@ bool from_integer(std::uint8_t raw, unit_phase& x);
 
 /// How the run that has just ended counts in this pool's own record of
 /// successes and failures.
-enum class run_tally : std::uint8_t { none, succeeded, failed, unstarted };
+enum class run_tally : std::uint8_t {
+  none,
+  succeeded,
+  failed,
+  unstarted,
+  /// It has failed for good, as it had in another pool before.
+  failed_again,
+};
 
 /// SLOT to POOL: the unit is in a new active phase, or has ended.
 struct slot_is {

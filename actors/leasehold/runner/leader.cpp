@@ -26,8 +26,7 @@ namespace {
 /// of the election.
 class elected_event : public pool_observer {
 public:
-  elected_event(leader_observer_ptr to, std::function<void()> on_stuck)
-    : to_(std::move(to)), on_stuck_(std::move(on_stuck)) {
+  explicit elected_event(leader_observer_ptr to) : to_(std::move(to)) {
     // nop
   }
 
@@ -40,13 +39,8 @@ public:
     to_->on_election_failed(name, cause, detail);
   }
 
-  void on_slot_stuck(const token&, duration) override {
-    on_stuck_();
-  }
-
 private:
   leader_observer_ptr to_;
-  std::function<void()> on_stuck_;
 };
 
 } // namespace
@@ -96,10 +90,9 @@ struct term_end {
 
 } // namespace internal
 
-spawned<leader_actor>
-internal::spawn_watched_leader(caf::actor_system& sys, leader_options options,
-                               std::function<void()> on_stuck) {
-  if (auto err = leasehold::check(options))
+spawned<leader_actor> spawn_leader(caf::actor_system& sys,
+                                   leader_options options) {
+  if (auto err = check(options))
     return err;
   if (auto err = internal::apply_overrides(sys, {{"idle", &options.idle},
                                                  {"backoff", &options.backoff},
@@ -115,16 +108,10 @@ internal::spawn_watched_leader(caf::actor_system& sys, leader_options options,
                        options.policy};
   terms.skips_retired = options.skips_retired;
   terms.progress_within = options.progress_within;
-  return leader_actor{
-    internal::spawn_runner_impl(sys, std::move(terms),
-                                std::make_shared<internal::elected_event>(
-                                  options.observer, std::move(on_stuck)),
-                                internal::term_end{options})};
-}
-
-spawned<leader_actor> spawn_leader(caf::actor_system& sys,
-                                   leader_options options) {
-  return internal::spawn_watched_leader(sys, std::move(options), [] {});
+  return leader_actor{internal::spawn_runner_impl(
+    sys, std::move(terms),
+    std::make_shared<internal::elected_event>(options.observer),
+    internal::term_end{options})};
 }
 
 } // namespace leasehold

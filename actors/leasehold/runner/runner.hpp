@@ -34,10 +34,4 @@ bool is_relinquished(const run_report& got);
 duration pause_before(const run_report& got, duration idle, duration backoff,
                       double fraction);
 
-/// As spawn_leader. `on_stuck` is called, in any thread, when a worker has not
-/// ended within its grace period.
-spawned<leader_actor> spawn_watched_leader(caf::actor_system& sys,
-                                           leader_options options,
-                                           std::function<void()> on_stuck);
-
 } // namespace leasehold::internal

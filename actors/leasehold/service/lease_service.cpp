@@ -1,15 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/lease_service.hpp"
 
+#include "leasehold/lease/turns.hpp"
 #include "leasehold/log_events.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/pool/stop_signals.hpp"
-#include "leasehold/runner/runner.hpp"
+#include "leasehold/service/list_follower.hpp"
 #include "leasehold/support/log_line.hpp"
+#include "leasehold/worker/stuck_work.hpp"
 
 #include <algorithm>
 #include <atomic>
 #include <condition_variable>
+#include <iterator>
 #include <mutex>
 #include <stop_token>
 #include <thread>
@@ -21,39 +24,43 @@ namespace {
 
 constexpr duration service_pause = std::chrono::seconds{1};
 
-thread_local bool is_list_thread = false;
-
-/// Logs a problem that repeats only when its text changes. An empty text says
-/// that the problem is gone.
-void log_if_new(std::string& last, const std::string& text) {
-  if (text != last && !text.empty())
-    internal::log_line(text);
-  last = text;
-}
-
-/// Calls `list`. Returns an error if the list cannot be used.
-caf::expected<std::vector<std::string>>
-read_units(const lease_service::unit_source& list) {
-  try {
-    auto work_ids = list();
-    if (auto why = internal::check_each_work_id(work_ids))
-      return why;
-    return work_ids;
-  } catch (const std::exception& x) {
-    return fail(ec::work_threw, x.what());
-  } catch (...) {
-    return fail(ec::work_threw, "its function has thrown");
-  }
-}
-
 /// The `policy.repeat` of an election that has none.
 decltype(run_policy::repeat) compete_again(duration backoff) {
-  return
-    [backoff](auto&, const run_report& got, bool) -> std::optional<duration> {
-      if (got.code == ec::work_permanent || got.recorded == exit_mode::retired)
-        return std::nullopt;
-      return std::max(backoff, service_pause);
-    };
+  return [backoff, failures = 0](auto&, const run_report& got,
+                                 bool) mutable -> std::optional<duration> {
+    if (got.code == ec::work_permanent || got.recorded == exit_mode::retired)
+      return std::nullopt;
+    auto has_failed = got.code == ec::work_failed || got.code == ec::work_threw
+                      || got.code == ec::deadline_exceeded;
+    failures = has_failed && !got.tok.empty() ? std::min(failures + 1, 2) : 0;
+    // After two failures in a row, let each standby poll first.
+    return std::max(
+      backoff, service_pause
+                 + (failures == 2 ? internal::default_poll : duration::zero()));
+  };
+}
+
+using follower_ptr = std::shared_ptr<internal::list_follower>;
+
+/// Prepares a pool for units that come from `list`.
+follower_ptr follow_with(pool_options& options, lease_service::unit_source list,
+                         duration every) {
+  auto result = std::make_shared<internal::list_follower>(
+    internal::list_follower::settings{options.fleet.name, std::move(list),
+                                      every > duration::zero()
+                                        ? std::min(every, max_duration)
+                                        : service_pause});
+  options.work_ids.clear();
+  options.outlives_units = true;
+  // The pool must not keep the user's function alive beyond the service.
+  options.fleet.current_problems
+    = [weak = std::weak_ptr{result}, given = options.fleet.current_problems] {
+        auto all = given ? given() : std::vector<fleet::member_problem>{};
+        if (auto own = weak.lock())
+          std::ranges::move(own->problems(), std::back_inserter(all));
+        return all;
+      };
+  return result;
 }
 
 } // namespace
@@ -79,29 +86,29 @@ public:
       return {};
     if (!options.fleet.observer)
       options.fleet.observer = options_.observer;
+    if (options.work)
+      options.work = internal::flag_if_stuck(is_stuck_, options.work);
     // A pool that lets its runs finish must not have them stopped directly.
     if (options.work && options.timing.finish <= duration::zero())
       options.work = internal::stopped_by(stop_.get_token(), options.work);
-    if (list) {
-      options.work_ids.clear();
-      options.outlives_units = true;
-    }
-    auto name = options.fleet.name;
+    auto follower
+      = list ? follow_with(options, std::move(list), every) : nullptr;
+    auto member_lease = options.fleet.enabled ? options.lease : lease_actor{};
     auto own = std::make_shared<part>();
     auto pool = internal::spawn_watched_pool(
       sys_, std::move(options), [this, own](const internal::pool_report& x) {
         auto is_over = x.stage == internal::pool_stage::over;
         if (is_over && !x.result)
           internal::log_line(render(x.result.error()));
-        note(*own, is_over,
-             !x.result || x.result->dead > 0 || x.has_stuck_work);
+        note(*own, is_over, x.has_failed(), x.has_failed_here);
       });
     if (!is_good(pool))
       return {};
     own->hurry = [to = *pool] { post_anon(to, stop_pool{stop_mode::now}); };
-    own->begin = [=, this, to = *pool, list = std::move(list)] {
-      if (list)
-        threads_.emplace_back([=, this] { follow(to, name, list, every); });
+    own->begin = [=, this, to = *pool] {
+      if (follower)
+        threads_.emplace_back(
+          [=, this] { follow(to, follower, member_lease); });
       else
         post_anon(to, run_pool{});
     };
@@ -115,19 +122,19 @@ public:
     if (!complete(options))
       return;
     if (options.work)
-      options.work = internal::stopped_by(stop_.get_token(), options.work);
+      options.work = internal::stopped_by(
+        stop_.get_token(), internal::flag_if_stuck(is_stuck_, options.work));
     auto own = std::make_shared<part>();
     auto& repeat = options.policy.repeat;
     repeat
       = [this, own, given = repeat ? repeat : compete_again(options.backoff)](
           auto& work_id, const run_report& got, bool is_stopped) {
           auto pause = given(work_id, got, is_stopped);
-          if (!pause)
-            note(*own, true, got.code == ec::work_permanent);
+          if (auto is_dead = got.code == ec::work_permanent; !pause)
+            note(*own, true, is_dead, is_dead);
           return pause;
         };
-    auto leader = internal::spawn_watched_leader(
-      sys_, std::move(options), [this] { has_failed_ = true; });
+    auto leader = spawn_leader(sys_, std::move(options));
     if (!is_good(leader))
       return;
     own->hurry = [to = *leader] { post_anon(to, resign{0, stop_mode::now}); };
@@ -144,6 +151,8 @@ public:
     own->is_region = true;
     // A REGION that only sends does not keep the service running.
     own->is_over = !options.make;
+    if (options.make)
+      options.make = internal::flag_if_stuck(is_stuck_, options.make);
     auto region = spawn_entities(sys_, std::move(options));
     if (!is_good(region))
       return {};
@@ -155,7 +164,7 @@ public:
       [self = shared_from_this(), own](const caf::error& why) {
         if (why && why != caf::exit_reason::user_shutdown)
           self->give_up(why);
-        self->note(*own, true, false);
+        self->note(*own, true, false, false);
       });
     enlist(own, caf::actor_cast<caf::actor>(*region));
     return *region;
@@ -188,9 +197,9 @@ public:
   int stop(stop_mode how) {
     request_stop(how);
     // The end waits for the thread of each list.
-    if (!is_list_thread)
+    if (!internal::list_follower::is_own_thread())
       std::call_once(ends_, [this] { end(); });
-    return has_failed_ || is_hurried_ ? 1 : 0;
+    return has_failed_ || is_hurried_ || *is_stuck_ ? 1 : 0;
   }
 
 private:
@@ -202,7 +211,9 @@ private:
     std::function<void()> hurry;
     bool is_region = false;
     bool is_over = false;
+    /// See pool_report.
     bool has_failed = false;
+    bool has_failed_here = false;
   };
 
   // -- setting up -------------------------------------------------------------
@@ -252,6 +263,7 @@ private:
     }
     x->actor = std::move(actor);
     parts_.push_back(x);
+    has_ended_itself_ = has_ended_itself_ && x->is_over;
     if (has_begun_)
       x->begin();
   }
@@ -278,7 +290,9 @@ private:
       }
       if (!is_outage(why.code))
         return give_up(fail(why.code, why.detail, why.also));
-      log_if_new(problem, "the service waits for its store: " + why.detail);
+      if (auto text = "the service waits for its store: " + why.detail;
+          std::exchange(problem, text) != text)
+        internal::log_line(text);
       if (!rest(service_pause))
         return;
     }
@@ -289,28 +303,44 @@ private:
         x->begin();
   }
 
-  /// Sends the pool each new result of `list`. The pool runs only once it has
-  /// its first list, which decides who its peers are.
-  void follow(const pool_actor& pool, const std::string& name,
-              const unit_source& list, duration every) {
-    is_list_thread = true;
-    auto subject = name.empty() ? "a pool" : "pool " + printable(name);
-    std::optional<std::vector<std::string>> sent;
-    std::string problem;
-    do {
-      auto got = read_units(list);
-      log_if_new(problem, got ? ""
-                              : subject + " has no new list, and asks again: "
-                                  + detail_of(got.error()));
-      std::lock_guard guard{mtx_};
-      if (!got || sent == *got || stop_.stop_requested())
-        continue;
-      post_anon(work_list_of(pool), replace_work_ids{*got});
-      if (!sent)
-        post_anon(pool, run_pool{});
-      sent = std::move(*got);
-    } while (rest(every > duration::zero() ? std::min(every, max_duration)
-                                           : service_pause));
+  /// Sends the pool each new list. The pool runs only once it has its first
+  /// list, which decides who its peers are. Until then, another pool has to
+  /// publish the problems of the list, under `own_lease` unless that is null.
+  void follow(const pool_actor& pool, const follower_ptr& list,
+              const lease_actor& own_lease) {
+    auto is_first = true;
+    pool_actor stand_in;
+    list->follow(
+      stop_.get_token(),
+      [&](std::vector<std::string> work_ids) {
+        std::lock_guard guard{mtx_};
+        if (stop_.stop_requested())
+          return;
+        post_anon(work_list_of(pool), replace_work_ids{std::move(work_ids)});
+        if (std::exchange(is_first, false))
+          post_anon(pool, run_pool{});
+        if (auto done = std::exchange(stand_in, nullptr))
+          caf::anon_send_exit(done, caf::exit_reason::user_shutdown);
+      },
+      [&] {
+        if (own_lease && !stand_in)
+          stand_in = add_stand_in(list, own_lease);
+      });
+  }
+
+  /// Adds a pool without a name or units, which publishes problems of `list`.
+  pool_actor add_stand_in(const follower_ptr& list, lease_actor own_lease) {
+    pool_options options;
+    options.lease = std::move(own_lease);
+    options.outlives_units = true;
+    options.fleet.current_problems = [list] { return list->problems(); };
+    auto pool = internal::spawn_fixed_pool(sys_, std::move(options));
+    auto own = std::make_shared<part>();
+    own->is_over = true;
+    own->begin = [pool] { post_anon(pool, run_pool{}); };
+    own->hurry = [pool] { post_anon(pool, stop_pool{stop_mode::now}); };
+    enlist(own, caf::actor_cast<caf::actor>(pool));
+    return pool;
   }
 
   // -- stopping ---------------------------------------------------------------
@@ -320,10 +350,13 @@ private:
     return std::ranges::all_of(parts_, [](auto& x) { return x->is_over; });
   }
 
-  void note(part& x, bool is_over, bool has_failed) {
+  void note(part& x, bool is_over, bool has_failed, bool has_failed_here) {
     std::lock_guard guard{mtx_};
     x.is_over = is_over;
     x.has_failed = has_failed;
+    x.has_failed_here = has_failed_here;
+    if (are_all_over() && !stop_.stop_requested())
+      has_ended_itself_ = true;
     changed_.notify_all();
   }
 
@@ -369,7 +402,8 @@ private:
     threads_.clear();
     std::lock_guard guard{mtx_};
     for (auto& x : std::exchange(parts_, {})) {
-      has_failed_ = has_failed_ || x->has_failed;
+      has_failed_ = has_failed_ || x->has_failed_here
+                    || (x->has_failed && has_ended_itself_);
       // The actor refers to its part, so the part must not refer to it.
       *x = {};
     }
@@ -384,6 +418,7 @@ private:
   std::stop_source stop_;
   std::atomic<bool> has_failed_{false};
   std::atomic<bool> is_hurried_{false};
+  internal::stuck_flag is_stuck_ = std::make_shared<std::atomic<bool>>(false);
   /// Guards the remaining members, and the flags of each part.
   std::mutex mtx_;
   std::condition_variable_any changed_;
@@ -394,6 +429,8 @@ private:
   bool is_started_ = false;
   /// The store has answered since the start.
   bool has_begun_ = false;
+  /// All parts had ended before anybody asked for a stop.
+  bool has_ended_itself_ = false;
 };
 
 lease_service::lease_service(caf::actor_system& sys,

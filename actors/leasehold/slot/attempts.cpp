@@ -225,6 +225,7 @@ slot::failure_count slot::count_failure(std::uint32_t state) const {
   if (note.detail.empty())
     note.detail = result.detail.empty() ? std::string{explain(result.code)}
                                         : result.detail;
+  add_child_failures(*x.control, note.detail);
   auto policy = x.policy;
   auto is_permanent = verdict_on(x.facts).is_permanent;
   if (is_permanent && !pace.has_schedule) {
@@ -247,6 +248,7 @@ slot::failure_count slot::count_failure(std::uint32_t state) const {
 }
 
 void slot::keep_failure(const token& tok, const failure_count& count) {
+  has_given_up_ = has_given_up_ || count.gives_up;
   if (count.gives_up)
     options_->observer->on_slot_gave_up(tok, count.note);
   failed_ = std::make_unique<unit_standing>(*count.note.standing);

@@ -5,6 +5,7 @@
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/slot/slot.hpp"
 #include "leasehold/worker/closer.hpp"
+#include "leasehold/worker/start.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -62,14 +63,19 @@ run_note slot::note() const {
   auto& x = *run_;
   if (x.count)
     return x.count->note;
+  auto verdict = verdict_on(x.facts);
   auto result = x.result->note;
-  if (result.detail.empty() && verdict_on(x.facts).result != ec::none)
+  if (result.detail.empty() && verdict.result != ec::none)
     result.detail = x.detail;
   if (!x.interruption.empty() && x.result->exit == exit_mode::none)
     result.reason = x.interruption;
   // The history of a stopped run shows its reason in place of its detail.
-  if (x.has_dropped_work && verdict_on(x.facts).reason != release_reason::none)
+  auto is_stopped = verdict.reason != release_reason::none;
+  if (x.has_dropped_work && is_stopped)
     result.reason += (result.reason.empty() ? "" : "; ") + result.detail;
+  add_child_failures(*x.control, result.detail);
+  if (is_stopped)
+    add_child_failures(*x.control, result.reason);
   return with_run_details(std::move(result));
 }
 
@@ -168,7 +174,11 @@ void slot::settle() {
     keep_failure(tok, *ended->count);
   if (verdict.result == ec::fenced && !single_)
     options_->observer->on_slot_lost(tok, verdict.result, detail);
-  tally_ = verdict.tally;
+  tally_ = verdict.is_permanent && ended->count && !has_given_up_
+               && !options_->pace().has_schedule
+               && verdict.tally == run_tally::failed
+             ? run_tally::failed_again
+             : verdict.tally;
   step(
     unit_events::released{verdict.result, verdict.recorded, verdict.has_obeyed},
     {tok, verdict.result, verdict.also, detail, verdict.recorded, verdict.lost},

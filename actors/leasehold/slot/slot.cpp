@@ -147,12 +147,10 @@ void slot::step(const unit_events::any& event, const run_report& cause,
   auto after = state_;
   if (after.phase != before.phase)
     alarms_.clear();
-  // A unit that is stopped forgets that it has left its worker running.
-  auto is_stuck = after.is_stuck() || effect == unit_effect::abandon_worker;
   auto tell_pool = [&] {
     if (pool_)
       post(this, slot_is{index_, after.phase, after.yielded,
-                         std::exchange(tally_, {}), is_stuck})
+                         std::exchange(tally_, {}), after.is_stuck()})
         .send(pool_);
   };
   // The POOL learns of the other phases from slot_asks and slot_sleeps.

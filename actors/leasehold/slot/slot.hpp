@@ -374,6 +374,8 @@ private:
   bool has_logged_stray_ = false;
   /// How the last run counts. It goes to the POOL with the next report.
   run_tally tally_ = run_tally::none;
+  /// This SLOT has reported that it gives its unit up.
+  bool has_given_up_ = false;
   /// Null under a RUNNER.
   slot_keeper pool_;
   /// Null if pauses and handovers do not apply.

@@ -5,6 +5,7 @@
 #include "leasehold/slot/slot.hpp"
 #include "leasehold/worker/family.hpp"
 #include "leasehold/worker/start.hpp"
+#include "leasehold/worker/stuck_work.hpp"
 
 #include <typeinfo>
 #include <utility>
@@ -154,6 +155,8 @@ void slot::ask_worker(const caf::error& reason, duration grace) {
 }
 
 void slot::abandon_worker() {
+  if (!options_->foreign)
+    note_stuck_work(system(), work_id_, run_->control, run_->worker);
   auto& observer = *options_->observer;
   observer.on_slot_stuck(run_->held.tok, options_->timing.grace);
   // Log the problem here if no observer of the user reports it.
@@ -162,15 +165,18 @@ void slot::abandon_worker() {
              + " has not stopped within its grace period, so its lease "
                "will lapse; make it end when it is asked to stop");
   // Record which limit the work has passed, or the history would show a crash.
-  if (run_->passed_limit != ec::none && run_->lost == ec::none
-      && !run_->is_in_history) {
-    run_->is_in_history = true;
+  if (run_->lost == ec::none && !run_->is_in_history) {
     work_result failure;
-    mark_overdue(failure);
-    failure.note.ending = run_ending::failed;
-    failure.note.detail = failure.detail;
-    post_anon(options_->lease,
-              note_request(run_->held.tok, with_run_details(failure.note)));
+    if (run_->passed_limit != ec::none) {
+      run_->is_in_history = true;
+      mark_overdue(failure);
+      failure.note.ending = run_ending::failed;
+      failure.note.detail = failure.detail;
+    }
+    add_child_failures(*run_->control, failure.note.detail);
+    if (!failure.note.detail.empty())
+      post_anon(options_->lease,
+                note_request(run_->held.tok, with_run_details(failure.note)));
   }
   post(this, stop_request{run_->held.tok}).send(options_->lease);
 }

@@ -4,9 +4,11 @@
 #include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/caf_extensions/mailbox.hpp"
 #include "leasehold/protocol/run_end.hpp"
+#include "leasehold/support/log_line.hpp"
 #include "leasehold/worker/start.hpp"
 
 #include <algorithm>
+#include <bit>
 
 namespace leasehold::detail {
 
@@ -29,6 +31,16 @@ bool is_own_failure(const caf::error& reason) {
   return reason && reason != user_shutdown && reason != kill
          && reason != unreachable && reason != ec::retire
          && !internal::is_broken_request(reason);
+}
+
+std::string describe_exit(const caf::error& reason) {
+  if (error_as<ec>(reason))
+    return render(reason);
+  if (reason != caf::sec::runtime_error)
+    return to_string(reason);
+  return reason.context().empty()
+           ? "it threw an exception"
+           : internal::result_of_exit(reason, true).detail;
 }
 
 } // namespace
@@ -63,11 +75,13 @@ void worker_family::add_worker_gate(std::weak_ptr<gate> own) {
   worker_gates_.push_front(std::move(own));
 }
 
-caf::actor worker_family::add_child(const std::shared_ptr<gate>& own,
+caf::actor worker_family::add_child(const std::string& work_id,
+                                    const std::shared_ptr<gate>& own,
                                     const std::function<caf::actor()>& spawn) {
   std::unique_lock guard{mtx_};
   auto pos = children_.insert(children_.end(), {own, {}});
-  has_had_children_ = true;
+  if (!std::exchange(has_had_children_, true))
+    work_id_ = work_id;
   if (reason_ && own)
     own->close(reason_);
   guard.unlock();
@@ -99,8 +113,10 @@ void worker_family::on_child_end(const child& x) {
   if (x.own && x.own->unfinished() != nullptr && !x.has_finished)
     dropped_work_
       = std::string{"a child was stopped with "} + x.own->unfinished();
-  if (!is_draining_)
-    return;
+  if (!is_draining_) {
+    guard.unlock();
+    return note_failure(x);
+  }
   auto has_dropped_mail = x.own && x.own->has_dropped_mail();
   auto is_reported = workers_claim() != nullptr || result_ != nullptr;
   // A child's failure overrides a success that was reported before it only if
@@ -118,6 +134,35 @@ void worker_family::on_child_end(const child& x) {
   guard.unlock();
   if (has_failed)
     end_children(caf::exit_reason::user_shutdown);
+}
+
+void worker_family::note_failure(const child& x) {
+  const auto& reason = x.exit_reason;
+  if (x.has_finished
+      || !(is_own_failure(reason) || internal::is_broken_request(reason)))
+    return;
+  auto has_thrown
+    = reason == caf::sec::runtime_error && x.own && x.own->may_have_thrown();
+  auto was_ended = x.own && x.own->why_closed();
+  auto parent = caf::actor_cast<caf::strong_actor_ptr>(worker());
+  std::unique_lock guard{mtx_};
+  // A link passes the worker's own error on to its children.
+  const auto* own = workers_claim();
+  auto may_have_inherited = worker_ && (!parent || internal::is_gone(parent))
+                            && (own == nullptr || !own->is_success);
+  if (!has_thrown && (reason_ || was_ended || may_have_inherited))
+    return;
+  auto text = printable(describe_exit(reason));
+  auto count = ++failures_;
+  if (count == 1)
+    first_failure_ = text;
+  guard.unlock();
+  if (std::has_single_bit(count))
+    internal::log_line(
+      "a child of the worker of " + printable(work_id_) + " has failed: " + text
+      + "; to make that fail the run, spawn the child with caf::linked"
+      + (count == 1 ? ""
+                    : " (" + std::to_string(count) + " in this run so far)"));
 }
 
 void worker_family::remove(std::list<child>::iterator pos) {
@@ -280,6 +325,14 @@ worker_family::run_summary worker_family::take_summary() {
 std::string worker_family::dropped_work() {
   std::lock_guard guard{mtx_};
   return dropped_work_;
+}
+
+std::string worker_family::child_failures() {
+  std::lock_guard guard{mtx_};
+  if (failures_ <= 1)
+    return failures_ == 0 ? "" : "a child failed: " + first_failure_;
+  return std::to_string(failures_)
+         + " children failed, the first with: " + first_failure_;
 }
 
 void worker_family::end_workers(const caf::error& reason) {

@@ -47,7 +47,8 @@ public:
   /// Calls `spawn`, and counts its actor as a child from before that call until
   /// the actor has ended. `own` is the child's gate, which can keep it from
   /// handling messages, or null if it has none.
-  caf::actor add_child(const std::shared_ptr<gate>& own,
+  caf::actor add_child(const std::string& work_id,
+                       const std::shared_ptr<gate>& own,
                        const std::function<caf::actor()>& spawn);
 
   /// Null before `set_worker`.
@@ -91,6 +92,15 @@ public:
   /// Empty if there is nothing.
   std::string dropped_work();
 
+  /// Says how children have failed by themselves, where that has not decided
+  /// the run. Empty if none has.
+  std::string child_failures();
+
+  /// For stuck_work.hpp: whether the run is given up, and a flag of its owner
+  /// that is then set too, if there is one.
+  std::atomic<bool> is_given_up{false};
+  std::shared_ptr<std::atomic<bool>> is_stuck;
+
 private:
   struct child {
     std::shared_ptr<gate> own;
@@ -118,6 +128,10 @@ private:
   void remove(std::list<child>::iterator pos);
 
   void on_child_end(const child& x);
+
+  /// Records and logs the end of a child outside of a drain, if the child has
+  /// failed by itself.
+  void note_failure(const child& x);
 
   /// Returns the worker's call of `finish` if that came before any child's, and
   /// otherwise null. The caller must hold the mutex.
@@ -170,6 +184,11 @@ private:
   std::unique_ptr<work_result> result_;
   std::string drain_failure_;
   std::string dropped_work_;
+  /// Set with the first child.
+  std::string work_id_;
+  /// Why the first child has failed outside of a drain, and how many have.
+  std::string first_failure_;
+  std::uint64_t failures_ = 0;
   /// When `watch_handlers` has last set its timer.
   std::optional<caf::actor_clock::time_point> watched_at_;
   /// No child can finish the run any more.

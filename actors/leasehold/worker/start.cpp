@@ -3,6 +3,7 @@
 
 #include "leasehold/caf_extensions/mailbox.hpp"
 #include "leasehold/protocol/invariant.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/worker/family.hpp"
 
 #include <atomic>
@@ -112,6 +113,14 @@ bool report_dropped_work(work_control& control, std::string_view work_id,
                   : " (" + std::to_string(count)
                       + " such runs so far; their histories say which)"));
   return true;
+}
+
+void add_child_failures(work_control& control, std::string& text) {
+  // The history cuts long texts at their end.
+  constexpr std::size_t most_own_bytes = 300;
+  if (auto what = control.family().child_failures(); !what.empty())
+    text = std::string{utf8_prefix(text, most_own_bytes)}
+           + (text.empty() ? "" : "; ") + what;
 }
 
 void log_stray_result(std::string_view subject, const work_result& result) {

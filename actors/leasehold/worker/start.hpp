@@ -32,6 +32,9 @@ run_facts end_work(work_control& control, const caf::actor& worker,
 bool report_dropped_work(work_control& control, std::string_view work_id,
                          run_note& note, std::atomic<std::uint64_t>& runs);
 
+/// Appends to a `text` for the history how children of the worker have failed.
+void add_child_failures(work_control& control, std::string& text);
+
 /// Logs that a result is ignored because its sender is not the worker.
 void log_stray_result(std::string_view subject, const work_result& result);
 

@@ -41,7 +41,8 @@ caf::actor add_worker_child(
   // keep a callback for each child. `start_work` attaches one callback that
   // ends all of them.
   auto own = is_gated ? new_gate(job) : nullptr;
-  return job.control->family().add_child(own, [&] { return spawn(own); });
+  return job.control->family().add_child(job.tok.work_id(), own,
+                                         [&] { return spawn(own); });
 }
 
 void log_missing_gate(const std::type_info& type, const assignment& job) {

@@ -1,0 +1,25 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Work is stuck if it has not ended within its grace period, and was given up.
+// Nothing can end a function or a handler that does not return, so the process
+// has to know of such work when it chooses its exit code, and when it exits.
+#pragma once
+
+#include "leasehold/work.hpp"
+
+#include <atomic>
+#include <memory>
+
+namespace leasehold::internal {
+
+using stuck_flag = std::shared_ptr<std::atomic<bool>>;
+
+/// Wraps `work`, so that `flag` becomes true if one of its runs gets stuck.
+worker_factory flag_if_stuck(stuck_flag flag, worker_factory work);
+
+/// Records that a run is stuck, until its worker and all children have ended.
+void note_stuck_work(const caf::actor_system& sys, const std::string& work_id,
+                     const std::shared_ptr<work_control>& control,
+                     const caf::actor& worker);
+
+} // namespace leasehold::internal
