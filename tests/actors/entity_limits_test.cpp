@@ -69,6 +69,55 @@ BOOST_AUTO_TEST_CASE(a_handle_has_a_timeout_of_its_own) {
   BOOST_TEST(await(patient).value.value_or(0) == 1);
 }
 
+/// Answers each number after that many milliseconds.
+caf::behavior dawdler(caf::event_based_actor* me, const assignment&,
+                      int* handled) {
+  auto open = std::make_shared<caf::typed_response_promise<int>>();
+  me->attach_functor([open] { *open = {}; });
+  return {[=](int time) {
+            ++*handled;
+            post(me, true).delay(time * 1ms).send(caf::actor{me});
+            return *open = me->make_response_promise<int>();
+          },
+          [open](bool) { std::exchange(*open, {}).deliver(1); }};
+}
+
+// contract 489
+BOOST_AUTO_TEST_CASE(an_overloaded_entity_answers_what_it_handles) {
+  int begun = 0;
+  options.make = worker_from(dawdler, &begun);
+  auto home = serve("a");
+  advance(5s);
+  for (int i = 0; i < 360; ++i, advance(250ms))
+    call(home, "x", 500);
+  advance(20s);
+  auto confirmed
+    = std::ranges::count_if(answers, [](auto& x) { return !x.error; });
+  BOOST_TEST(confirmed >= 180);
+  BOOST_TEST(confirmed == begun);
+  for (auto& x : answers)
+    BOOST_TEST((!x.error || says(x, ec::not_delivered, "it was busy")));
+}
+
+// contract 489
+BOOST_AUTO_TEST_CASE(only_a_request_behind_several_slow_ones_is_refused) {
+  int begun = 0;
+  options.make = worker_from(dawdler, &begun);
+  options.timeout = 1min;
+  auto home = serve("a");
+  advance(5s);
+  call(home, "x", 10'000);
+  BOOST_TEST(value(entity(home, "x", 12s), 1) == 1);
+  call(home, "x", 10'000);
+  call(home, "x", 10'000);
+  auto& hopeless = call(entity(home, "x", 25s), 1);
+  post_anon(entity(home, "x", 1s), 1);
+  BOOST_TEST(says(await(hopeless), ec::not_delivered, "took about 10s"));
+  advance(1s);
+  BOOST_TEST(begun == 5);
+  BOOST_TEST(value(entity(home, "x", 1s), 1) == 1);
+}
+
 // contract 407
 BOOST_AUTO_TEST_CASE(other_work_of_an_entity_has_its_full_time) {
   auto failures_seen = std::make_shared<int>(0);

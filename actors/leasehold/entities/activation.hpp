@@ -182,6 +182,10 @@ private:
 
   void expire_waiting(host_time now);
 
+  /// After an answer, fails the next requests whose callers would probably have
+  /// left before their own answers.
+  void refuse_hopeless(host_time now);
+
   /// How long a message whose sender awaits no answer may wait in a queue that
   /// does not move.
   duration patience() const;

@@ -70,6 +70,28 @@ void activation::expire_waiting(host_time now) {
   refuse_waiting(why, ec::deadline_exceeded, now + expiry_step);
 }
 
+void activation::refuse_hopeless(host_time now) {
+  if (queue_.empty())
+    return;
+  auto typical = queue_.note_time_taken(
+    std::chrono::floor<duration>(now - dispatched_at_));
+  caf::message error;
+  while (typical > 0s && home.is_open() && !queue_.empty()
+         && !queue_.front().is_one_way
+         && queue_.front().deadline < now + typical) {
+    if (error.empty())
+      error = any_message(
+        undelivered(name(),
+                    "it was busy with earlier requests, which took about "
+                      + approximate(typical)
+                      + " each, and less time was left; send fewer requests, "
+                        "or give them a longer timeout",
+                    ec::deadline_exceeded));
+    auto x = queue_.pop();
+    shared_.clients.reply(x.from, {x.id, false, {error}});
+  }
+}
+
 // -- the current request ------------------------------------------------------
 
 void activation::dispatch(host_time now) {
@@ -135,6 +157,7 @@ void activation::on_reply(caf::message content, host_time now) {
   if (gate_ != nullptr)
     gate_->caller_deadline.store({}, std::memory_order_relaxed);
   step(entity_events::answered{});
+  refuse_hopeless(now);
   if (state_.phase == entity_phase::idle)
     due_ = now + shared_.host.options.idle;
   auto is_about_alarm = call.request.marker || has_new_alarm();

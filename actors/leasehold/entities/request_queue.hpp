@@ -5,6 +5,7 @@
 #include "leasehold/entities/marker_scan.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <iterator>
 #include <list>
@@ -53,6 +54,8 @@ public:
   }
 
   void push(queued_request x) {
+    if (all_.empty())
+      taken_ms_ = {};
     first_deadline_ = std::min(first_deadline_, x.deadline);
     all_.push_back(std::move(x));
     ++total_;
@@ -63,6 +66,18 @@ public:
     all_.pop_front();
     --total_;
     return first;
+  }
+
+  /// Notes how long the request has taken that was popped last. Returns how
+  /// long the requests typically took behind which the others have waited: the
+  /// median of the last three, so that a single slow one does not count.
+  duration note_time_taken(duration time) {
+    using std::chrono::milliseconds;
+    auto latest = static_cast<std::uint32_t>(std::clamp<std::int64_t>(
+      std::chrono::floor<milliseconds>(time).count(), 0, UINT32_MAX));
+    auto [shorter, longer] = std::minmax({taken_ms_[0], taken_ms_[1]});
+    taken_ms_ = {latest, taken_ms_[0]};
+    return milliseconds{std::clamp(latest, shorter, longer)};
   }
 
   /// Makes the front request wait again like the others, so that its deadline
@@ -91,6 +106,8 @@ private:
   std::size_t& total_;
   std::list<queued_request> all_;
   host_time first_deadline_ = host_time::max();
+  /// How long the last two requests took, since the queue was last empty.
+  std::array<std::uint32_t, 2> taken_ms_{};
 };
 
 } // namespace leasehold::internal
