@@ -124,16 +124,15 @@ private:
           ++count;
         }
     html result;
-    for (auto& x : groups)
-      for (std::size_t i = 0; i < x.shown; ++i) {
-        auto mark = x.mark;
-        if (i + 1 == x.shown && x.shown < x.units.size())
-          mark = markup("<span class=badge>{} <a class=more href=\"{}\">and {} "
-                        "more</a></span>",
-                        mark, x.link.link(), x.units.size() - x.shown);
-        result
-          += item(mark, unit_link(*x.units[i]) + " · " + describe(*x.units[i]));
-      }
+    for (auto& x : groups) {
+      for (std::size_t i = 0; i < x.shown; ++i)
+        result += item(x.mark,
+                       unit_link(*x.units[i]) + " · " + describe(*x.units[i]));
+      // The rest may have other errors than the unit before, so it gets a row.
+      if (x.shown < x.units.size())
+        result += item(x.mark, markup("<a href=\"{}\">and {} more</a>",
+                                      x.link.link(), x.units.size() - x.shown));
+    }
     return result;
   }
 
