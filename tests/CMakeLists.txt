@@ -24,7 +24,7 @@ foreach(target IN LISTS components shared)
 endforeach()
 
 foreach(folder backends conformance actors config apps network lint simulation
-  chaos ordinary fuzz)
+  chaos ordinary misbehaving fuzz)
   add_subdirectory(${folder})
 endforeach()
 
