@@ -85,7 +85,7 @@ leasehold_test(program.standby.long
   COMMAND ${run_program_tests} sqlite BehindHaproxy)
 set_tests_properties(program.standby.long PROPERTIES
   LABELS "program;realtime" ENVIRONMENT LEASEHOLD_TEST_STANDBY_EVENTS=20
-  RUN_SERIAL ON TIMEOUT 900)
+  RUN_SERIAL ON TIMEOUT 1500)
 
 foreach(server postgres mariadb mysql)
   leasehold_test(program.tls.${server}

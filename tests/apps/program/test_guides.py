@@ -20,6 +20,7 @@ RUN_ELSEWHERE = {
     "rm -f invoices.db": "tests/consumer/test_readme.py",
     "0 2 * * *": "tests/bindings/python/test_nights.py",
     "# standby.yaml": "tests/apps/program/test_standby.py",
+    "# serve.sh": "tests/apps/program/test_standby.py",
     "WEIGHT=100": "tests/apps/program/test_standby.py",
     "defaults\n  mode tcp": "tests/apps/program/test_standby.py",
     "FROM debian": "tests/container/run",

@@ -24,14 +24,21 @@ WEIGHTS = {"a": 100, "b": 10, "c": 1}
 EVENTS = int(os.environ.get("LEASEHOLD_TEST_STANDBY_EVENTS", "0"))
 #: In place of the guide's server: one that tells its member.
 SERVER = """
-import http.server, os, sys
+import http.server, os, sys, threading, time
 class Name(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
+        if FAULT == "hang":
+            time.sleep(3600)
         self.send_response(200)
         self.end_headers()
         self.wfile.write(os.environ["LEASEHOLD_HOLDER_ID"].encode())
     def log_message(self, *words):
         pass
+FAULT = os.environ["FAULT"]
+if FAULT not in ("", "hang"):
+    threading.Timer(float(FAULT), os._exit, [3]).start()
+while os.path.exists(os.environ["OUT"] + "/slow-start"):
+    time.sleep(0.01)
 http.server.HTTPServer((sys.argv[1], int(sys.argv[2])), Name).serve_forever()
 """
 
@@ -90,37 +97,53 @@ class Holds(ReloadedFile):
 
 class BehindHaproxy(worlds.ProgramTest):
     def reserve_port(self):
-        """Returns a port that only a server with SO_REUSEADDR can take."""
+        """Returns for each member an address that only a server with
+        SO_REUSEADDR can take. All have the same port."""
         holder = self.enterContext(socket.socket())
         holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        holder.bind(("127.0.0.1", 0))
-        return holder.getsockname()
+        holder.bind(("0.0.0.0", 0))
+        return {name: (f"127.0.0.{number}", holder.getsockname()[1])
+                for number, name in enumerate(WEIGHTS, 1)}
+
+    def set_up_guide(self):
+        settings, script, line, balancer = blocks_in(
+            text_of("docs/guides/standby.md"))
+        self.settings, self.script = settings.text, script.text
+        self.variable = shlex.split(line.text)[0].partition("=")[0]
+        self.servers, self.checks = self.reserve_port(), self.reserve_port()
+        self.members, self.grants, self.claims = {}, {}, []
+        self.start_haproxy(balancer.text)
+        self.world.write("server.py", SERVER)
+        self.assertEqual(self.world.run("schema", "apply").code, 0)
 
     def start_haproxy(self, text):
         program = shutil.which("haproxy", path=os.defpath + ":/usr/sbin")
         if not program:
             self.skipTest("haproxy is not installed")
         listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
-        text = text.replace(":80\n", f"fd@{listener.fileno()}\n")
+        text = text.replace(":80\n", f"fd@{listener.fileno()}\n").replace(
+            "9470", str(self.checks["a"][1]))
         for name in WEIGHTS:
-            text = text.replace(
-                f"host-{name}:8000 check port 9470",
-                "%s:%d" % self.servers[name]
-                + f" check port {self.checks[name][1]}")
+            text = text.replace(f"host-{name}:8000",
+                                "%s:%d" % self.servers[name])
+        text = f"global\n  stats socket {self.world.path('lb.sock')}\n{text}"
         self.world.spawn(
             [program, "-db", "-q", "-f", self.world.write("lb.cfg", text)],
             pass_fds=[listener.fileno()])
         self.balancer = listener.getsockname()
 
-    def start(self, name):
-        command = [sys.executable, "-I", "-S", self.world.path("server.py"),
-                   *map(str, self.servers[name])]
+    def start(self, name, fault=""):
+        script = self.world.write(f"{name}.sh", self.script.replace(
+            "localhost:8000", "%s:%d" % self.servers[name]).replace(
+            "python3 -m http.server 8000", shlex.join([
+                sys.executable, "-I", "-S", self.world.path("server.py"),
+                *map(str, self.servers[name])])))
         text = self.settings.replace(
             "0.0.0.0:9470", "%s:%d" % self.checks[name]).replace(
-            '[python3, -m, http.server, "8000"]', repr(command))
+            "serve.sh", script)
         self.members[name] = self.world.pool(
             self.world.write(f"{name}.yaml", text), holder=name,
-            env={self.variable: str(WEIGHTS[name]),
+            env={self.variable: str(WEIGHTS[name]), "FAULT": fault,
                  "LEASEHOLD_STORE": self.world.url})
 
     def ask_for_ever(self, name):
@@ -176,15 +199,7 @@ class BehindHaproxy(worlds.ProgramTest):
 
     # contract 474, 478
     def test_traffic_follows_the_unit_and_returns_to_the_heaviest(self):
-        settings, line, balancer = blocks_in(text_of("docs/guides/standby.md"))
-        self.settings = settings.text
-        self.variable = shlex.split(line.text)[0].partition("=")[0]
-        self.servers = {x: self.reserve_port() for x in WEIGHTS}
-        self.checks = {x: self.reserve_port() for x in WEIGHTS}
-        self.members, self.grants, self.claims = {}, {}, []
-        self.start_haproxy(balancer.text)
-        self.world.write("server.py", SERVER)
-        self.assertEqual(self.world.run("schema", "apply").code, 0)
+        self.set_up_guide()
         for name in reversed(WEIGHTS):
             self.start(name)
         self.await_server("a")
@@ -213,3 +228,58 @@ class BehindHaproxy(worlds.ProgramTest):
             f"{max(takeovers):.1f} s, longest return {max(returns):.1f} s")
         if EVENTS:
             self.assertLess(max(returns), 20)
+
+    def time_takeover(self, fault):
+        """Starts a broken preferred member. Returns the seconds from the end
+        of its second run until a standby serves."""
+        def failures():
+            return [x for x in self.world.run(
+                "history", "web", "-o", "json").json()["runs"]
+                if x["token"] > before and x["ending"] == "failed"]
+
+        self.world.run("reset", "web")
+        before = self.world.show("web")["token"]
+        self.start("a", fault)
+        end = time.monotonic() + 60 * worlds.PATIENCE
+        while len(failures()) < 2:
+            self.assertLess(time.monotonic(), end, self.members["a"].told())
+            time.sleep(0.2)
+        wait_for(lambda: get(self.balancer, "/", 1)[1] in ("b", "c"), 10,
+                 self.members["a"].told)
+        served, runs = time.time(), failures()
+        self.assertEqual([x["holder_id"] for x in runs], ["a", "a"])
+        self.members["a"].stop()
+        return served - datetime.datetime.fromisoformat(
+            runs[0]["ended_at"]).timestamp()
+
+    # contract 484
+    def test_a_standby_replaces_a_server_that_fails_or_hangs(self):
+        self.set_up_guide()
+        for name in "bc":
+            self.start(name)
+        self.await_server("b")
+        faults = ("hang", "0.1", "4", "12", "40")
+        times = [self.time_takeover(faults[x % 5]) for x in range(EVENTS or 1)]
+        self.figures.append(f"longest takeover {max(times):.1f} s")
+        if EVENTS:
+            self.assertLess(max(times), 5)
+
+    def test_haproxy_sends_nothing_before_the_server_listens(self):
+        self.world.write("slow-start", "")
+        self.set_up_guide()
+        self.start("a")
+        wait_for(lambda: get(self.checks["a"], "/holds?id=web", 1)[0] == 200,
+                 10, self.members["a"].told)
+        wait_for(lambda: self.state_of("a") == "DOWN", 10, "the first check")
+        for _ in range(10):
+            time.sleep(0.2)
+            self.assertEqual(self.state_of("a"), "DOWN")
+        os.remove(self.world.path("slow-start"))
+        self.await_server("a")
+
+    def state_of(self, name):
+        with socket.socket(socket.AF_UNIX) as link:
+            link.connect(self.world.path("lb.sock"))
+            link.sendall(b"show stat\n")
+            rows = [x.split(",") for x in link.makefile()]
+        return next(x[17] for x in rows if x[1:2] == [name])
