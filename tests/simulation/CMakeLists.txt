@@ -97,6 +97,8 @@ add_simulation(due.no_note simulate --scene due --seeds 538164640-538164640)
 add_simulation(nights.late_timer simulate --scene nights --seeds 873507841-873507841)
 # Here a run is stopped just before the next due time, and finished after it.
 add_simulation(fleet.cut_short simulate --scene fleet --seeds 270104524-270104524)
+# Here a lease is granted before the due time, and its holder hears of it after.
+add_simulation(fleet.late_grant simulate --scene fleet --seeds 270204280-270204280)
 add_simulation(short simulate --seeds 521-540)
 add_simulation(same_seed_same_run simulate --seeds 501-520 --times 2)
 add_simulation(planted_bugs simulate_bugs --seeds 1-200 --bug all)

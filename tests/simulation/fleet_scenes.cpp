@@ -111,14 +111,16 @@ private:
     std::set<std::pair<std::string, std::int64_t>> done;
     for (auto& [number, x] : book_.runs) {
       // A pool decides whether a unit is due while it holds the lease, and may
-      // release it without a run.
-      expect(x.began == 0 || x.granted_us >= due_us[x.work], "once", x.work,
+      // release it without a run. If the answer to its acquire is late, a due
+      // time may come in between.
+      auto at_us = by_cron ? std::max(x.granted_us, x.began_us) : x.granted_us;
+      expect(x.began == 0 || at_us >= due_us[x.work], "once", x.work,
              "ran before it was due");
       if (x.succeeded_us == 0)
         continue;
       // A run that was cut short may be finished in the next minute.
       auto slot = (by_cron ? x.due_us : x.granted_us) / minute.count();
-      expect(!by_cron || x.due_us <= x.granted_us, "once", x.work,
+      expect(!by_cron || x.due_us <= at_us, "once", x.work,
              "ran for a time that had not come");
       expect(!by_cron || x.due_us >= due_us[x.work], "once", x.work,
              "ran twice for one due time");

@@ -21,6 +21,7 @@ protected:
     at_.note_window(job_.tok, *job_.window);
     run_.began = at_.outside.now();
     run_.due_us = job_.info.due_us;
+    run_.began_us = at_.outside.store_time();
     if (book_.run_time > duration::zero())
       post(this, 1)
         .delay(duration{at_.luck.between(1, book_.run_time.count())})

@@ -26,8 +26,9 @@ struct ledger {
     /// store's clock.
     std::int64_t granted_us = 0;
     std::int64_t succeeded_us = 0;
-    /// The due time that the work was told.
+    /// The due time that the work was told, and the store's time then.
     std::int64_t due_us = 0;
+    std::int64_t began_us = 0;
   };
 
   /// The longest time that a run takes. With zero, a run lasts until it is
