@@ -73,10 +73,10 @@ struct unit_facts {
   /// Only for a store without history: the unit has failed on this member, and
   /// has attempts left.
   bool owes_retry = false;
-  /// When the record's lease ends, unless it is renewed.
-  std::int64_t expires_us = 0;
   /// The unit has failed twice here, but not on some other member of the pool.
   bool has_sounder_peer = false;
+  /// When the record's lease ends, unless it is renewed.
+  std::int64_t expires_us = 0;
 };
 
 struct next_run {

@@ -54,10 +54,10 @@ struct run_settings {
   bool runs_again = false;
   std::uint32_t places = 0;
   bool keeps_stderr = false;
-
-  int stop_signal = SIGTERM;
   /// See process::child_spec.
   bool spares_children = false;
+
+  int stop_signal = SIGTERM;
   duration grace = std::chrono::seconds{10};
   std::vector<int> retired_codes;
   std::vector<int> completed_codes;
