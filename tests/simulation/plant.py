@@ -289,8 +289,8 @@ BUGS = {
         "else if (!BUG && is_old_night("),
     "repeat_is_timely": (
         "actors/leasehold/fleet/lateness.cpp",
-        "|| was_done_before(",
-        "|| !BUG && was_done_before("),
+        "was_done_before(*run, {run + 1, x.runs.end()})",
+        "(!BUG && was_done_before(*run, {run + 1, x.runs.end()}))"),
     "hand_run_drops_schedule": (
         "actors/leasehold/runner/runner.cpp",
         "!policy_.keeps_schedule",
