@@ -322,6 +322,39 @@ BOOST_AUTO_TEST_CASE(a_grant_in_doubt_holds_up_no_exit_without_a_store_actor) {
   BOOST_TEST(down->reason.has_value());
 }
 
+// contract 514
+BOOST_AUTO_TEST_CASE(an_exit_waits_for_an_acquire_in_flight_but_not_for_ever) {
+  auto talks = talking_node(30s);
+  auto down = watch(talks);
+  *line_is_up = false;
+  post_anon(talks,
+            acquire_request{.work_id = "w",
+                            .repeats = internal::acquire_repeats::in_doubt});
+  run();
+  caf::anon_send_exit(talks, caf::exit_reason::user_shutdown);
+  advance(10s);
+  BOOST_TEST(!down->reason);
+  advance(7s);
+  BOOST_TEST(down->reason.has_value());
+}
+
+// contract 514
+BOOST_AUTO_TEST_CASE(an_exit_gives_up_a_doubt_once_the_outage_is_a_long_one) {
+  auto talks = talking_node(30s);
+  auto down = watch(talks);
+  script->lose_replies = true;
+  post_anon(talks,
+            acquire_request{.work_id = "w",
+                            .repeats = internal::acquire_repeats::in_doubt});
+  run();
+  script->refuse = ec::unavailable;
+  caf::anon_send_exit(talks, caf::exit_reason::user_shutdown);
+  advance(10s);
+  BOOST_TEST(!down->reason);
+  advance(2s);
+  BOOST_TEST(down->reason.has_value());
+}
+
 // contract 386, 387
 BOOST_AUTO_TEST_CASE(final_states_hold_up_no_exit_without_a_store_actor) {
   auto runner = runner_of("b");

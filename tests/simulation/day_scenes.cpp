@@ -44,6 +44,7 @@ std::vector<ordinary_event> outages_of(ticks length) {
 
 std::vector<ordinary_event> table_events() {
   fault restart{fault_kind::down, 0, 8 * second, everybody};
+  fault drop{fault_kind::lose_replies, 0, longest_outage, everybody};
   std::vector<ordinary_event> result{
     {"stop", {{fault_kind::stop, 0, for_good}}},
     {"exit", {{fault_kind::exit, 0, for_good}}},
@@ -54,6 +55,7 @@ std::vector<ordinary_event> table_events() {
       {fault_kind::exit, 6 * second, second, 1}}},
     {"stop-in-restart", {restart, {fault_kind::stop, second, for_good}}},
     {"exit-in-restart", {restart, {fault_kind::exit, second, for_good}}},
+    {"exit-in-drop", {drop, {fault_kind::exit, second / 10, for_good}}},
   };
   for (auto length : {second, longest_outage})
     for (auto& x : outages_of(length))

@@ -29,6 +29,15 @@ constexpr caf::actor_clock::duration_type expiry_granularity = 4ms;
 // next, before other processes get a chance.
 constexpr caf::actor_clock::duration_type local_turn = 10ms;
 
+// How long after an unanswered attempt an ending LEASE may wait to learn its
+// result. An attempt that leaves just before the end of an outage can take the
+// whole timeout to fail, and only the next one gets an answer.
+duration settle_limit(duration ttl, duration store_timeout) {
+  auto most = std::min(ttl, longest_release_wait);
+  return std::min(outage_wait::doubt_limit(ttl) + std::min(store_timeout, most),
+                  most);
+}
+
 caf::error cancelled_error(const std::string& work_id) {
   return fail(ec::cancelled,
               "the acquisition of " + printable(work_id) + " was cancelled");
@@ -149,6 +158,10 @@ void acquirer::submit(std::uint64_t id, const std::string& work_id,
   // reply, to be fetched separately. It is set while another acquire is in
   // flight, so that many large checkpoints do not arrive at once.
   op.repeat = in_flight_++ > 0;
+  if (resolves_doubt)
+    settle_by_ = std::max(
+      settle_by_, attempted.doubt_since.value_or(self_->clock().now())
+                    + settle_limit(attempted.ttl, options_.store_timeout));
   auto conclude = [this, id, attempted, resolves_doubt](
                     const std::string& unit, backend::outcome& got,
                     const send_time& sent) mutable {
@@ -156,11 +169,13 @@ void acquirer::submit(std::uint64_t id, const std::string& work_id,
     // A grant whose reply was lost lapses within one ttl.
     attempted.until = self_->clock().now() + attempted.ttl;
     if (resolves_doubt && got.code == ec::unknown_outcome
-        && !attempted.doubt_since) {
+        && !attempted.doubt_since)
       attempted.doubt_since = sent.actor;
-      settle_by_ = std::max(
-        settle_by_, sent.actor + outage_wait::doubt_limit(attempted.ttl));
-    }
+    // An ending LEASE gives up once it knows that the outage is a long one.
+    if (after_attempts_ && attempted.doubt_since
+        && sent.actor - *attempted.doubt_since
+             >= outage_wait::doubt_limit(attempted.ttl))
+      attempted.doubt_since.reset();
     on_attempt(id, unit, attempted, got, sent);
     if (attempted.doubt_since && is_outage(got.code) && !outbox_.is_closed())
       schedule_doubt_check();
