@@ -5,6 +5,7 @@
 Runs under tests/support/kubernetes_server.
 """
 
+import glob
 import itertools
 import json
 import os
@@ -83,9 +84,11 @@ class Clocks(ClusterTest):
             self.finish(holder)
 
     def test_a_healthy_holder_stays_if_one_client_has_a_wrong_clock(self):
+        library, = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+
         def clock(off):
-            return ["env", "FAKETIME_DONT_FAKE_MONOTONIC=1", "faketime", "-f",
-                    off]
+            return ["env", "FAKETIME_DONT_FAKE_MONOTONIC=1",
+                    f"LD_PRELOAD={library}", f"FAKETIME={off}"]
 
         for of_holder, of_rival in ("-1h", "+0"), ("+0", "+1h"):
             holder = self.hold("w", "--ttl", "3s", prefix=clock(of_holder))
