@@ -3,6 +3,7 @@
 // A service whose work misbehaves: misbehaving_service pool|election HOLDER
 // The variable FAULT says how. work.py does the same for the other ways.
 #include "leasehold/leasehold.hpp"
+#include "leasehold/worker/family.hpp"
 
 #include <cstdlib>
 #include <filesystem>
@@ -34,9 +35,11 @@ void misbehave(plain* self, const assignment& job, const std::string& fault) {
     note(job, "is deaf");
     std::this_thread::sleep_for(1h);
   } else if (fault == "loses-child") {
-    auto child = spawn_worker_child(
+    spawn_worker_child(
       self, job, [](plain* me) { me->quit(fail(ec::work_failed, "no disk")); });
-    child->attach_functor([to = caf::actor{self}] { post_anon(to, 0); });
+    // A down message can come while the child still counts as running.
+    job.control->family().after_children(
+      [to = caf::actor{self}] { post_anon(to, 0); });
   }
 }
 

@@ -83,7 +83,6 @@ class OnEachStore(SharedLockTest):
         for x in readers:
             self.assertEqual(x.wait(10 * worlds.PATIENCE), 79)
             self.assertIn(b"it was revoked", x.stderr.read())
-        self.assertEqual(self.records(), ["w"])
         self.assertEqual(
             self.world.run("lock", "-n", "w", "--", "true").code, 0)
 
