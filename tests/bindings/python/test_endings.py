@@ -40,9 +40,12 @@ class DryRuns(HolderTest):
         return check.code, check.out.split()[:6], [x["token"] for x in runs]
 
     def await_lapse(self, work):
-        # On Kubernetes, a new process is the last to be sure of a lapse.
-        worlds.wait_for(lambda: self.world.run("where", work).code == 1
-                        and not self.leases.holder(work), LONG, "a lapse")
+        # On etcd and Kubernetes, each process sees a lapse at its own time.
+        def has_lapsed():
+            where = self.world.run("where", work, "-o", "json").json()
+            return where["token"] is None and not self.leases.holder(work)
+
+        worlds.wait_for(has_lapsed, LONG, "a lapse")
 
     # contract 455
     def test_nobody_notices_a_dry_run_even_if_it_crashes(self):
