@@ -2,8 +2,8 @@
 //
 // Debian's CAF is not built with the thread sanitizer, which so cannot see the
 // atomics that order mailboxes, timers and reference counts. These functions
-// take the place of CAF's, tell the sanitizer of that order, and call CAF's
-// own.
+// take the place of CAF's and tell the sanitizer of that order. Most of them
+// then call CAF's own.
 #include <caf/all.hpp>
 #include <dlfcn.h>
 #include <sanitizer/tsan_interface.h>
@@ -74,8 +74,15 @@ bool is_last(std::atomic<std::size_t>& count) {
   return true;
 }
 
-bool is_last_strong(void* x) {
-  return is_last(static_cast<caf::actor_control_block*>(x)->strong_refs);
+/// Drops a strong reference without CAF's function. `is_last` is no help here,
+/// because another thread can make a weak reference strong right after it.
+bool drop_strong(void* x) {
+  auto* block = static_cast<caf::actor_control_block*>(x);
+  if (--block->strong_refs == 0) {
+    block->data_dtor(block->get());
+    caf::intrusive_ptr_release_weak(block);
+  }
+  return false;
 }
 
 bool is_last_weak(void* x) {
@@ -105,7 +112,7 @@ LEASEHOLD_WRAP(enqueue_blocking, "_ZN3caf14blocking_actor7enqueueESt10unique_ptr
 LEASEHOLD_WRAP(handle_blocking, "_ZN3caf14blocking_actor15mailbox_visitorclERNS_15mailbox_elementE", observe_receiver, nothing)
 LEASEHOLD_WRAP(set_timer, "_ZN3caf6detail23thread_safe_actor_clock4pushEPNS0_18simple_actor_clock5eventE", publish, nothing)
 LEASEHOLD_WRAP(fire_timer, "_ZN3caf6detail18simple_actor_clock4shipERNS1_13delayed_eventE", observe, nothing)
-LEASEHOLD_WRAP(release_strong, "_ZN3caf21intrusive_ptr_releaseEPNS_19actor_control_blockE", is_last_strong, nothing)
+LEASEHOLD_WRAP(release_strong, "_ZN3caf21intrusive_ptr_releaseEPNS_19actor_control_blockE", drop_strong, nothing)
 LEASEHOLD_WRAP(release_weak, "_ZN3caf26intrusive_ptr_release_weakEPNS_19actor_control_blockE", is_last_weak, nothing)
 LEASEHOLD_WRAP(release_counted, "_ZNK3caf11ref_counted5derefEv", is_last_counted, nothing)
 // clang-format on
