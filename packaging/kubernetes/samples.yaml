@@ -23,7 +23,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: leasehold
-          image: leasehold:0.6
+          image: leasehold:0.7
           env:
             - {name: LEASEHOLD_STORE, value: "kubernetes:"}
             - {name: TMPDIR, value: /dev/shm}
@@ -63,7 +63,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: leasehold
-              image: leasehold:0.6
+              image: leasehold:0.7
               env:
                 - {name: LEASEHOLD_STORE, value: "kubernetes:"}
                 - {name: TMPDIR, value: /dev/shm}

@@ -25,7 +25,7 @@ else:
     def __dir__() -> list[str]:
         return sorted({*globals(), *__all__})
 
-__version__ = "0.6.0"
+__version__ = "0.7.0"
 
 open = Leases
 
