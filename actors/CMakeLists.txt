@@ -34,9 +34,7 @@ leasehold_add_component(actors
     leasehold/compat/version.hpp
     leasehold/entities.hpp
     leasehold/errors.hpp
-    leasehold/event_sender.hpp
     leasehold/event_stream.hpp
-    leasehold/events.hpp
     leasehold/failure_policy.hpp
     leasehold/fleet/control.hpp
     leasehold/fleet/options.hpp
@@ -80,35 +78,13 @@ leasehold_add_component(actors
     leasehold/protocol/common_messages.hpp
     leasehold/protocol/entity_messages.hpp
     leasehold/protocol/inspectors.hpp
+    leasehold/protocol/node_messages.hpp
     leasehold/protocol/private_messages.hpp
     leasehold/protocol/run_end.hpp
     leasehold/protocol/type_ids.hpp
     leasehold/renewal/hold.hpp
     leasehold/renewal/overruns.hpp
     leasehold/renewal/renewal.hpp
-  OLD_PATHS
-    alarms=protocol/alarms
-    compat/function_actor=caf_extensions/function_actor
-    compat/gate=caf_extensions/gate
-    compat/parcel=caf_extensions/parcel
-    compat/passive_actor=caf_extensions/passive_actor
-    compat/threads=caf_extensions/threads
-    hold=renewal/hold
-    renewal=renewal/renewal
-    router=backend/router
-    run_end=protocol/run_end
-    store_requests=backend/store_requests
-    internal/alarms=protocol/alarms
-    internal/flow_limit=backend/flow_limit
-    internal/hold=renewal/hold
-    internal/inspectors=protocol/inspectors
-    internal/messages=protocol/private_messages
-    internal/overruns=renewal/overruns
-    internal/renewal=renewal/renewal
-    internal/router=backend/router
-    internal/run_end=protocol/run_end
-    internal/store_requests=backend/store_requests
-    internal/type_ids=protocol/type_ids
   SOURCES ${sources}
   ON_TOP "/(blocking|entities|lock|service)/|/(${fleet_actor}).cpp"
   PUBLIC leasehold::backends leasehold::schedule CAF::core)
@@ -142,5 +118,4 @@ endif()
 leasehold_add_component(testing
   ABOUT "Tests of workers and entities in virtual time"
   HEADERS leasehold/caf_extensions/virtual_time.hpp leasehold/test_kit.hpp
-  OLD_PATHS compat/virtual_time=caf_extensions/virtual_time
   PUBLIC leasehold::actors ${caf_test})

@@ -44,7 +44,7 @@ target_compile_definitions(leasehold_app PUBLIC
   LEASEHOLD_VERSION="${PROJECT_VERSION}" LEASEHOLD_BUILT_ON_CAF="${CAF_VERSION}")
 target_link_libraries(leasehold_app
   PUBLIC leasehold_process leasehold_actors_base leasehold_network_base
-         leasehold::config fmt::fmt
+         leasehold_config fmt::fmt
   PRIVATE leasehold::tls CLI11::CLI11 nlohmann_json::nlohmann_json
           prometheus-cpp::core Microhttpd::microhttpd leasehold_warnings)
 

@@ -21,8 +21,10 @@ leasehold_add_component(backends
     leasehold/run_note.hpp
     leasehold/tls_files.hpp
     leasehold/token.hpp
-  PRIVATE_HEADERS leasehold/backend/calls.hpp leasehold/support/enum_names.hpp
-  OLD_PATHS internal/enum_names=support/enum_names
+  PRIVATE_HEADERS
+    leasehold/backend/calls.hpp
+    leasehold/backend/fleet_mirror.hpp
+    leasehold/support/enum_names.hpp
   SOURCES ${core_sources}
   PRIVATE Threads::Threads)
 set_source_files_properties(${core_sources} PROPERTIES UNITY_GROUP core_all)
@@ -31,7 +33,6 @@ leasehold_unit_flags(leasehold_backends "${LEASEHOLD_HOT_FLAGS}" core)
 leasehold_add_component(schedule
   ABOUT "Cron expressions"
   HEADERS leasehold/schedule.hpp
-  OLD_PATHS fleet/schedule=schedule
   SOURCES leasehold/schedule/due_text.cpp leasehold/schedule/schedule.cpp
           leasehold/schedule/zones.cpp
   PUBLIC leasehold::backends

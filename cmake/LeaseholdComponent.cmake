@@ -55,7 +55,6 @@ endfunction()
 #     ABOUT   "Actors, blocking calls and locks"
 #     HEADERS leasehold/messages.hpp ...     # relative to BASE, or this folder
 #     PRIVATE_HEADERS ...                    # installed, but no interface
-#     OLD_PATHS hold=renewal/hold ...        # released include path = its file
 #     SOURCES leasehold/renewal/hold.cpp ...
 #     ON_TOP  /entities/                     # matches some of the sources
 #     PUBLIC  leasehold::backends CAF::core
@@ -73,7 +72,7 @@ endfunction()
 # left out: whatever links it fails to build, with the reason.
 function(leasehold_add_component name)
   cmake_parse_arguments(arg "STORE" "ABOUT;BASE;ON_TOP"
-    "HEADERS;PRIVATE_HEADERS;OLD_PATHS;SOURCES;PUBLIC;PRIVATE" ${ARGN})
+    "HEADERS;PRIVATE_HEADERS;SOURCES;PUBLIC;PRIVATE" ${ARGN})
   set(target leasehold_${name})
   set_property(GLOBAL APPEND PROPERTY leasehold_components ${name})
   leasehold_why_not(why ${name} ${arg_PUBLIC} ${arg_PRIVATE})
@@ -110,14 +109,8 @@ function(leasehold_add_component name)
   if(arg_HEADERS)
     list(TRANSFORM arg_HEADERS PREPEND "${arg_BASE}/")
     list(TRANSFORM arg_PRIVATE_HEADERS PREPEND "${arg_BASE}/")
-    set(bases "${arg_BASE}")
-    set(forwarders)
-    if(arg_OLD_PATHS)
-      list(APPEND bases "${PROJECT_BINARY_DIR}/old_paths")
-      leasehold_forward(forwarders ${arg_OLD_PATHS})
-    endif()
-    target_sources(${target} ${scope} FILE_SET HEADERS BASE_DIRS ${bases}
-      FILES ${arg_HEADERS} ${arg_PRIVATE_HEADERS} ${forwarders})
+    target_sources(${target} ${scope} FILE_SET HEADERS BASE_DIRS "${arg_BASE}"
+      FILES ${arg_HEADERS} ${arg_PRIVATE_HEADERS})
     set_target_properties(${target} PROPERTIES leasehold_headers "${arg_HEADERS}")
   endif()
   target_compile_features(${target} ${scope} cxx_std_20)
@@ -156,19 +149,6 @@ function(leasehold_add_base target sources public private)
     "$<TARGET_PROPERTY:${target},INTERFACE_INCLUDE_DIRECTORIES>")
   list(TRANSFORM public REPLACE "^leasehold::actors$" leasehold_actors_base)
   target_link_libraries(${base} PUBLIC ${public} PRIVATE ${private})
-endfunction()
-
-# Writes a header for each OLD=NEW that includes leasehold/NEW.hpp.
-function(leasehold_forward result)
-  set(files)
-  foreach(pair IN LISTS ARGN)
-    string(REGEX MATCH "(.*)=(.*)" pair "${pair}")
-    set(file "${PROJECT_BINARY_DIR}/old_paths/leasehold/${CMAKE_MATCH_1}.hpp")
-    file(CONFIGURE OUTPUT "${file}" CONTENT
-      "#pragma once\n\n#include \"leasehold/${CMAKE_MATCH_2}.hpp\"\n")
-    list(APPEND files "${file}")
-  endforeach()
-  set(${result} ${files} PARENT_SCOPE)
 endfunction()
 
 # The flag that makes a linker keep a store. It is one word, and works wherever

@@ -54,29 +54,6 @@ function(leasehold_libraries_of result name suffix)
   set(${result} ${found} PARENT_SCOPE)
 endfunction()
 
-# Installs libleasehold_sql.a as a linker script that names the given libraries,
-# for makefiles that link with -lleasehold_sql.
-function(leasehold_install_sql_script)
-  set(text "")
-  foreach(library IN LISTS ARGN)
-    string(REPLACE "leasehold_" "leasehold_link_" symbol ${library})
-    string(APPEND text "EXTERN(${symbol}) INPUT(lib${library}.a)\n")
-  endforeach()
-  string(REPLACE "EXTERN(leasehold_link_stores) " "" text "${text}")
-  # Add the libraries that the stores with TLS need, which such makefiles
-  # do not name.
-  if(text MATCHES "_redis|_etcd|_kubernetes")
-    string(APPEND text
-      "INPUT(libleasehold_tls.a libleasehold_stores.a -lssl -lcrypto)\n")
-  endif()
-  if(text MATCHES "_etcd")
-    string(APPEND text "INPUT(-lnghttp2)\n")
-  endif()
-  file(CONFIGURE OUTPUT scripts/libleasehold_sql.a CONTENT "${text}")
-  install(FILES "${PROJECT_BINARY_DIR}/scripts/libleasehold_sql.a" TYPE LIB
-    COMPONENT development)
-endfunction()
-
 function(leasehold_install_component name kind suffix)
   leasehold_libraries_of(libraries ${name} "${suffix}")
   leasehold_install_if_built(${libraries})
@@ -97,9 +74,6 @@ function(leasehold_install_component name kind suffix)
   if(NOT suffix)
     install(FILES ${files} DESTINATION "${CMAKE_INSTALL_LIBDIR}/pkgconfig"
       COMPONENT development)
-  endif()
-  if(name STREQUAL "sql" AND kind STREQUAL "static")
-    leasehold_install_sql_script(${libraries})
   endif()
   leasehold_end_install_if()
 endfunction()
@@ -135,8 +109,8 @@ endif()
 
 configure_package_config_file(cmake/leaseholdConfig.cmake.in
   leaseholdConfig.cmake INSTALL_DESTINATION "${package_dir}")
-# Any earlier minor version counts as compatible, because programs that were
-# written for it still compile.
+# A program that asks for an earlier minor version gets this one. If it uses
+# something that has gone, the compiler says so.
 write_basic_package_version_file(leaseholdConfigVersion.cmake
   COMPATIBILITY SameMajorVersion)
 

@@ -69,4 +69,4 @@ message(STATUS "leasehold: building on CAF ${CAF_VERSION} and SOCI ${SOCI_VERSIO
 set(optional)
 leasehold_find(optional Boost::unit_test_framework Hiredis::hiredis
   nlohmann_json::nlohmann_json OpenSSL::SSL PostgreSQL::PostgreSQL
-  yaml-cpp::yaml-cpp ${client_of_etcd} ${client_of_kubernetes})
+  ${client_of_etcd} ${client_of_kubernetes})

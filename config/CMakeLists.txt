@@ -1,13 +1,10 @@
+# A part of the program; it is not installed.
 leasehold_sources(sources leasehold)
-leasehold_add_component(config
-  ABOUT "The YAML configuration"
-  HEADERS
-    leasehold/config/effective.hpp
-    leasehold/config/load.hpp
-    leasehold/config/load_part.hpp
-    leasehold/config/options.hpp
-  SOURCES ${sources}
+add_library(leasehold_config STATIC ${sources})
+leasehold_unity(leasehold_config)
+target_include_directories(leasehold_config PUBLIC "${CMAKE_CURRENT_SOURCE_DIR}")
+target_link_libraries(leasehold_config
   PUBLIC leasehold::backends
-  PRIVATE leasehold::schedule leasehold::sql yaml-cpp::yaml-cpp)
+  PRIVATE leasehold::schedule leasehold::sql yaml-cpp::yaml-cpp leasehold_warnings)
 leasehold_shared_unit(config leasehold)
 leasehold_unit_flags(leasehold_config "${LEASEHOLD_COLD_FLAGS}" config)

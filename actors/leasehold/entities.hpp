@@ -91,15 +91,6 @@ struct entity_options {
 spawned<region_actor> spawn_entities(caf::actor_system& sys,
                                      entity_options options);
 
-/// Serves as the rest of `main`: waits until one of `regions` ends or the
-/// signal TERM, INT or QUIT arrives, and then stops all regions. After a second
-/// signal, the stop does not wait for open requests.
-///
-/// Returns 0 after a single signal or a stop. Otherwise it returns 1, and
-/// writes any error to standard error.
-[[nodiscard]] int entities_main(caf::actor_system& sys,
-                                const std::vector<region_actor>& regions);
-
 namespace detail {
 
 caf::actor entity_handle(const region_actor& region, std::string id,

@@ -19,7 +19,7 @@ namespace leasehold {
 /// The observer member that an event stands for. Each kind lists the fields of
 /// event_view that it sets, besides `tok` and `work_id`.
 enum class event_kind : std::uint8_t {
-  // The events of lease_observer, in the order of lease_event_kind.
+  // The events of leases.
   acquire,         ///< `found`, `result`
   checkpoint,      ///< `result`, `state_bytes`
   renew,           ///< `result`, `attempt`, `window_left`
@@ -31,7 +31,7 @@ enum class event_kind : std::uint8_t {
   window_safe,     ///< `window_left`
   lost,            ///< `result`, `attempt` (failures), `span` (unconfirmed)
   overrun,         ///< `result.code`
-  // The events of pool_observer, in the order of slot_event_kind.
+  // The events of pools.
   slot_acquired, ///< `found`
   slot_lost,     ///< `result`
   slot_backoff,  ///< `result`, `span` (the pause)
@@ -41,13 +41,13 @@ enum class event_kind : std::uint8_t {
   slot_stuck,    ///< `span` (the grace time)
   entity_failed, ///< `result`
   slot_gave_up,  ///< `result`, `note`
-  // The events of leader_observer, in the order of leader_event_kind.
+  // The events of leaders.
   elected,      ///< `found`
   leader_lost,  ///< `result`
   relinquished, ///< `exit`
-  // The event of vacuum_observer.
+  // The event of a vacuum.
   sweep, ///< `result`, `span` (the retention), `include_expired`, `deleted`
-  // The events of fleet::observer.
+  // The events of the fleet.
   fleet_view,      ///< `view`
   fleet_share,     ///< `members`, `share`
   fleet_wish,      ///< `wish`, `in_force`
@@ -55,7 +55,7 @@ enum class event_kind : std::uint8_t {
   fleet_interrupt, ///< `result.detail`, `reason`
   fleet_warning,   ///< `result`
   fleet_waiting,   ///< `in_force` (it is quarantined)
-  // The events of leader_observer that have no leader_event.
+  // Further events of leaders.
   term_failed,     ///< `result`
   election_failed, ///< `result`
 };

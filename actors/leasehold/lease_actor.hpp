@@ -18,7 +18,7 @@ backend_actor store_of(const lease_actor& lease);
 
 namespace internal {
 
-using release_waiter = typed_actor<caf::result<confirmation>(await_releases)>;
+using release_waiter = actor_with<caf::result<confirmation>(await_releases)>;
 
 /// Null for a user's own implementation of the interface.
 release_waiter releases_of(const lease_actor& whom);
@@ -42,7 +42,7 @@ void after_releases(Self* self, const lease_actor& lease, await_releases which,
 template <class Self, class OnGrant, class OnError>
 void ask_for_grant(Self* self, const lease_actor& lease, acquire_request call,
                    bool is_reader, OnGrant on_grant, OnError on_error) {
-  using share_source = typed_actor<caf::result<grant>(share_request)>;
+  using share_source = actor_with<caf::result<grant>(share_request)>;
   if (is_reader)
     post(self, share_request{std::move(call)})
       .request(caf::actor_cast<share_source>(lease), caf::infinite)

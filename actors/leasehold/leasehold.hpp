@@ -10,7 +10,7 @@
 #pragma once
 
 #include "leasehold/entities.hpp"
-#include "leasehold/event_sender.hpp"
+#include "leasehold/event_stream.hpp"
 #include "leasehold/fleet_actor.hpp"
 #include "leasehold/leader.hpp"
 #include "leasehold/lease_service.hpp"

@@ -230,9 +230,6 @@ private:
   std::unique_ptr<impl> impl_;
 };
 
-/// A shorter name, which is ambiguous beside `using namespace std`.
-using lock = named_lock;
-
 // -- inline: only those who open a store by URL link a store ------------------
 
 inline lock_manager::lock_manager(std::string_view url, lock_options defaults,

@@ -11,7 +11,6 @@
 #include "leasehold/backend/store.hpp"
 #include "leasehold/caf.hpp"
 #include "leasehold/errors.hpp"
-#include "leasehold/events.hpp"
 #include "leasehold/fleet/requests.hpp"
 #include "leasehold/lease_terms.hpp"
 #include "leasehold/lease_window.hpp"
@@ -38,7 +37,6 @@ namespace leasehold {
 using actor_time = std::int64_t;
 
 /// A deadline relative to the arrival of the request, valid on any machine.
-/// Earlier versions treat it as no deadline.
 constexpr actor_time within(duration limit) noexcept {
   constexpr auto most = std::numeric_limits<actor_time>::max();
   return most
@@ -79,7 +77,7 @@ struct freed {
 };
 
 /// An actor that waits for leases.
-using freed_sink = typed_actor<caf::result<void>(freed)>;
+using freed_sink = actor_with<caf::result<void>(freed)>;
 
 /// Subscribes `whom`, for its lifetime, to the store's release notifications.
 struct watch_freed {
@@ -89,11 +87,11 @@ struct watch_freed {
 /// Serializes access to a store. What the store answers is inside the reply; a
 /// request fails only if the actor is gone or the caller's own timeout passes.
 using backend_actor
-  = typed_actor<caf::result<store_reply>(store_request),
-                caf::result<backend::listing>(list_request),
-                caf::result<backend::sweep_result>(sweep_request),
-                // never fails; has no effect on stores without notifications
-                caf::result<void>(watch_freed)>;
+  = actor_with<caf::result<store_reply>(store_request),
+               caf::result<backend::listing>(list_request),
+               caf::result<backend::sweep_result>(sweep_request),
+               // never fails; has no effect on stores without notifications
+               caf::result<void>(watch_freed)>;
 
 // -- HOLD ---------------------------------------------------------------------
 
@@ -103,7 +101,7 @@ struct get_token {};
 /// One held lease as an actor: monitor it. It quits with fenced,
 /// lease_expired or lease_window_exhausted when the lease is lost, with its
 /// LEASE's reason when that ends, and normally after stop or release.
-using hold_actor = typed_actor<caf::result<token>(get_token)>;
+using hold_actor = actor_with<caf::result<token>(get_token)>;
 
 // -- LEASE --------------------------------------------------------------------
 
@@ -204,24 +202,27 @@ struct stop_request {
   token tok;
 };
 
-/// Without a `note`, this request reads the stored state of a unit. With a
-/// `note` it is a write: it stores that note in the unit's history, reads
-/// nothing, and gets an empty reply. Use note_request to make such a write.
+/// Reads the stored state of a unit, and how its last holder ended.
 struct read_request {
   token tok;
-
-  /// If set, the request writes this note and reads nothing.
-  std::optional<run_note> note = {};
 
   /// See checkpoint_request.
   internal::repeats_ptr repeats{};
 };
 
 /// Makes `note` the note of a run, to report its progress for example. If the
-/// store is down, it is sent again later. The reply is empty.
-inline read_request note_request(token tok, run_note note) {
-  return {std::move(tok), std::move(note)};
-}
+/// store is down, it is sent again later.
+struct note_request {
+  note_request() = default;
+
+  note_request(token lease, run_note text)
+    : tok(std::move(lease)), note(std::move(text)) {
+    // nop
+  }
+
+  token tok;
+  run_note note;
+};
 
 /// Stores progress and extends the lease, both or neither.
 struct checkpoint_request {
@@ -267,7 +268,8 @@ struct forget_request {
 
 /// The operation took effect.
 struct confirmation {
-  /// Expiry by the store's clock, microseconds since the Unix epoch.
+  /// Expiry by the store's clock, microseconds since the Unix epoch; 0 after a
+  /// note_request.
   std::int64_t expires_us = 0;
 };
 
@@ -280,7 +282,7 @@ struct confirmation {
 /// A lease is in use while anybody could learn of its loss: from its window, a
 /// handle to its HOLD, a monitor on that (even by an actor that has quit), or
 /// the LEASE's observer. A token alone does not count.
-using lease_actor = typed_actor<
+using lease_actor = actor_with<
   // lease_held, deadline_exceeded, cancelled, invalid_argument, unavailable,
   // unknown_outcome (a retry recovers the grant), store_failed, not_due
   caf::result<grant>(acquire_request),
@@ -292,6 +294,8 @@ using lease_actor = typed_actor<
   caf::result<void>(stop_request),
   // fenced and the store's errors
   caf::result<prior>(read_request),
+  // the store's errors
+  caf::result<confirmation>(note_request),
   // fenced, lease_expired, lease_window_exhausted (this process gave the lease
   // up and does not revive it), state_too_large, and the store's errors
   caf::result<confirmation>(checkpoint_request),
@@ -349,7 +353,7 @@ struct state_wait {
 /// Keeps all leases of one LEASE alive, and ends the HOLDs of those that are
 /// lost. Ends with it.
 using renewal_actor
-  = typed_actor<caf::result<void>(keep), caf::result<void>(drop)>;
+  = actor_with<caf::result<void>(keep), caf::result<void>(drop)>;
 
 // -- WORKER, SLOT, RUNNER, LEADER, POOL ---------------------------------------
 
@@ -377,7 +381,7 @@ struct slot_stop {
 /// Where a worker reports to. A worker may also just quit: normally for
 /// success, with `retire` or another error as exit reason otherwise.
 using slot_actor
-  = typed_actor<caf::result<void>(work_result), caf::result<void>(slot_stop)>;
+  = actor_with<caf::result<void>(work_result), caf::result<void>(slot_stop)>;
 
 /// Acquires a unit of work, runs it once, stores its state and releases it.
 struct run_work {
@@ -430,7 +434,7 @@ struct run_result {
 
 /// Runs work once per call; any number of calls at a time. An exit message
 /// stops the runs, and ends it after their releases.
-using runner_actor = typed_actor<
+using runner_actor = actor_with<
   // what acquire_request answers; or else what the work reported; fenced and
   // lease_window_exhausted if the lease was lost; the error of the final
   // checkpoint or release if the work itself succeeded; paused if a pause
@@ -463,7 +467,7 @@ struct resign {
 /// Leads once per call. Delays its reply so that a loop of calls does not flood
 /// the store: by `idle` if another holder leads, otherwise by `backoff`, except
 /// after fenced.
-using leader_actor = typed_actor<
+using leader_actor = actor_with<
   // as run_work
   caf::result<run_result>(elect),
   // never fails
@@ -484,35 +488,14 @@ struct stop_pool {
   stop_mode how = stop_mode::stop;
 };
 
-/// Adds units of work. They start at once, also in a pool that has ended
-/// because its other units have; a run_pool then joins that run. Before the
-/// first run_pool and after a stop_pool, they wait for run_pool. A unit that is
-/// being removed restarts when its removal is complete.
-struct add_work {
-  std::vector<std::string> work_ids;
-};
-
-/// Removes units of work and stops them as `how` says, without affecting the
-/// others. Answered when they have ended. An empty pool keeps running, since
-/// units may be added later.
-struct remove_work {
-  std::vector<std::string> work_ids;
-  stop_mode how = stop_mode::stop;
-};
-
-/// The reply to add_work.
-struct added_work {
-  std::uint32_t count = 0;
-};
-
-/// The units of a remove_work have ended.
-struct removed_work {
-  std::uint32_t count = 0;
-};
-
-/// Makes these the units of a pool: adds the new ones as add_work does, and
-/// removes those that are missing as remove_work does. All others are not
-/// affected. The list may be empty, and may name a unit twice.
+/// Makes these the units of a pool. The list may be empty, and may name a unit
+/// twice. An empty pool keeps running, since units may be added later.
+///
+/// Units that are missing stop as `how` says. New ones start at once, also in a
+/// pool that has ended because its other units have; a run_pool then joins that
+/// run. Before the first run_pool and after a stop_pool, they wait for
+/// run_pool. A unit that is being removed restarts when its removal is
+/// complete. All other units are not affected.
 struct replace_work_ids {
   std::vector<std::string> work_ids;
   stop_mode how = stop_mode::stop;
@@ -533,21 +516,15 @@ struct active_slots {
 
 /// A set of work IDs, each with a SLOT. An exit message stops it as stop_pool
 /// does, and ends it after its releases and its membership.
-using pool_actor = typed_actor<
+using pool_actor = actor_with<
   // pool_all_slots_dead; pool_running if it runs already; cancelled if its
   // LEASE ended
   caf::result<pool_result>(run_pool),
   // never fails; harmless if it does not run
-  caf::result<void>(stop_pool), caf::result<active_slots>(get_active_slots),
-  // pool_empty_work_ids, pool_empty_work_id, pool_duplicate_work_id (listed
-  // twice, or already in the pool), cancelled (the pool or its LEASE is
-  // ending): then none is added
-  caf::result<added_work>(add_work),
-  // invalid_argument if one is not in the pool: then none is removed
-  caf::result<removed_work>(remove_work)>;
+  caf::result<void>(stop_pool), caf::result<active_slots>(get_active_slots)>;
 
 /// A further interface of a POOL: see work_list_of.
-using work_list_actor = typed_actor<
+using work_list_actor = actor_with<
   // pool_empty_work_id, cancelled: then nothing changes
   caf::result<replaced_work_ids>(replace_work_ids)>;
 
@@ -573,17 +550,17 @@ struct watch_holder {
 /// Reads and directs the fleet on one store; fleet/control.hpp has the details.
 /// All calls may fail with invalid_argument and the store's errors.
 using fleet_actor
-  = typed_actor<caf::result<fleet::view>(fleet::get_view),
-                caf::result<fleet::holder_info>(fleet::find_holder),
-                caf::result<void>(fleet::watch_holder),
-                caf::result<fleet::pause_report>(fleet::pause_request),
-                caf::result<fleet::resume_report>(fleet::resume_request),
-                caf::result<fleet::handover_report>(fleet::handover_request)>;
+  = actor_with<caf::result<fleet::view>(fleet::get_view),
+               caf::result<fleet::holder_info>(fleet::find_holder),
+               caf::result<void>(fleet::watch_holder),
+               caf::result<fleet::pause_report>(fleet::pause_request),
+               caf::result<fleet::resume_report>(fleet::resume_request),
+               caf::result<fleet::handover_report>(fleet::handover_request)>;
 
 /// Starts units and clears their failures; see fleet/control.hpp.
 using trigger_actor
-  = typed_actor<caf::result<fleet::trigger_report>(fleet::trigger_request),
-                caf::result<fleet::reset_report>(fleet::reset_request)>;
+  = actor_with<caf::result<fleet::trigger_report>(fleet::trigger_request),
+               caf::result<fleet::reset_report>(fleet::reset_request)>;
 
 // -- REGION -------------------------------------------------------------------
 
@@ -614,7 +591,7 @@ struct entities_stopped {};
 /// exit message stops it, and so does the loss of its last handle once all
 /// requests are answered. It ends with `cancelled` if it serves under a LEASE
 /// that ends.
-using region_actor = typed_actor<
+using region_actor = actor_with<
   // never fails
   caf::result<entities_stopped>(stop_entities)>;
 
@@ -629,7 +606,7 @@ struct swept {
 };
 
 /// Periodically deletes the records of retired work.
-using vacuum_actor = typed_actor<
+using vacuum_actor = actor_with<
   // the store's errors
   caf::result<swept>(sweep_now)>;
 
@@ -676,7 +653,7 @@ struct close_lock {
 };
 
 /// A lock on a name: see spawn_lock.
-using lock_actor = typed_actor<
+using lock_actor = actor_with<
   // locked, deadline_exceeded, already_locked (nothing changed), busy,
   // released, cancelled, closed, and the store's
   caf::result<lock_grant>(lock_request),

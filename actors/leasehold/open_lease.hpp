@@ -90,15 +90,6 @@ open_lease(caf::actor_system& sys, std::string_view url,
   return internal::open_planned(sys, plan);
 }
 
-/// Opens a LEASE on the store at `url`, with default options.
-inline spawned<lease_actor> open_lease(caf::actor_system& sys,
-                                       std::string_view url,
-                                       std::string_view holder_id) {
-  lease_options options;
-  options.holder_id = holder_id;
-  return open_lease(sys, url, options);
-}
-
 /// Opens a LEASE on the store that `--leasehold.store` names, or else the
 /// variable LEASEHOLD_STORE. The default holder ID is HOST:PID:RANDOM.
 inline spawned<lease_actor> open_lease(caf::actor_system& sys,

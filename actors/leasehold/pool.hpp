@@ -69,4 +69,15 @@ inline work_list_actor work_list_of(const pool_actor& pool) {
   return caf::actor_cast<work_list_actor>(pool);
 }
 
+namespace internal {
+
+/// Takes units off the list of a pool from spawn_pool, if it has them.
+inline void remove_units(const pool_actor& pool,
+                         std::vector<std::string> work_ids) {
+  post_anon(caf::actor_cast<actor_with<caf::result<void>(remove_work)>>(pool),
+            remove_work{std::move(work_ids)});
+}
+
+} // namespace internal
+
 } // namespace leasehold

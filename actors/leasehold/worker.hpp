@@ -7,7 +7,7 @@
 //     return caf::behavior{[self, job](step) { /* ... finish(...) */ }};
 //   })
 //
-// An earlier form takes a class whose constructor calls `end_with`:
+// A worker may also be a class whose constructor calls `end_with`:
 //
 //   worker_of<importer>("/var/spool/in")
 //
@@ -218,7 +218,7 @@ worker_factory worker_from(F fn, Args... args) {
       static_assert(sizeof(F) == 0,
                     "worker_from needs a function that takes (self, const "
                     "assignment& job, your arguments...), where self points to "
-                    "an actor; for one of a work_context&, use run_function");
+                    "an actor");
   }
   return nullptr;
 }

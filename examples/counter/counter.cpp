@@ -22,14 +22,14 @@ int main(int argc, char** argv) try {
   peer_system sys;
   lease_options me{.holder_id = argc == 1 ? "server" : "client"};
   me.peers = *open_peers(sys, {.listen = argc == 1 ? "127.0.0.1:0" : ""});
-  entity_options options{"counter", *open_lease(sys, "sqlite:leases.db", me)};
-  if (argc == 1) {
-    options.make = worker_from(counter);
-    return entities_main(sys, {*spawn_entities(sys, options)});
-  }
+  lease_service service{sys, {"sqlite:leases.db", me}};
+  auto make = argc == 1 ? worker_from(counter) : nullptr;
+  auto counters = service.add_entities({"counter", {}, make});
+  if (argc == 1 || !counters)
+    return service.run();
   caf::scoped_actor self{sys};
   post(self, 1)
-    .request(entity(*spawn_entities(sys, options), argv[1]), caf::infinite)
+    .request(entity(counters, argv[1]), caf::infinite)
     .receive([](int sum) { std::cout << sum << '\n'; },
              [](caf::error& why) { throw std::runtime_error{render(why)}; });
 

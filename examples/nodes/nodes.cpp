@@ -101,7 +101,7 @@ int main(int argc, char** argv) try {
                stderr);
     return EXIT_FAILURE;
   }
-  config_base<caf::id_block::leasehold> cfg;
+  lease_config<> cfg;
   caf::actor_system sys{cfg};
   (role == "serve" ? serve : work)(sys, argv[2], argv[3]);
 

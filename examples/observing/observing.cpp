@@ -4,6 +4,7 @@
 // this client, for logs and metrics. The history in the store tells any process
 // how the last runs ended.
 #include "leasehold/blocking.hpp"
+#include "leasehold/event_stream.hpp"
 
 #include <iostream>
 
@@ -11,33 +12,22 @@ using namespace leasehold;
 
 namespace {
 
-// These methods run on the client's threads, before the caller gets its result.
-// They must return quickly, and must neither throw nor call the client.
-class printer : public lease_observer {
-public:
-  void on_acquire(std::string_view work_id, const token&, const prior& found,
-                  const result_info& info) override {
-    std::cout << "acquire " << work_id << " after exit "
-              << to_string(found.exit) << outcome(info);
-  }
-
-  void on_checkpoint(const token& tok, std::size_t state_bytes,
-                     const result_info& info) override {
-    std::cout << "checkpoint " << tok.work_id() << " with " << state_bytes
-              << " bytes" << outcome(info);
-  }
-
-  void on_release(const token& tok, exit_mode mode,
-                  const result_info& info) override {
-    std::cout << "release " << tok.work_id() << " as " << to_string(mode)
-              << outcome(info);
-  }
-
-private:
-  static std::string outcome(const result_info& info) {
-    return ": " + (info.code == ec::none ? "ok" : to_string(info.code)) + '\n';
-  }
-};
+// This runs on the client's threads, before the caller gets its result. It must
+// return quickly, and must neither throw nor call the client.
+void print_event(const event_view& x) {
+  if (x.kind == event_kind::acquire)
+    std::cout << "acquire " << x.work_id << " after exit "
+              << to_string(x.found.exit);
+  else if (x.kind == event_kind::checkpoint)
+    std::cout << "checkpoint " << x.work_id << " with " << x.state_bytes
+              << " bytes";
+  else if (x.kind == event_kind::release)
+    std::cout << "release " << x.work_id << " as " << to_string(x.exit);
+  else
+    return;
+  auto code = x.result.code;
+  std::cout << ": " << (code == ec::none ? "ok" : to_string(code)) << '\n';
+}
 
 } // namespace
 
@@ -45,7 +35,7 @@ int main(int argc, char** argv) try {
   blocking::client leases{argc > 1 ? argv[1] : "sqlite:leases.db",
                           {.holder_id = "node-a",
                            .schema = backend::schema_policy::apply,
-                           .observer = std::make_shared<printer>()}};
+                           .observer = stream_events_to({print_event})}};
   auto jam = [](auto&) { return blocking::failed("out of paper", "page 7"); };
   if (auto got = leases.run("report", jam); !got.matches(ec::work_failed))
     got.value(); // throws if something else went wrong

@@ -39,7 +39,7 @@ foreach(component IN LISTS CPACK_COMPONENTS_ALL)
   file(COPY "${CMAKE_CURRENT_LIST_DIR}/copyright" DESTINATION "${doc}")
   file(WRITE "${doc}/changelog"
     "leasehold (${CPACK_PACKAGE_VERSION}) unstable; urgency=medium\n\n"
-    "  * See docs/upgrading.md in the documentation of package leasehold.\n\n"
+    "  * See CHANGELOG.md in the documentation of package leasehold.\n\n"
     " -- ${CPACK_DEBIAN_PACKAGE_MAINTAINER}  ${date}\n")
   compress("${doc}/changelog")
   if(EXISTS "${CMAKE_CURRENT_LIST_DIR}/${component}.lintian")
@@ -64,7 +64,6 @@ if(CPACK_LEASEHOLD_SYSTEM STREQUAL "debian12")
 endif()
 
 set(root "${stage}/development")
-file(REMOVE "${root}/${libraries}/libleasehold_sql.a")
 file(GLOB archives "${root}/${libraries}/*.a")
 if(archives)
   execute_process(COMMAND strip --strip-debug --enable-deterministic-archives

@@ -14,7 +14,7 @@ namespace application_test {
 using namespace leasehold;
 using namespace std::chrono_literals;
 
-using adder = typed_actor<caf::result<int>(int)>;
+using adder = actor_with<caf::result<int>(int)>;
 
 /// Counts how many actor states are alive.
 struct tally {
@@ -219,7 +219,7 @@ BOOST_AUTO_TEST_CASE(a_verbose_log_tells_of_each_start_and_end) {
 
 // contract 367
 BOOST_AUTO_TEST_CASE(a_typed_actor_follows_a_holder_until_it_cancels) {
-  using listener = typed_actor<caf::result<void>(fleet::holder_info)>;
+  using listener = actor_with<caf::result<void>(fleet::holder_info)>;
   std::string heard;
   test_kit kit;
   auto whom = kit.sys.spawn([&]() -> listener::behavior_type {

@@ -58,7 +58,7 @@ struct fixture : test::lease_world {
                                               backend::outcome& got) mutable {
           if (std::exchange(call, script->calls) != script->calls)
             spent = {};
-          if (op.may_defer_state() && got.previous.state)
+          if (op.may_defer_state && got.previous.state)
             return got.defer_state(got.previous.state->size());
           if (!op.state && !got.previous.state)
             return;
@@ -241,7 +241,7 @@ BOOST_AUTO_TEST_CASE(a_stop_is_confirmed_when_grants_without_state_are_back) {
     if (op.kind == op_kind::read)
       post(self, cancel_acquire{7, true}).send(a);
     // The first attempt at each release fails.
-    if (op.kind == op_kind::release && !op.repeat && ++releases > 0)
+    if (op.kind == op_kind::release && !op.is_repeat && ++releases > 0)
       got.code = ec::unknown_outcome;
     return got;
   };

@@ -3,8 +3,10 @@
 // The guarantees that hold while workers occupy all scheduler threads, tested
 // on real threads.
 #include "leasehold/backend/memory.hpp"
-#include "leasehold/event_sender.hpp"
+#include "leasehold/event_stream.hpp"
 #include "leasehold/leasehold.hpp"
+
+#include "support/run_to_end.hpp"
 
 #include <boost/test/unit_test.hpp>
 #include <sys/resource.h>
@@ -223,7 +225,7 @@ BOOST_AUTO_TEST_CASE(workers_that_block_for_three_ttls_lose_no_lease) {
   auto options = options_for(numbers(64), work);
   options.timing.backoff = 1s;
   auto left = blockers->load() - 64;
-  BOOST_TEST(run_to_end(sys, options).value().retired == 64u);
+  BOOST_TEST(test::run_to_end(sys, options).value().retired == 64u);
   BOOST_TEST(seen->lost == 0);
   BOOST_TEST(*blockers == left, "each ran once");
 }
@@ -266,19 +268,22 @@ BOOST_AUTO_TEST_CASE(a_handler_that_runs_is_told_and_else_named) {
 
 // contract 346
 BOOST_AUTO_TEST_CASE(a_function_that_outlasts_its_window_is_an_event) {
-  who.observer = send_events_to(self);
+  who.observer
+    = stream_events_to({[to = caf::actor{self}](const event_view& x) {
+        if (x.kind == event_kind::overrun)
+          post_anon(to, std::string{x.work_id}, x.result.code);
+      }});
   auto enough = std::make_shared<std::latch>(1);
   data->is_cut = true;
   start({"deaf"}, run_function([enough](work_context&) {
           enough->wait();
           return succeeded();
         }));
-  lease_event last;
-  while (last.kind != lease_event_kind::overrun)
-    self->receive([&](lease_event& x) { last = std::move(x); });
+  self->receive([](const std::string& work_id, ec cause) {
+    BOOST_TEST(work_id == "deaf");
+    BOOST_TEST((cause == ec::lease_window_exhausted));
+  });
   enough->count_down();
-  BOOST_TEST(last.work_id == "deaf");
-  BOOST_TEST((last.code == ec::lease_window_exhausted));
 }
 
 // contract 346

@@ -15,7 +15,7 @@ using namespace leasehold;
 using namespace std::chrono_literals;
 
 using plain = caf::event_based_actor;
-using counter = typed_actor<caf::result<int>(int)>;
+using counter = actor_with<caf::result<int>(int)>;
 
 caf::behavior count(plain*, int* steps) {
   return {[steps](int) { return ++*steps; }};

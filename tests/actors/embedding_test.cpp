@@ -6,6 +6,7 @@
 #include "leasehold/blocking.hpp"
 #include "leasehold/leasehold.hpp"
 
+#include "support/run_to_end.hpp"
 #include "support/temporary_folder.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -58,10 +59,10 @@ BOOST_AUTO_TEST_CASE(one_call_gives_a_lease_and_nothing_needs_an_exit_message) {
   {
     lease_system sys;
     pool_options options;
-    options.lease = *open_lease(sys, url, "a");
+    options.lease = *open_lease(sys, url, {.holder_id = "a"});
     options.work_ids = {"eu", "us"};
     options.work = worker_from(count_to_5);
-    BOOST_TEST(run_to_end(sys, options)->retired == 2u);
+    BOOST_TEST(test::run_to_end(sys, options)->retired == 2u);
   }
   auto stored = backend::store_source{url}.open()->list(
     {.work_id = "us", .with_state = true});
@@ -72,8 +73,10 @@ BOOST_AUTO_TEST_CASE(a_mistake_is_an_error_and_creates_no_file) {
   test::temporary_folder folder;
   auto url = "sqlite:" + folder.path() + "/leases.db";
   lease_system sys;
-  BOOST_TEST(matches(open_lease(sys, url, "").error(), ec::holder_invalid));
-  BOOST_TEST(matches(open_lease(sys, "x:", "a").error(), ec::config_invalid));
+  BOOST_TEST(matches(open_lease(sys, url, {.holder_id = ""}).error(),
+                     ec::holder_invalid));
+  BOOST_TEST(matches(open_lease(sys, "x:", {.holder_id = "a"}).error(),
+                     ec::config_invalid));
   lease_options who;
   who.holder_id = "a";
   auto unprepared = open_lease(sys, url, who, backend::schema_policy::check);
@@ -88,8 +91,8 @@ BOOST_AUTO_TEST_CASE(a_main_fails_if_any_unit_is_given_up) {
     return job.token().work_id() == "bad" ? failed_for_good("no") : retired();
   });
   auto status_of = [&](std::vector<std::string> units) {
-    return pool_main(sys, open_lease(sys, "memory:", "a"), std::move(units),
-                     work);
+    return pool_main(sys, open_lease(sys, "memory:", {.holder_id = "a"}),
+                     std::move(units), work);
   };
   BOOST_TEST(status_of({"good"}) == 0);
   BOOST_TEST(status_of({"good", "bad"}) == 1);

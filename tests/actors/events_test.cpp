@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/event_sender.hpp"
+#include "leasehold/event_stream.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/vacuum.hpp"
 
@@ -7,6 +7,7 @@
 
 #include <boost/test/unit_test.hpp>
 
+#include <algorithm>
 #include <deque>
 
 namespace events_test {
@@ -14,55 +15,55 @@ namespace events_test {
 using namespace leasehold;
 using namespace std::chrono_literals;
 
-/// What a listener heard, in order of arrival.
+/// A copy of an event_view.
+struct event {
+  event_kind kind;
+  std::string work_id;
+  token tok;
+  prior found;
+  ec code;
+  std::string detail;
+  duration took;
+  exit_mode exit;
+  std::uint64_t state_bytes;
+  int attempt;
+  duration window_left;
+  duration span;
+  std::string operation;
+  bool include_expired;
+  std::uint64_t deleted;
+};
+
+/// The events of each source, in order of arrival.
 struct heard {
-  std::vector<lease_event> leases;
-  std::vector<slot_event> slots;
-  std::vector<sweep_event> sweeps;
-  std::string all;
+  void add(const event_view& x) {
+    auto& to = x.kind == event_kind::sweep          ? sweeps
+               : x.kind < event_kind::slot_acquired ? leases
+                                                    : slots;
+    to.push_back({x.kind, std::string{x.work_id}, x.tok, x.found, x.result.code,
+                  std::string{x.result.detail}, x.result.took, x.exit,
+                  x.state_bytes, x.attempt, x.window_left, x.span,
+                  std::string{x.operation}, x.include_expired, x.deleted});
+    details += x.result.detail;
+  }
+
+  std::vector<event> leases;
+  std::vector<event> slots;
+  std::vector<event> sweeps;
+  std::string details;
 };
 
-/// Owns what it listens to, if it is told to, and says when it is no more.
-class listener : public caf::event_based_actor {
-public:
-  listener(caf::actor_config& cfg, std::shared_ptr<heard> log,
-           std::shared_ptr<bool> alive)
-    : caf::event_based_actor(cfg), log_(std::move(log)),
-      alive_(std::move(alive)) {
-    *alive_ = true;
-  }
-
-  ~listener() override {
-    *alive_ = false;
-  }
-
-protected:
-  caf::behavior make_behavior() override {
-    return {
-      [this](lease_event& x) { note(log_->leases, x); },
-      [this](slot_event& x) { note(log_->slots, x); },
-      [this](sweep_event& x) { note(log_->sweeps, x); },
-      [this](const lease_actor& x) { source_ = x; },
-    };
-  }
-
-private:
-  template <class Event>
-  void note(std::vector<Event>& to, Event& x) {
-    log_->all += caf::deep_to_string(x);
-    to.push_back(std::move(x));
-  }
-
-  std::shared_ptr<heard> log_;
-  std::shared_ptr<bool> alive_;
-  lease_actor source_;
-};
+bool has_kinds(const std::vector<event>& all,
+               const std::vector<event_kind>& kinds) {
+  return std::ranges::equal(all, kinds, {}, &event::kind);
+}
 
 struct fixture : test::lease_world {
+  using kind = event_kind;
+
   std::shared_ptr<heard> log = std::make_shared<heard>();
-  std::shared_ptr<bool> alive = std::make_shared<bool>(false);
-  caf::actor ear = spawn<listener>(log, alive);
-  std::shared_ptr<event_sender> events = send_events_to(ear);
+  event_stream_ptr events
+    = stream_events_to({[to = log](const event_view& x) { to->add(x); }});
   lease_actor a = heard_node("node-a");
 
   lease_actor heard_node(std::string holder) {
@@ -97,20 +98,6 @@ struct fixture : test::lease_world {
     run();
     return pool;
   }
-
-  std::string lease_kinds() {
-    std::string result;
-    for (auto& x : log->leases)
-      result += to_string(x.kind) + " ";
-    return result;
-  }
-
-  std::string slot_kinds() {
-    std::string result;
-    for (auto& x : log->slots)
-      result += to_string(x.kind) + " ";
-    return result;
-  }
 };
 
 BOOST_FIXTURE_TEST_SUITE(events_suite, fixture)
@@ -132,9 +119,10 @@ BOOST_AUTO_TEST_CASE(each_operation_of_a_lease_is_an_event_in_order) {
   ask<confirmation>(a, release_request{got.tok, exit_mode::finished});
   ask<confirmation>(a, forget_request{got.tok});
   (void)ask_error<prior>(a, read_request{got.tok});
-  BOOST_TEST_REQUIRE(lease_kinds()
-                     == "acquire acquire checkpoint read_checkpoint renew "
-                        "release forget read_checkpoint ");
+  BOOST_TEST_REQUIRE(
+    has_kinds(log->leases, {kind::acquire, kind::acquire, kind::checkpoint,
+                            kind::read_checkpoint, kind::renew, kind::release,
+                            kind::forget, kind::read_checkpoint}));
   auto& noted = log->leases;
   for (auto& x : noted)
     BOOST_TEST(x.work_id == "w");
@@ -144,22 +132,22 @@ BOOST_AUTO_TEST_CASE(each_operation_of_a_lease_is_an_event_in_order) {
     BOOST_TEST((noted[i].tok == got.tok));
     BOOST_TEST((noted[i].code == ec::none));
   }
-  BOOST_TEST(noted[1].state_bytes == 7u);
-  BOOST_TEST((noted[1].exit == exit_mode::abandoned));
-  BOOST_TEST(noted[1].prior_holder == "node-b");
+  BOOST_TEST((noted[1].found.state == "hunter2"));
+  BOOST_TEST((noted[1].found.exit == exit_mode::abandoned));
+  BOOST_TEST(noted[1].found.holder_id == "node-b");
   BOOST_TEST(noted[2].state_bytes == 8u);
-  BOOST_TEST(noted[3].state_bytes == 8u);
-  BOOST_TEST((noted[3].exit == exit_mode::abandoned));
-  BOOST_TEST(noted[3].prior_holder == "node-b");
+  BOOST_TEST((noted[3].found.state == "hunter22"));
+  BOOST_TEST((noted[3].found.exit == exit_mode::abandoned));
+  BOOST_TEST(noted[3].found.holder_id == "node-b");
   BOOST_TEST(noted[4].attempt == 1);
   BOOST_TEST((noted[4].window_left == 30s));
   BOOST_TEST((noted[5].exit == exit_mode::finished));
   // A read that failed has nothing to tell.
   BOOST_TEST((noted[7].code == ec::fenced));
-  BOOST_TEST(noted[7].state_bytes == 0u);
-  BOOST_TEST((noted[7].exit == exit_mode::none));
-  BOOST_TEST(noted[7].prior_holder == "");
-  BOOST_TEST(log->all.find("hunter2") == std::string::npos);
+  BOOST_TEST(!noted[7].found.state);
+  BOOST_TEST((noted[7].found.exit == exit_mode::none));
+  BOOST_TEST(noted[7].found.holder_id == "");
+  BOOST_TEST(log->details.find("hunter2") == std::string::npos);
 }
 
 // contract 206, 208
@@ -189,23 +177,25 @@ BOOST_AUTO_TEST_CASE(a_loss_is_told_directly_after_what_found_it) {
   auto got = acquire(a, "w");
   steal("w");
   advance(15s);
-  BOOST_TEST_REQUIRE(lease_kinds() == "acquire renew fenced lost ");
+  BOOST_TEST_REQUIRE(has_kinds(
+    log->leases, {kind::acquire, kind::renew, kind::fenced, kind::lost}));
   auto& fenced = log->leases[2];
   BOOST_TEST((fenced.tok == got.tok));
   BOOST_TEST(fenced.operation == "Renew");
   auto& lost = log->leases[3];
   BOOST_TEST((lost.tok == got.tok));
   BOOST_TEST((lost.code == ec::fenced));
-  BOOST_TEST((lost.silent_for == 15s));
+  BOOST_TEST((lost.span == 15s));
 }
 
 // contract 214
 BOOST_AUTO_TEST_CASE(each_turn_of_a_slot_is_an_event_in_order) {
   run_pool_with({failed("no disk", "hunter2"), succeeded(), retired()});
   advance(10s);
-  BOOST_TEST_REQUIRE(slot_kinds()
-                     == "acquired released backoff acquired released acquired "
-                        "released retired ");
+  BOOST_TEST_REQUIRE(has_kinds(
+    log->slots, {kind::slot_acquired, kind::slot_released, kind::slot_backoff,
+                 kind::slot_acquired, kind::slot_released, kind::slot_acquired,
+                 kind::slot_released, kind::slot_retired}));
   auto& noted = log->slots;
   for (auto& x : noted)
     BOOST_TEST(x.work_id == "w");
@@ -213,11 +203,11 @@ BOOST_AUTO_TEST_CASE(each_turn_of_a_slot_is_an_event_in_order) {
   BOOST_TEST((noted[2].code == ec::work_failed));
   BOOST_TEST(noted[2].detail == "no disk");
   BOOST_TEST((noted[2].span == 1s));
-  BOOST_TEST(noted[3].state_bytes == 7u);
-  BOOST_TEST((noted[3].exit == exit_mode::abandoned));
-  BOOST_TEST(noted[3].prior_holder == "node-a");
+  BOOST_TEST((noted[3].found.state == "hunter2"));
+  BOOST_TEST((noted[3].found.exit == exit_mode::abandoned));
+  BOOST_TEST(noted[3].found.holder_id == "node-a");
   BOOST_TEST(!noted[7].tok.empty());
-  BOOST_TEST(log->all.find("hunter2") == std::string::npos);
+  BOOST_TEST(log->details.find("hunter2") == std::string::npos);
 }
 
 // contract 214
@@ -225,7 +215,8 @@ BOOST_AUTO_TEST_CASE(a_slot_tells_of_its_losses_and_of_its_end) {
   run_pool_with({});
   steal("w");
   advance(15s);
-  BOOST_TEST_REQUIRE(slot_kinds() == "acquired lost ");
+  BOOST_TEST_REQUIRE(
+    has_kinds(log->slots, {kind::slot_acquired, kind::slot_lost}));
   BOOST_TEST((log->slots[1].code == ec::fenced));
   BOOST_TEST((log->slots[1].tok == log->slots[0].tok));
 }
@@ -233,7 +224,8 @@ BOOST_AUTO_TEST_CASE(a_slot_tells_of_its_losses_and_of_its_end) {
 // contract 214
 BOOST_AUTO_TEST_CASE(a_slot_tells_what_it_died_of) {
   run_pool_with({failed_for_good("bad input")});
-  BOOST_TEST_REQUIRE(slot_kinds() == "acquired released dead ");
+  BOOST_TEST_REQUIRE(has_kinds(
+    log->slots, {kind::slot_acquired, kind::slot_released, kind::slot_dead}));
   BOOST_TEST((log->slots[2].code == ec::work_permanent));
   BOOST_TEST(log->slots[2].detail == "bad input");
 }
@@ -251,30 +243,11 @@ BOOST_AUTO_TEST_CASE(each_sweep_is_an_event) {
   auto aut = track(*spawn_vacuum(sys, options));
   ask<swept>(aut, sweep_now{});
   BOOST_TEST_REQUIRE(log->sweeps.size() == 1u);
-  BOOST_TEST(
-    (log->sweeps[0] == sweep_event{1h, true, 1, ec::none, ec::none, "", 0s}));
-}
-
-BOOST_AUTO_TEST_CASE(a_receiver_that_is_gone_disturbs_nobody) {
-  auto got = acquire(a, "w");
-  self->send_exit(ear, caf::exit_reason::kill);
-  ear = nullptr;
-  run();
-  BOOST_TEST(!*alive);
-  ask<confirmation>(a, checkpoint_request{got.tok, "x"});
-  advance(5min);
-  BOOST_TEST(got.window->held());
-  // Nor does one that never was.
-  send_events_to(caf::actor{})->on_forget(got.tok, {});
-}
-
-BOOST_AUTO_TEST_CASE(a_receiver_may_own_what_it_listens_to) {
-  post(self, a).send(ear);
-  run();
-  // Nobody but its own source refers to it now.
-  ear = nullptr;
-  run();
-  BOOST_TEST(!*alive);
+  auto& noted = log->sweeps[0];
+  BOOST_TEST((noted.code == ec::none));
+  BOOST_TEST((noted.span == 1h));
+  BOOST_TEST(noted.include_expired);
+  BOOST_TEST(noted.deleted == 1u);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

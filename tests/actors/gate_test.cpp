@@ -17,7 +17,7 @@ using namespace std::chrono_literals;
 
 using on_message = std::function<void()>;
 
-using counting_actor = typed_actor<caf::result<std::int32_t>(std::int32_t)>;
+using counting_actor = actor_with<caf::result<std::int32_t>(std::int32_t)>;
 
 /// A worker that does not monitor its HOLD.
 template <class Base>

@@ -2,6 +2,8 @@
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/leasehold.hpp"
 
+#include "support/run_to_end.hpp"
+
 #include <boost/test/unit_test.hpp>
 
 #include <array>
@@ -68,7 +70,7 @@ BOOST_AUTO_TEST_CASE(pools_of_workers_with_threads_take_their_timing_from_it) {
         })}) {
     options.lease = *open_lease(app.sys);
     options.work = work;
-    BOOST_TEST(run_to_end(app.sys, options).value().retired == 1u);
+    BOOST_TEST(test::run_to_end(app.sys, options).value().retired == 1u);
   }
   caf::scoped_actor self{app.sys};
   std::string why;
@@ -147,7 +149,7 @@ BOOST_AUTO_TEST_CASE(a_mistake_in_the_file_is_named) {
         {"store = [1, 2]", "has several values"},
         {"ttl = 0s", "out of range"}}) {
     configured app{{}, line};
-    auto why = open_lease(app.sys, "memory:", "a").error();
+    auto why = open_lease(app.sys, "memory:", {.holder_id = "a"}).error();
     BOOST_TEST(matches(why, ec::config_invalid));
     BOOST_TEST(detail_of(why).find(text) != std::string::npos, render(why));
   }
@@ -155,7 +157,7 @@ BOOST_AUTO_TEST_CASE(a_mistake_in_the_file_is_named) {
 
 BOOST_AUTO_TEST_CASE(another_configuration_keeps_the_group_to_itself) {
   configured<config_base<caf::id_block::leasehold>> app{{}, "ttl = 5"};
-  BOOST_TEST(!!open_lease(app.sys, "memory:", "a"));
+  BOOST_TEST(!!open_lease(app.sys, "memory:", {.holder_id = "a"}));
 }
 
 BOOST_AUTO_TEST_CASE(a_lease_system_shares_work_unless_the_user_has_chosen) {

@@ -162,7 +162,7 @@ BOOST_AUTO_TEST_CASE(bad_options_are_refused_and_make_no_object) {
 
 // contract 258, 259, 270, 271, 276
 BOOST_AUTO_TEST_CASE(locks_and_releases) {
-  leasehold::lock l{locks, "l"};
+  named_lock l{locks, "l"};
   BOOST_TEST(!l.locked());
   BOOST_TEST(l.release().ok());
   BOOST_TEST(l.acquire().ok());

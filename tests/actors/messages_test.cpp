@@ -53,6 +53,9 @@ auto members(const T& x) {
   } else if constexpr (N == 9) {
     auto& [a, b, c, d, e, f, g, h, i] = x;
     return std::tie(a, b, c, d, e, f, g, h, i);
+  } else if constexpr (N == 11) {
+    auto& [a, b, c, d, e, f, g, h, i, j, k] = x;
+    return std::tie(a, b, c, d, e, f, g, h, i, j, k);
   } else {
     static_assert(N == 15);
     auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o] = x;
@@ -105,7 +108,8 @@ backend::operation some_operation() {
                                                std::string{"\0\xff", 2}, 9);
   result.request = -1;
   result.exit = exit_mode::retired;
-  result.repeat = true;
+  result.is_repeat = result.skips_retired = true;
+  result.may_defer_state = result.clears_state = true;
   return result;
 }
 
@@ -119,6 +123,7 @@ backend::outcome some_outcome() {
   result.previous = some_prior();
   result.holder_id = "node-c";
   result.detail = "no table";
+  result.deferred_bytes = 15;
   return result;
 }
 
@@ -135,39 +140,6 @@ backend::row some_row() {
   result.previous_holder_id = "node-b";
   result.state_bytes = 5;
   result.state = "state";
-  return result;
-}
-
-lease_event some_lease_event() {
-  lease_event result;
-  result.kind = lease_event_kind::read_checkpoint;
-  result.work_id = "w";
-  result.tok = some_token();
-  result.code = ec::fenced;
-  result.also = ec::lease_expired;
-  result.detail = "gone";
-  result.took = duration{1};
-  result.state_bytes = 2;
-  result.attempt = 3;
-  result.window_left = duration{4};
-  result.silent_for = duration{5};
-  result.exit = exit_mode::retired;
-  result.prior_holder = "node-b";
-  result.operation = "Renew";
-  return result;
-}
-
-slot_event some_slot_event() {
-  slot_event result;
-  result.kind = slot_event_kind::stuck;
-  result.work_id = "w";
-  result.tok = some_token();
-  result.code = ec::work_failed;
-  result.detail = "no disk";
-  result.span = duration{-1};
-  result.exit = exit_mode::expired;
-  result.prior_holder = "node-b";
-  result.state_bytes = 6;
   return result;
 }
 
@@ -237,30 +209,19 @@ BOOST_AUTO_TEST_CASE(what_crosses_the_network_arrives_whole_or_not_at_all) {
   check_wire<1>(store_reply{});
   check_wire<2>(list_request{{"pre", "w", "after", 7, true}, 8});
   check_wire<2>(sweep_request{{duration{9}, true}, 10});
-  check_wire(some_lease_event());
-  check_wire(lease_event{});
-  check_wire(some_slot_event());
-  check_wire(slot_event{});
-  check_wire(leader_event{leader_event_kind::relinquished, some_token(),
-                          ec::fenced, "x", exit_mode::retired, "node-b"});
-  check_wire(sweep_event{duration{1}, true, 2, ec::store_failed,
-                         ec::schema_missing, "no table", duration{3}});
+  check_wire(internal::changes_request{{"pre", 1, 2}, 3}, [](auto& a, auto& b) {
+    return members<3>(a.query) == members<3>(b.query)
+           && a.not_after == b.not_after;
+  });
+  check_wire<3>(
+    internal::changes{{ec::none, ec::none, 1, {some_row()}, "x"}, 2, 3});
+  check_wire<1>(internal::report_request{internal::store_question::space});
+  check_wire<11>(internal::store_report{ec::unavailable, ec::cancelled, "a",
+                                        ec::store_failed, ec::schema_outdated,
+                                        "b", true, "c", 1, 2, "d"});
 }
 
-BOOST_AUTO_TEST_CASE(fields_of_fleets_travel_only_when_they_are_set) {
-  auto bytes = [](const auto& x) {
-    std::string result;
-    BOOST_TEST_REQUIRE(to_binary(x, result));
-    return result;
-  };
-  // Absent optionals have a value on CAF 0.17.
-  auto zeros = [](std::size_t old_caf, std::size_t new_caf) {
-    return std::string(binary_format == 0 ? old_caf : new_caf, '\0');
-  };
-  BOOST_TEST(bytes(prior{}) == zeros(4, 3));
-  BOOST_TEST(bytes(backend::operation{}) == zeros(39, 38));
-  BOOST_TEST(bytes(backend::list_query{}) == zeros(8, 8));
-  BOOST_TEST(bytes(backend::row{}) == zeros(48, 39));
+BOOST_AUTO_TEST_CASE(the_fields_of_fleets_and_histories_arrive_too) {
   auto op = some_operation();
   op.reason = release_reason::pause;
   op.contact = "host:1";
@@ -308,7 +269,8 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   const run_note note{
     run_ending::lost, 1, 2, run_progress{3, 4}, "d", "b", "r", "p",
     duration{5},      6, 7, duration{8}};
-  check_wire<3>(read_request{tok, note});
+  check_wire<2>(read_request{tok});
+  check_wire<2>(note_request{tok, note});
   check_wire<3>(checkpoint_request{tok, "state"});
   check_wire<3>(checkpoint_request{tok, ""});
   check_wire<3>(checkpoint_request{tok, std::nullopt});
@@ -328,12 +290,9 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   check_wire<2>(run_result{exit_mode::retired, 5});
   check_wire<5>(elect{"w", true, duration{1}, duration{2}, 3});
   check_wire<2>(resign{4, stop_mode::drain});
-  check_wire<1>(add_work{{"v", "w"}});
-  check_wire<1>(added_work{2});
   check_wire<2>(replace_work_ids{{"v", "w"}, stop_mode::now});
   check_wire<2>(replaced_work_ids{2, 3});
-  check_wire<2>(remove_work{{"v", "w"}, stop_mode::now});
-  check_wire<1>(removed_work{2});
+  check_wire<1>(internal::remove_work{{"v", "w"}});
   check_wire<0>(run_pool{});
   check_wire<2>(pool_result{6, 7});
   check_wire<1>(stop_pool{stop_mode::drain});

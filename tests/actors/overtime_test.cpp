@@ -10,7 +10,7 @@ using namespace leasehold;
 using namespace std::chrono_literals;
 
 using slow_line_actor
-  = backend_actor::extend_with<typed_actor<caf::result<void>(internal::wake)>>;
+  = backend_actor::extend_with<actor_with<caf::result<void>(internal::wake)>>;
 
 /// Passes requests on to a BACKEND, and delays its replies to acquires.
 class slow_line : public slow_line_actor::base {

@@ -101,19 +101,6 @@ BOOST_AUTO_TEST_CASE(a_handler_of_the_program_stays_in_place) {
   BOOST_TEST((std::signal(SIGTERM, SIG_DFL) != SIG_DFL));
 }
 
-// contract 350
-BOOST_AUTO_TEST_CASE(a_stop_token_ends_run_to_end) {
-  std::stop_source stop;
-  pool_options options;
-  options.lease = *lease;
-  options.work_ids = {"w"};
-  options.work = work_after([&] { stop.request_stop(); });
-  BOOST_TEST(run_to_end(sys, options, stop.get_token()).value().retired == 0u);
-  check_saved_and_released();
-  // A stop that was requested before the start works too.
-  BOOST_TEST(static_cast<bool>(run_to_end(sys, options, stop.get_token())));
-}
-
 BOOST_AUTO_TEST_SUITE_END()
 
 } // namespace pool_main_test

@@ -19,18 +19,26 @@ struct fixture : test::pool_world {
     return make(options_for_pool(std::move(ids)));
   }
 
-  caf::error add_error(const pool_actor& pool, std::vector<std::string> ids) {
-    return call<added_work>(pool, add_work{std::move(ids)})->failed;
+  pool_actor make(const pool_options& options) {
+    units = options.work_ids;
+    return pool_world::make(options);
   }
 
-  void add(const pool_actor& pool, std::vector<std::string> ids) {
-    post_anon(pool, add_work{std::move(ids)});
-    run();
+  auto send_units(const pool_actor& pool, stop_mode how = stop_mode::stop) {
+    return call<replaced_work_ids>(work_list_of(pool),
+                                   replace_work_ids{units, how});
   }
 
-  auto remove(const pool_actor& pool, std::vector<std::string> ids,
+  caf::error add(const pool_actor& pool, const std::vector<std::string>& ids) {
+    units.insert(units.end(), ids.begin(), ids.end());
+    return send_units(pool)->failed;
+  }
+
+  auto remove(const pool_actor& pool, const std::vector<std::string>& ids,
               stop_mode how = stop_mode::stop) {
-    return call<removed_work>(pool, remove_work{std::move(ids), how});
+    for (auto& id : ids)
+      std::erase(units, id);
+    return send_units(pool, how);
   }
 
   std::vector<std::string> names(int n) {
@@ -48,6 +56,9 @@ struct fixture : test::pool_world {
     for (auto& got : data.execute(ops))
       BOOST_TEST_REQUIRE(got.ok());
   }
+
+  /// The list of the pool that was made last.
+  std::vector<std::string> units;
 };
 
 BOOST_FIXTURE_TEST_SUITE(pool_units_suite, fixture)
@@ -185,12 +196,7 @@ BOOST_AUTO_TEST_CASE(units_may_be_added_before_a_run) {
 BOOST_AUTO_TEST_CASE(bad_additions_add_nothing) {
   auto pool = pool_of({"v"});
   run_it(pool);
-  BOOST_TEST(matches(add_error(pool, {}), ec::pool_empty_work_ids));
-  BOOST_TEST(matches(add_error(pool, {"w", ""}), ec::pool_empty_work_id));
-  BOOST_TEST(matches(add_error(pool, {"w", "w"}), ec::pool_duplicate_work_id));
-  auto twice = add_error(pool, {"w", "v"});
-  BOOST_TEST(matches(twice, ec::pool_duplicate_work_id));
-  BOOST_TEST(detail_of(twice).find("\"v\"") != std::string::npos);
+  BOOST_TEST(matches(add(pool, {"w", ""}), ec::pool_empty_work_id));
   BOOST_TEST(starts == 1);
 }
 
@@ -200,7 +206,7 @@ BOOST_AUTO_TEST_CASE(a_removed_unit_ends_and_the_others_do_not_notice) {
   auto other = watch(workers.at("v"));
   auto out = remove(pool, {"w"});
   BOOST_TEST_REQUIRE(out->result.has_value());
-  BOOST_TEST(out->result->count == 1u);
+  BOOST_TEST(out->result->removed == 1u);
   BOOST_TEST((row_of("w")->exit == exit_mode::abandoned));
   BOOST_TEST(!other->reason.has_value());
   BOOST_TEST(active(pool) == std::vector<std::string>{"v"},
@@ -213,14 +219,11 @@ BOOST_AUTO_TEST_CASE(a_removal_is_answered_when_the_work_has_ended) {
   on_stop = [](puppet*) {};
   auto pool = pool_of({"v", "w"});
   run_it(pool);
-  auto one = remove(pool, {"w", "w"});
-  auto two = remove(pool, {"w"});
+  auto out = remove(pool, {"w"});
   advance(5s);
-  BOOST_TEST(!one->ended);
-  BOOST_TEST(!two->ended);
+  BOOST_TEST(!out->ended);
   tell("w", succeeded());
-  BOOST_TEST(one->result.value().count == 1u);
-  BOOST_TEST(two->result.value().count == 1u);
+  BOOST_TEST(out->result.value().removed == 1u);
 }
 
 BOOST_AUTO_TEST_CASE(a_unit_may_be_drained_alone) {
@@ -239,8 +242,7 @@ BOOST_AUTO_TEST_CASE(a_unit_that_is_added_while_it_is_removed_starts_anew) {
   auto pool = pool_of({"w"});
   auto out = run_it(pool);
   auto gone = remove(pool, {"w"});
-  BOOST_TEST(!add_error(pool, {"w"}));
-  BOOST_TEST(matches(add_error(pool, {"w"}), ec::pool_duplicate_work_id));
+  BOOST_TEST(!add(pool, {"w"}));
   BOOST_TEST(starts == 1);
   tell("w", succeeded());
   BOOST_TEST(gone->ended);
@@ -253,20 +255,20 @@ BOOST_AUTO_TEST_CASE(what_is_done_for_good_does_not_start_anew) {
   auto pool = pool_of({"w"});
   auto out = run_it(pool);
   auto gone = remove(pool, {"w"}, stop_mode::drain);
-  BOOST_TEST(!add_error(pool, {"w"}));
+  BOOST_TEST(!add(pool, {"w"}));
   tell("w", retired());
   BOOST_TEST(gone->ended);
   BOOST_TEST(out->result.value().retired == 1u);
   BOOST_TEST(starts == 1);
 }
 
-BOOST_AUTO_TEST_CASE(an_unknown_unit_cannot_be_removed) {
-  auto pool = pool_of({"w"});
+BOOST_AUTO_TEST_CASE(units_are_removed_by_name_if_the_pool_has_them) {
+  auto pool = pool_of({"v", "w"});
   run_it(pool);
-  auto out = remove(pool, {"w", "x"});
-  BOOST_TEST(matches(out->failed, ec::invalid_argument));
-  BOOST_TEST(detail_of(out->failed).find("\"x\"") != std::string::npos);
-  BOOST_TEST(active(pool).size() == 1u);
+  internal::remove_units(pool, {"w", "x", "w"});
+  run();
+  BOOST_TEST(active(pool) == std::vector<std::string>{"v"},
+             boost::test_tools::per_element());
 }
 
 BOOST_AUTO_TEST_CASE(a_pool_without_units_goes_on_until_it_is_stopped) {
@@ -409,7 +411,7 @@ BOOST_AUTO_TEST_CASE(a_unit_that_was_added_again_survives_a_stop) {
   auto pool = pool_of({"w"});
   auto out = run_it(pool);
   remove(pool, {"w"});
-  BOOST_TEST(!add_error(pool, {"w"}));
+  BOOST_TEST(!add(pool, {"w"}));
   post_anon(pool, stop_pool{});
   run();
   tell("w", succeeded());

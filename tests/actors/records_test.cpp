@@ -181,7 +181,7 @@ BOOST_AUTO_TEST_CASE(a_prefix_takes_any_exit_but_no_unit_of_a_pool) {
   next.work_ids = {"l-lost", "l-removed"};
   join("a");
   advance(5s);
-  post_anon(pools.at("a"), remove_work{{"l-removed"}});
+  internal::remove_units(pools.at("a"), {"l-removed"});
   run();
   leave("a");
   put("l-finished", exit_mode::finished, "state");
@@ -248,7 +248,7 @@ BOOST_AUTO_TEST_CASE(in_a_year_of_sweeps_rows_and_series_level_off) {
     next.work_ids = {"once-file-" + today};
     join("a");
     advance(2s);
-    post_anon(pools.at("a"), remove_work{next.work_ids});
+    internal::remove_units(pools.at("a"), next.work_ids);
     run();
     leave("a");
     store_skew += 24h;

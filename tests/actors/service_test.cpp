@@ -24,7 +24,7 @@ struct older_store : backend::memory_store {
   execute(std::span<const backend::operation> ops) override {
     std::vector<backend::operation> known{ops.begin(), ops.end()};
     for (auto& op : known)
-      if (op.skips_retired())
+      if (op.skips_retired)
         op.exit = exit_mode::none;
     return memory_store::execute(known);
   }
@@ -130,24 +130,27 @@ BOOST_AUTO_TEST_CASE(a_unit_that_is_added_after_the_end_runs_or_is_refused) {
   options.outlives_units = false;
   options.work_ids = {"once 1"};
   auto pool = kit.track(*spawn_pool(kit.sys, options));
+  auto list = work_list_of(pool);
   BOOST_TEST(kit.ask<pool_result>(pool, run_pool{})->retired == 1u);
-  post_anon(pool, add_work{{"once 2"}});
+  post_anon(list, replace_work_ids{{"once 1", "once 2"}});
   kit.advance(1min);
   BOOST_TEST(begun.size() == 2u);
-  post_anon(pool, add_work{{"once 3"}});
+  post_anon(list, replace_work_ids{{"once 1", "once 2", "once 3"}});
   kit.run();
   BOOST_TEST(kit.ask<pool_result>(pool, run_pool{})->retired == 3u);
   post_anon(pool, stop_pool{});
   kit.run();
-  post_anon(pool, add_work{{"once 4"}});
+  post_anon(list, replace_work_ids{{"once 1", "once 2", "once 3", "once 4"}});
   kit.advance(1min);
   BOOST_TEST(begun.size() == 3u);
   BOOST_TEST(kit.ask<pool_result>(pool, run_pool{})->retired == 4u);
   BOOST_TEST(begun.size() == 4u);
   caf::anon_send_exit(options.lease, caf::exit_reason::user_shutdown);
   kit.advance(1min);
-  BOOST_TEST(code_of(kit.ask<added_work>(pool, add_work{{"late"}}).error())
-             == ec::cancelled);
+  BOOST_TEST(
+    code_of(
+      kit.ask<replaced_work_ids>(list, replace_work_ids{{"late"}}).error())
+    == ec::cancelled);
 }
 
 // -- retired work -------------------------------------------------------------

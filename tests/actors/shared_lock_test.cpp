@@ -310,7 +310,7 @@ BOOST_AUTO_TEST_CASE(a_lapsed_record_is_deleted_only_if_locks_have_left_it) {
     };
     auto crash = [&](const run_note& note) {
       auto tok = acquire(c, name).tok;
-      ask<prior>(c, note_request(tok, note));
+      ask<confirmation>(c, note_request(tok, note));
       post_anon(c, stop_request{tok});
     };
     BOOST_TEST(!is_kept_by_a_lock([&] { crash({.is_lock = true}); }));

@@ -43,7 +43,7 @@ private:
   int end_;
 };
 
-using poked_actor = typed_actor<caf::result<void>(std::string)>;
+using poked_actor = actor_with<caf::result<void>(std::string)>;
 
 /// Stores what it is told until it is told to end.
 class poked : public poked_actor::base {

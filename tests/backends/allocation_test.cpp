@@ -65,7 +65,7 @@ public:
       else if (code != ec::unknown_outcome)
         BOOST_TEST(!applied, to_string(code));
       // The same store goes on, and so do others.
-      auto again = test::repeat_of(x.op);
+      auto again = backend::operation::repeat_of(x.op);
       auto got = st->execute({&again, 1}).front();
       BOOST_TEST((got.code == (applied ? x.repeated : ec::none)), got.detail);
       BOOST_TEST(x.applied());

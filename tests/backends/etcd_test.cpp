@@ -191,7 +191,7 @@ BOOST_AUTO_TEST_CASE(a_lost_reply_is_unknown_and_the_repeat_tells_the_truth) {
         proxy.heal();
       }
       BOOST_TEST(got == ec::unknown_outcome);
-      auto again = code(test::repeat_of(x.op));
+      auto again = code(backend::operation::repeat_of(x.op));
       BOOST_TEST((again == x.repeated || again == ec::none));
       BOOST_TEST(x.applied());
     }

@@ -155,7 +155,7 @@ BOOST_AUTO_TEST_CASE(a_lost_reply_is_unknown_and_the_repeat_tells_the_truth) {
       BOOST_TEST(run(*st, x.op).code == ec::unknown_outcome);
       BOOST_TEST(x.applied());
       auto before = row(x.op.work_id);
-      auto again = run(*st, test::repeat_of(x.op));
+      auto again = run(*st, backend::operation::repeat_of(x.op));
       BOOST_TEST(again.code == x.repeated);
       BOOST_TEST(x.applied());
       if (x.op.kind == op_kind::acquire) {
@@ -177,7 +177,8 @@ BOOST_AUTO_TEST_CASE(a_lost_request_is_never_applied) {
       proxy.lose_request(statement_of(x.op));
       BOOST_TEST(run(*st, x.op).code == ec::unknown_outcome);
       BOOST_TEST(!x.applied());
-      BOOST_TEST(run(*st, test::repeat_of(x.op)).code == ec::none);
+      BOOST_TEST(run(*st, backend::operation::repeat_of(x.op)).code
+                 == ec::none);
       BOOST_TEST(x.applied());
     }
   }
@@ -510,7 +511,8 @@ BOOST_AUTO_TEST_CASE(a_session_cut_in_mid_call_is_unknown_for_each_kind) {
       BOOST_TEST(call.get().code == ec::unknown_outcome);
       side.run("rollback");
       BOOST_TEST(!x.applied());
-      BOOST_TEST(run(*st, test::repeat_of(x.op)).code == ec::none);
+      BOOST_TEST(run(*st, backend::operation::repeat_of(x.op)).code
+                 == ec::none);
       BOOST_TEST(x.applied());
     }
   }

@@ -234,8 +234,9 @@ BOOST_AUTO_TEST_CASE(what_was_cut_can_be_repeated_until_it_is_answered) {
     codes.push_back(granted.code);
     codes.push_back(answered(operation::checkpoint(tok, 60s, "x", 1)).code);
     codes.push_back(answered(operation::renew(tok, 60s)).code);
-    codes.push_back(
-      answered(operation::release(tok, exit_mode::finished, true)).code);
+    codes.push_back(answered(operation::repeat_of(
+                               operation::release(tok, exit_mode::finished)))
+                      .code);
   }
   done = true;
   killer.join();

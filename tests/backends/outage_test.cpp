@@ -145,7 +145,7 @@ BOOST_AUTO_TEST_CASE(a_reply_that_never_comes_is_unknown_at_the_limit) {
       ++unknown;
       BOOST_TEST(result.code == ec::unknown_outcome);
       // A server that was too slow has ended it.
-      auto again = run(*direct, test::repeat_of(x.op)).code;
+      auto again = run(*direct, backend::operation::repeat_of(x.op)).code;
       BOOST_TEST((again == x.repeated || again == ec::none));
       BOOST_TEST(applied());
     }

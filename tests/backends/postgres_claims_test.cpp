@@ -133,7 +133,7 @@ BOOST_AUTO_TEST_CASE(a_flush_in_another_session_confirms_no_release) {
   auto release = operation::release(tok, exit_mode::finished);
   auto got = session->execute(std::vector{release, claim("x")});
   BOOST_TEST((got.front().code == ec::unknown_outcome));
-  release.repeat = true;
+  release.is_repeat = true;
   BOOST_TEST(session->execute(std::vector{release}).front().ok());
 }
 

@@ -101,7 +101,8 @@ BOOST_AUTO_TEST_CASE(a_repeat_waits_for_the_replica_as_a_first_attempt_does) {
           committed(operation::checkpoint(tok, 1min, "x", 1));
           BOOST_TEST(wait({operation::checkpoint(tok, 1min, "x", 1)}));
         }
-        releases.push_back(operation::release(tok, exit_mode::finished, true));
+        releases.push_back(
+          operation::repeat_of(operation::release(tok, exit_mode::finished)));
       }
       for (auto& op : releases)
         committed(op);

@@ -127,7 +127,7 @@ int main(int argc, char** argv) try {
     measure(all, span);
   }
   lease_system sys;
-  auto lease = *open_lease(sys, args[0], "a");
+  auto lease = *open_lease(sys, args[0], {.holder_id = "a"});
   for (auto& each : all)
     sys.spawn([lease, x = &each](caf::event_based_actor* self) {
       act(self, lease, x);

@@ -89,11 +89,11 @@ lease_actor join(peer_system<>& sys, std::string holder, std::string listen) {
 
 int serve(peer_system<>& sys, int pipe) {
   auto plain = sys.spawn([] { return caf::behavior{[](int n) { return n; }}; });
-  auto region = *spawn_entities(
-    sys, {"echo", join(sys, "server", "127.0.0.1:0"), worker_from(echo)});
+  lease_service service{sys};
+  service.add_entities(
+    {"echo", join(sys, "server", "127.0.0.1:0"), worker_from(echo)});
   auto port = sys.middleman().publish(plain, 0, "127.0.0.1").value();
-  auto code
-    = ::write(pipe, &port, sizeof port) < 0 ? 1 : entities_main(sys, {region});
+  auto code = ::write(pipe, &port, sizeof port) < 0 ? 1 : service.run();
   caf::anon_send_exit(plain, caf::exit_reason::user_shutdown);
   return code;
 }

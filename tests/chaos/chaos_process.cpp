@@ -141,7 +141,7 @@ public:
         lines += number("token", x.number)
                  + word("exit", to_string(x.previous.exit));
         // A store may leave the state to a read that follows the grant.
-        if (!x.lacks_state())
+        if (x.deferred_bytes == 0)
           lines += word("state", x.previous.state.value_or(""));
       }
       lines += "}\n";
@@ -153,7 +153,8 @@ private:
   /// The history is about work, not about the records of the fleet. A note
   /// reads nothing, and is accepted with any token.
   static bool is_recorded(const backend::operation& op) {
-    return !op.work_id.starts_with(reserved_prefix) && !op.is_annotation();
+    return !op.work_id.starts_with(reserved_prefix)
+           && op.kind != backend::op_kind::annotate;
   }
 
   std::string begin(std::string_view event, std::int64_t at) const {

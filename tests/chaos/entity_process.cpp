@@ -190,7 +190,9 @@ int main(int argc, char** argv) try {
                          *open_lease(sys, {.peers = *open_peers(sys)})};
   if (words.at(0) == "serve") {
     options.make = worker_from(lister);
-    return entities_main(sys, {*spawn_entities(sys, options)});
+    lease_service service{sys};
+    service.add_entities(options);
+    return service.run();
   }
   auto entities = std::stoul(words.at(2));
   auto must_succeed = words.at(3) == "moves";

@@ -2,6 +2,6 @@ leasehold_add_test(config
   SOURCES
     load_test.cpp
     options_test.cpp
-  LINK leasehold::config
+  LINK leasehold_config
   LABELS unit
   ENVIRONMENT "LEASEHOLD_TEST_FILES=${CMAKE_CURRENT_SOURCE_DIR}")

@@ -815,16 +815,16 @@ BOOST_AUTO_TEST_CASE(a_state_that_may_be_deferred_comes_or_has_its_size_told) {
     auto first = take(name, "ann");
     BOOST_TEST(checkpoint(first, std::string(size, 'q')) == ec::none);
     BOOST_TEST(release(first, exit_mode::abandoned) == ec::none);
-    auto op = operation::acquire(name, "bob", 100s);
+    auto op
+      = operation::acquire(name, "bob", 100s, 0, {.may_defer_state = true});
     for (int i = 0; i < 2; ++i) {
-      op.repeat = true;
       auto got = run(op);
       BOOST_TEST_REQUIRE(got.ok());
       BOOST_TEST((got.previous.exit == exit_mode::abandoned));
-      BOOST_TEST((got.lacks_state()
-                    ? got.detail == name
-                    : got.previous.state.value().size() == size));
-      op = operation::read(token_of(name, "bob", got));
+      BOOST_TEST((got.also == ec::none));
+      BOOST_TEST(got.deferred_bytes + got.previous.state.value_or("").size()
+                 == size);
+      op = operation::read_if_small(token_of(name, "bob", got));
     }
   }
 }
@@ -838,8 +838,8 @@ BOOST_AUTO_TEST_CASE(a_store_that_defers_states_bounds_the_answer_to_a_burst) {
     auto first = take(name, "ann");
     BOOST_TEST(checkpoint(first, std::string(size, 'q')) == ec::none);
     BOOST_TEST(release(first, exit_mode::finished) == ec::none);
-    ops.push_back(operation::acquire(name, "bob", 100s));
-    ops.back().repeat = true;
+    ops.push_back(
+      operation::acquire(name, "bob", 100s, 0, {.may_defer_state = true}));
   }
   auto all = st->execute(ops);
   std::size_t bytes = 0;
@@ -847,12 +847,11 @@ BOOST_AUTO_TEST_CASE(a_store_that_defers_states_bounds_the_answer_to_a_burst) {
     auto& got = all[i];
     bytes += got.previous.state.value_or("").size();
     BOOST_TEST_REQUIRE(got.ok());
-    BOOST_TEST((got.lacks_state()
-                  ? got.detail
-                  : std::to_string(got.previous.state.value().size()))
+    BOOST_TEST(std::to_string(got.deferred_bytes
+                              + got.previous.state.value_or("").size())
                == ops[i].work_id);
   }
-  BOOST_TEST((!all[0].lacks_state() || bytes < 300'000u));
+  BOOST_TEST((all[0].deferred_bytes == 0 || bytes < 300'000u));
 }
 
 BOOST_AUTO_TEST_CASE(a_delayed_checkpoint_does_not_replace_a_newer_one) {
@@ -887,15 +886,17 @@ BOOST_AUTO_TEST_CASE(sequences_start_anew_with_each_holder) {
 BOOST_AUTO_TEST_CASE(a_release_that_repeats_itself_is_ok) {
   auto tok = take("job");
   BOOST_TEST(release(tok, exit_mode::retired) == ec::none);
-  auto again
-    = [&](exit_mode mode) { return code(operation::release(tok, mode, true)); };
+  auto again = [&](exit_mode mode) {
+    return code(operation::repeat_of(operation::release(tok, mode)));
+  };
   BOOST_TEST(again(exit_mode::retired) == ec::none);
   BOOST_TEST(again(exit_mode::finished) == ec::lease_expired);
   take("job", "bob");
   BOOST_TEST(again(exit_mode::retired) == ec::fenced);
   auto fresh = take("other");
-  BOOST_TEST(code(operation::release(fresh, exit_mode::finished, true))
-             == ec::none);
+  BOOST_TEST(
+    code(operation::repeat_of(operation::release(fresh, exit_mode::finished)))
+    == ec::none);
   BOOST_TEST(acquire("other", "bob").code == ec::none);
 }
 

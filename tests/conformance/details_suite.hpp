@@ -114,8 +114,8 @@ BOOST_AUTO_TEST_CASE(retired_work_does_not_wait_for_its_rerun) {
 
 // contract 417
 BOOST_AUTO_TEST_CASE(an_acquire_that_skips_retired_work_changes_nothing) {
-  auto skip = operation::acquire("job", "bob", 100s);
-  skip.exit = exit_mode::retired;
+  auto skip
+    = operation::acquire("job", "bob", 100s, 0, {.skips_retired = true});
   end_run(acquire_if({}));
   BOOST_TEST(release(token_of("job", "bob", run(skip)), exit_mode::abandoned)
              == ec::none);

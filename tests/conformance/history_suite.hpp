@@ -13,8 +13,8 @@ BOOST_AUTO_TEST_CASE(a_run_is_kept_with_its_holder_times_state_and_note) {
   BOOST_TEST(checkpoint(tok, "12345") == ec::none);
   BOOST_TEST(endings_of("job") == "running");
   BOOST_TEST(history_of("job").front().ended_us == 0);
-  auto op = operation::release(tok, exit_mode::abandoned);
-  op.note = encode_note(note);
+  auto op = operation::release(tok, exit_mode::abandoned,
+                               {.note = encode_note(note)});
   auto ended_us = run(op).now_us;
   auto before = history_of("job");
   BOOST_TEST(checkpoint(take("job", "bob"), "longer than that") == ec::none);
@@ -32,9 +32,7 @@ BOOST_AUTO_TEST_CASE(a_run_is_kept_with_its_holder_times_state_and_note) {
 
 BOOST_AUTO_TEST_CASE(a_release_clears_the_state_only_if_it_takes_effect) {
   auto clearing = [](const token& tok) {
-    auto op = operation::release(tok, exit_mode::finished);
-    op.state.emplace();
-    return op;
+    return operation::release(tok, exit_mode::finished, {.clears_state = true});
   };
   auto first = take("job", "ann");
   BOOST_TEST(checkpoint(first, "12345") == ec::none);
@@ -106,8 +104,8 @@ BOOST_AUTO_TEST_CASE(a_note_does_not_change_a_release_or_a_break) {
   BOOST_TEST(annotate(released, lost) == ec::none);
   auto broken = take("job");
   BOOST_TEST(annotate(broken, {.progress = run_progress{4, 9}}) == ec::none);
-  auto op = operation::fence(broken, 5s);
-  op.note = encode_note({.by = "eve", .reason = "stuck"});
+  auto op = operation::fence(broken, 5s,
+                             encode_note({.by = "eve", .reason = "stuck"}));
   auto fenced_us = run(op).now_us;
   // This is how `leasehold break` ends its wait for the holder.
   BOOST_TEST(fence(with_number(broken, row_of("job")->number)) == ec::none);

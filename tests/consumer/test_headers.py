@@ -5,13 +5,10 @@ import re
 
 from building import ROOT, BuildTest, attempt, pkg_config, run
 
-#: Released names that `std` or `caf` have too, each with its unambiguous
+#: Names that `std` or `caf` have too, each with its unambiguous
 #: alias.
 CLEAR = {
-    "leasehold::drop": "drop_lease",
     "leasehold::duration": "lease_duration",
-    "leasehold::lock": "named_lock",
-    "leasehold::typed_actor": "actor_with<caf::result<void>(int)>",
     "leasehold::blocking::error": "call_error",
     "leasehold::blocking::result": "call_result<int>",
 }
@@ -25,7 +22,6 @@ HARMLESS = {"from_integer", "from_string", "inspect", "to_string", "detail",
 MISTAKES = {
     "worker_from([](actor*) {})": "takes (self, const assignment& job",
     "worker_from([](actor*, assignment, int) {})": "your arguments...",
-    "worker_from([](work_context&) {})": "use run_function",
     "worker_from([](actor*, assignment) { return retired(); })": "with finish",
     "worker_from([x = std::unique_ptr<int>{}](assignment) {})": "shared_ptr",
     "worker_of<actor>(1)": "needs a public constructor",
@@ -63,7 +59,7 @@ class Headers(BuildTest):
         both = {f"{space}::{x}"
                 for space in ("leasehold", "leasehold::blocking")
                 for x in within(space) & theirs}
-        self.assertIn("leasehold::lock", both)
+        self.assertIn("leasehold::duration", both)
         self.assertLessEqual(both, set(CLEAR))
         guide = (ROOT / "docs/reference/cpp.md").read_text()
         for name in CLEAR.values():
@@ -75,7 +71,7 @@ class Headers(BuildTest):
             "#include <leasehold/leasehold.hpp>\nusing namespace leasehold;\n"
             # The guide uses these two names with only leasehold.hpp included,
             # so that header must declare them.
-            "using leasehold::runs_of, leasehold::send_events_to;\n"
+            "using leasehold::runs_of, leasehold::stream_events_to;\n"
             "using actor = caf::event_based_actor;\nvoid f() {\n"
             + "".join(f"{x};\n" for x in MISTAKES) + "}\n")
         for compiler in "g++", "clang++":

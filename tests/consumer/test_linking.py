@@ -89,13 +89,6 @@ class Installed(Linking):
             pkg_config(self.prefix, "--modversion", "leasehold >= 0.1"),
             [VERSION])
 
-    def test_a_makefile_may_name_the_library_of_all_stores(self):
-        libraries = ("leasehold_sql leasehold_backends hiredis pq soci_mysql "
-                     "mariadb soci_sqlite3 soci_core sqlite3")
-        flags = [f"-I{self.prefix}/include", f"-L{self.prefix}/lib",
-                 "-std=c++20", *("-l" + x for x in libraries.split())]
-        self.check(self.link(SOURCES, flags), shared=False, servers=True)
-
     def test_a_missing_library_is_named_only_if_it_is_needed(self):
         hidden = {"CMAKE_DISABLE_FIND_PACKAGE_PostgreSQL": True,
                   "CMAKE_DISABLE_FIND_PACKAGE_CAF": True}

@@ -67,6 +67,7 @@ class Versions(unittest.TestCase):
         for version, target in (("0.7.0", "yaml-cpp"),
                                 ("0.8.0", "yaml-cpp::yaml-cpp")):
             self.assertNotIn("left out", self.configure(
+                "-DLEASEHOLD_BUILD_APPS=ON",
                 self.package("yaml-cpp", version, target)))
 
     def test_the_sqlite_store_compiles_if_soci_does_not_include_sqlite(self):

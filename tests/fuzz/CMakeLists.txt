@@ -22,6 +22,6 @@ function(leasehold_add_fuzzer name)
 endfunction()
 
 leasehold_add_fuzzer(text
-  leasehold::actors leasehold::config leasehold::sql leasehold_process
+  leasehold::actors leasehold_config leasehold::sql leasehold_process
   proof_checker)
 leasehold_add_fuzzer(program leasehold_app CLI11::CLI11)

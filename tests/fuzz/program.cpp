@@ -55,7 +55,7 @@ void wire_message(std::string_view bytes) {
   if (bytes.empty())
     return;
   auto rest = bytes.substr(1);
-  switch (bytes.front() % 6) {
+  switch (static_cast<unsigned char>(bytes.front()) % 9) {
     case 0:
       return read_message<store_request>(rest);
     case 1:
@@ -66,8 +66,14 @@ void wire_message(std::string_view bytes) {
       return read_message<backend::listing>(rest);
     case 4:
       return read_message<sweep_request>(rest);
+    case 5:
+      return read_message<internal::changes_request>(rest);
+    case 6:
+      return read_message<internal::changes>(rest);
+    case 7:
+      return read_message<internal::report_request>(rest);
     default:
-      return read_message<lease_event>(rest);
+      return read_message<internal::store_report>(rest);
   }
 }
 

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from xml.etree import ElementTree
 
-LAYERS = "backends", "actors", "config"
+LAYERS = "backends", "actors"
 HEADER_LIST = re.compile(r"\bHEADERS((?:\s+leasehold/\S+\.hpp)+)")
 COMPOUNDS = "class", "struct", "union", "concept"
 #: Private namespaces, and those of other libraries.

@@ -2,6 +2,8 @@ leasehold_add_test(network
   SOURCES conformance_test.cpp request_filter_test.cpp socket_test.cpp
   LINK leasehold::network CAF::io
   LABELS network realtime)
+target_compile_definitions(network_test PRIVATE
+  LEASEHOLD_MINOR_VERSION="${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}")
 
 leasehold_add_test(fleet_changes
   SOURCES fleet_changes_test.cpp

@@ -4,7 +4,6 @@
 #include "leasehold/backend/open.hpp"
 #include "leasehold/backend_actor.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/network/change_messages.hpp"
 #include "leasehold/network/connect.hpp"
 #include "leasehold/network/node.hpp"
 
@@ -115,12 +114,6 @@ BOOST_AUTO_TEST_CASE(a_node_sends_only_what_has_changed) {
 
 BOOST_AUTO_TEST_CASE(a_group_gets_only_the_changes_that_it_may_see) {
   check_node({.rights = {"a-", {"a/"}}});
-}
-
-BOOST_AUTO_TEST_CASE(the_answer_of_an_older_node_is_a_refusal) {
-  auto passed_on = network::to_list_query({std::string{wish_prefix}});
-  auto got = network::to_changes(writer->list(passed_on));
-  BOOST_TEST((got.recent.code == ec::store_failed));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

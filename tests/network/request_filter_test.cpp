@@ -16,6 +16,7 @@
 #include "leasehold/network/dialer.hpp"
 #include "leasehold/network/node.hpp"
 #include "leasehold/network/rules.hpp"
+#include "leasehold/support/text.hpp"
 
 #include "support/printing.hpp"
 
@@ -33,6 +34,8 @@ using namespace std::chrono_literals;
 using backend::operation;
 
 namespace {
+
+const std::string our_version = LEASEHOLD_MINOR_VERSION;
 
 deadline soon() {
   return limit_clock::now() + 60s;
@@ -67,10 +70,12 @@ struct gated_store : backend::store {
 
 /// A client that can send any bytes after its handshake.
 struct raw_client {
-  explicit raw_client(const node& to)
+  explicit raw_client(const node& to, const std::string& version = our_version)
     : fd(dial(parse_endpoint(to.address()), soon(), -1)) {
     ::fcntl(fd.get(), F_SETFL, 0);
-    write(session.take_output());
+    write(internal::replace_all(session.take_output(),
+                                "leasehold " + our_version,
+                                "leasehold " + version));
     while (!session.is_ready() && receive())
       parse();
     write(session.take_output());
@@ -210,23 +215,69 @@ struct filter_fixture {
 
 BOOST_FIXTURE_TEST_SUITE(request_filter_suite, filter_fixture)
 
-BOOST_AUTO_TEST_CASE(a_plain_caf_program_can_use_the_published_actor) {
+BOOST_AUTO_TEST_CASE(a_subscriber_hears_of_a_release_with_a_foreign_deadline) {
   auto server = serve();
-  auto store
-    = sys.middleman().remote_actor<backend_actor>("127.0.0.1", server->port());
-  BOOST_REQUIRE(store);
-  caf::scoped_actor self{sys};
-  post(self, watch_freed{caf::actor_cast<freed_sink>(caf::actor{self})})
-    .send(*store);
-  self->receive([](const freed& x) { BOOST_TEST(x.work_ids.empty()); });
+  raw_client peer{*server};
+  peer.session.subscribe();
+  peer.write(peer.session.take_output());
+  BOOST_TEST(peer.expect<freed>().work_ids.empty());
   // The deadline is a time on the sender's clock. It is long past on ours, and
   // must be ignored.
   auto release = operation::release(take("job", "ann"), exit_mode::finished);
-  post(self, store_request{{release}, 1})
-    .request(*store, 60s)
-    .receive([](const store_reply& x) { BOOST_TEST(x.outcomes.at(0).ok()); },
-             [](const caf::error& why) { BOOST_FAIL(render(why)); });
-  self->receive([](const freed& x) { BOOST_TEST(x.work_ids.at(0) == "job"); });
+  peer.write(peer.frame(store_request{{release}, 1}));
+  BOOST_TEST(peer.expect<store_reply>().outcomes.at(0).ok());
+  BOOST_TEST(peer.expect<freed>().work_ids.at(0) == "job");
+}
+
+BOOST_AUTO_TEST_CASE(a_node_greets_a_client_of_another_version_and_leaves_it) {
+  auto logged_for = [this](const std::string& version) {
+    std::string line;
+    node_options options;
+    options.on_refused = [&](auto&, const std::string& why) { line = why; };
+    auto server = serve(options);
+    raw_client peer{*server, version};
+    BOOST_TEST(peer.session.is_ready());
+    peer.write(peer.frame(store_request{{claim}}));
+    BOOST_TEST(peer.next().empty());
+    server.reset();
+    return line;
+  };
+  BOOST_TEST(logged_for("9.9")
+             == "it runs leasehold 9.9, but this node runs leasehold "
+                  + our_version
+                  + "; give each client a node of its own version");
+  BOOST_TEST(logged_for("9\n9").starts_with("it runs leasehold 0.6 or"));
+  BOOST_TEST(names(root, {}) == "");
+}
+
+BOOST_AUTO_TEST_CASE(a_client_uses_only_nodes_of_its_own_version) {
+  // Up to version 0.6, a node greeted as a published actor does.
+  auto store = spawn_backend(sys, root.share());
+  auto port = sys.middleman().publish(store, 0, "127.0.0.1").value();
+  auto other = "127.0.0.1:" + std::to_string(port);
+  auto refused = run(*open(other), claim);
+  BOOST_TEST(refused.code == ec::store_failed);
+  BOOST_TEST(refused.also == ec::config_invalid);
+  BOOST_TEST(refused.detail
+             == "node " + other
+                  + ": it runs leasehold 0.6 or earlier, or another CAF "
+                    "program, but this client runs leasehold "
+                  + our_version
+                  + "; give each client a node of its own version");
+  BOOST_TEST(names(root, {}) == "");
+  auto server = serve();
+  BOOST_TEST(run(*open(other + "," + server->address()), claim).ok());
+  caf::anon_send_exit(store, caf::exit_reason::user_shutdown);
+}
+
+BOOST_AUTO_TEST_CASE(only_the_changes_of_the_fleet_can_be_asked_for) {
+  take("b/job", "b-1");
+  auto server = serve(group);
+  raw_client peer{*server};
+  peer.write(peer.frame(changes_request{{"b/"}}));
+  auto got = peer.expect<changes>().recent;
+  BOOST_TEST(got.code == ec::invalid_argument);
+  BOOST_TEST(got.rows.empty());
 }
 
 BOOST_AUTO_TEST_CASE(other_messages_and_other_receivers_close_the_connection) {
@@ -370,11 +421,11 @@ BOOST_AUTO_TEST_CASE(a_reply_defers_the_states_that_would_make_it_large) {
     auto tok = take(name, "ann");
     run(root,
         operation::checkpoint(tok, 1h, *name == 'c' ? state : state + 'y'));
-    reads.emplace_back(operation::read(tok)).repeat = *name != 'a';
+    reads.emplace_back(operation::read(tok)).may_defer_state = *name != 'a';
   }
   auto got = open(server->address())->execute(reads);
   BOOST_TEST((got.at(0).previous.state == state + 'y'));
-  BOOST_TEST(got.at(1).lacks_state());
+  BOOST_TEST(got.at(1).deferred_bytes != 0);
   BOOST_TEST(got.at(1).detail == std::to_string(state.size() + 1));
   BOOST_TEST((got.at(2).previous.state == state));
 }

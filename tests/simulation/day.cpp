@@ -183,9 +183,9 @@ private:
     if (when == moment::work && op != nullptr
         && op->kind == backend::op_kind::checkpoint && !is_bookkeeping(subject))
       when = moment::checkpoint;
-    auto verb = op == nullptr         ? "list"
-                : op->is_annotation() ? "note"
-                                      : to_string(op->kind);
+    auto verb = op == nullptr                            ? "list"
+                : op->kind == backend::op_kind::annotate ? "note"
+                                                         : to_string(op->kind);
     result_.calls.push_back(
       {outside().now(), place, when,
        verb + " " + subject.substr(0, subject.find('/'))});

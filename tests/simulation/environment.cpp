@@ -157,9 +157,8 @@ void environment::send(std::size_t who, std::vector<backend::operation> ops,
     if (op.kind == op_kind::release)
       c.exit = op.exit;
     // A release that clears the state is its last write.
-    c.sequence = op.is_clearing_release()
-                   ? std::numeric_limits<std::int32_t>::max()
-                   : op.sequence;
+    c.sequence = op.clears_state ? std::numeric_limits<std::int32_t>::max()
+                                 : op.sequence;
     c.reason = op.reason;
     story_.calls.push_back(std::move(c));
   }
@@ -334,7 +333,7 @@ void environment::answer(const flight_ptr& x, std::vector<backend::outcome> got,
     hash_ = (hash_ ^ static_cast<std::uint64_t>(y.now_us + y.number))
             * 0x100000001b3;
     // A note reads nothing, and is accepted with any token.
-    if (x->ops[i].is_annotation())
+    if (x->ops[i].kind == op_kind::annotate)
       c.got = answer::unknown;
     if (c.got != answer::ok)
       continue;

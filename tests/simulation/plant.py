@@ -246,8 +246,8 @@ BUGS = {
         "if (BUG) { return quit(reason); } exit_reason_ = reason;"),
     "look_undoes_retirement": (
         "actors/leasehold/lease/acquirer.cpp",
-        "if (attempted.skips_retired)",
-        "if (!BUG && attempted.skips_retired)"),
+        ".skips_retired = attempted.skips_retired,",
+        ".skips_retired = !BUG && attempted.skips_retired,"),
     "normal_exit_is_a_success": (
         "actors/leasehold/lease/lease_actor.cpp",
         "if (!reason ||",

@@ -214,14 +214,18 @@ protected:
         return;
       at_.away = unit;
       auto how = at_.luck.chance(0.3) ? stop_mode::drain : stop_mode::stop;
-      post(this, remove_work{{unit}, how})
-        .request(pool_, caf::infinite)
-        .then([](const removed_work&) {}, [](const caf::error&) {});
+      std::erase(listed_, unit);
+      send_list(how);
     } else if (!unit.empty() && at_.done.count(unit) == 0) {
-      post(this, add_work{{unit}})
-        .request(pool_, caf::infinite)
-        .then([](const added_work&) {}, [](const caf::error&) {});
+      listed_.push_back(unit);
+      send_list(stop_mode::stop);
     }
+  }
+
+  void send_list(stop_mode how) {
+    post(this, replace_work_ids{listed_, how})
+      .request(work_list_of(pool_), caf::infinite)
+      .then([](const replaced_work_ids&) {}, [](const caf::error&) {});
   }
 
   void stop() override {
@@ -241,6 +245,7 @@ protected:
 private:
   pool_actor pool_;
   std::vector<std::string> units_;
+  std::vector<std::string> listed_ = units_;
   ticks calm_;
   bool began_ = false;
   bool runs_ = false;

@@ -18,7 +18,7 @@ namespace entities_test {
 using namespace leasehold;
 using namespace std::chrono_literals;
 
-using counter_actor = typed_actor<caf::result<int>(int)>;
+using counter_actor = actor_with<caf::result<int>(int)>;
 
 struct response {
   std::optional<int> value;

@@ -97,10 +97,4 @@ inline std::vector<write_sample> write_samples(backend::store& st,
   return result;
 }
 
-/// What a caller sends who did not learn how its call went.
-inline backend::operation repeat_of(backend::operation op) {
-  op.repeat = op.kind == backend::op_kind::release;
-  return op;
-}
-
 } // namespace leasehold::test

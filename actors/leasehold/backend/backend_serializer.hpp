@@ -14,7 +14,7 @@
 
 namespace leasehold::internal {
 
-using backend_impl = backend_actor::extend_with<typed_actor<
+using backend_impl = backend_actor::extend_with<actor_with<
   // To itself: `flush` sends the queued requests to the store, and `wake` ends
   // the wait for a batch to fill.
   caf::result<void>(flush), caf::result<void>(wake)>>;

@@ -18,7 +18,7 @@ namespace {
 using internal::look_reply;
 using internal::look_request;
 
-using snapshot_reader_impl = snapshot_reader_actor::extend_with<typed_actor<
+using snapshot_reader_impl = snapshot_reader_actor::extend_with<actor_with<
   // To itself: `flush` begins a read, `look_reply` brings the store's answer,
   // and `wake` checks the timeout.
   caf::result<void>(internal::flush), caf::result<void>(look_reply),

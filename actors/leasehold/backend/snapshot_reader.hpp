@@ -11,7 +11,7 @@ namespace leasehold::fleet {
 /// the same immutable snapshot to all who ask. If the store fails, the snapshot
 /// holds the error.
 using snapshot_reader_actor
-  = typed_actor<caf::result<internal::look_reply>(internal::look_request)>;
+  = actor_with<caf::result<internal::look_reply>(internal::look_request)>;
 
 struct snapshot_reader {
   snapshot_reader_actor actor;

@@ -14,7 +14,7 @@ namespace leasehold::internal {
 
 template <class Reply, class Handle, class Request>
 constexpr void require_request() {
-  using wanted = typed_actor<caf::result<Reply>(Request)>;
+  using wanted = actor_with<caf::result<Reply>(Request)>;
   static_assert(caf::detail::tl_subset_of<typename wanted::signatures,
                                           typename Handle::signatures>::value,
                 "the interface has no such request with this reply");
@@ -49,7 +49,7 @@ void ask_then(const Handle& whom, Request request, F then) {
 /// An actor that calls `fn` with each `T` that it gets.
 template <class T, class F>
 auto make_sink(caf::actor_system& sys, F fn) {
-  return caf::actor_cast<typed_actor<caf::result<void>(T)>>(
+  return caf::actor_cast<actor_with<caf::result<void>(T)>>(
     inbox::make(sys, [fn = std::move(fn)](inbox&, envelope& got, executor*) {
       if (auto* what = content_as<T>(got.content))
         fn(*what);

@@ -26,16 +26,13 @@ struct legacy_sig<caf::result<Out...>(In...)> {
   using type = typename caf::replies_to<In...>::template with<Out...>;
 };
 } // namespace detail
+/// A typed actor with signatures such as `caf::result<int>(add)`.
 template <class... Sigs>
-using typed_actor
-  = caf::typed_actor<typename detail::legacy_sig<Sigs>::type...>;
+using actor_with = caf::typed_actor<typename detail::legacy_sig<Sigs>::type...>;
 #else
-using caf::typed_actor;
-#endif
-
-/// An alias that does not collide with CAF's after `using namespace caf`.
 template <class... Sigs>
-using actor_with = typed_actor<Sigs...>;
+using actor_with = caf::typed_actor<Sigs...>;
+#endif
 
 namespace detail {
 
@@ -46,7 +43,7 @@ constexpr bool takes_message() {
     return true;
   else
     return caf::detail::tl_subset_of<
-      typename typed_actor<caf::result<void>(T)>::signatures,
+      typename actor_with<caf::result<void>(T)>::signatures,
       typename Handle::signatures>::value;
 }
 

@@ -165,7 +165,7 @@ void activation::inspect() {
                    && (seems_empty || (was_retired && !is_written()));
   if (x.awaits_state)
     shared_.requests.ask<prior>(host.options.lease, next_key(),
-                                read_request{tok_, {}, shared_.repeats},
+                                read_request{tok_, shared_.repeats},
                                 host.self->context());
   // Acquire the lease on the alarm's record now, if the end of this run may
   // change the alarm. For example, if a retired entity has been written to

@@ -19,7 +19,7 @@
 
 namespace leasehold::internal {
 
-using entity_router_impl = typed_actor<
+using entity_router_impl = actor_with<
   // `stop_entities` comes when the router's REGION ends. `slot_stop` comes when
   // the LEASE ends after the REGION.
   caf::result<void>(stop_entities), caf::result<void>(slot_stop),

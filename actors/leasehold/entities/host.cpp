@@ -312,7 +312,7 @@ void entity_host::handle(find_host& question) {
     parts_->clients.current(0);
   }
   post(this, std::move(found))
-    .send(caf::actor_cast<typed_actor<caf::result<void>(host_found)>>(
+    .send(caf::actor_cast<actor_with<caf::result<void>(host_found)>>(
       current_sender()));
 }
 

@@ -13,7 +13,7 @@ namespace leasehold::internal {
 /// An ENTITY_ROUTER that has a route to a HOST.
 struct host_client {
   /// The router's address for replies; null once the router is gone.
-  typed_actor<caf::result<void>(entity_replies)> port;
+  actor_with<caf::result<void>(entity_replies)> port;
   std::vector<entity_reply> outbox;
 };
 

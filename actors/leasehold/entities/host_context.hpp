@@ -9,7 +9,7 @@
 
 namespace leasehold::internal {
 
-using host_impl = slot_actor::extend_with<typed_actor<
+using host_impl = slot_actor::extend_with<actor_with<
   // From ENTITY_ROUTERs.
   caf::result<void>(find_host), caf::result<void>(entity_requests),
   // About shards.

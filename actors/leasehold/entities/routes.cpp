@@ -21,7 +21,7 @@ constexpr duration longest_route_poll = 200ms;
 // A question to a holder is repeated if it gets no answer for this long.
 constexpr duration question_limit = 1s;
 
-using host_finder = typed_actor<caf::result<void>(find_host)>;
+using host_finder = actor_with<caf::result<void>(find_host)>;
 
 std::string its_holder(const route& x) {
   return "its holder " + printable(x.holder.holder_id) + " ";
@@ -124,11 +124,10 @@ void routes::ask(std::uint32_t shard) {
                                   port = port_](caf::expected<caf::actor> got) {
     if (got)
       return post_as(port, caf::actor_cast<host_finder>(*got), question);
-    post_as(
-      nullptr,
-      caf::actor_cast<typed_actor<caf::result<void>(route_failed)>>(owner),
-      route_failed{shard, question.number,
-                   "cannot be reached: " + detail_of(got.error())});
+    post_as(nullptr,
+            caf::actor_cast<actor_with<caf::result<void>(route_failed)>>(owner),
+            route_failed{shard, question.number,
+                         "cannot be reached: " + detail_of(got.error())});
   });
 }
 

@@ -67,14 +67,9 @@ bool list_status_needs_update(const backend::row& record, std::int64_t now_us,
 
 backend::operation acquire_listed(const backend::row& record,
                                   const std::string& holder_id, duration ttl) {
-  auto op = backend::operation::acquire(
-    record.work_id, holder_id, ends_in_lapse(record) ? lapsing_ttl : ttl);
-  // On an acquire, `repeat` lets the store leave the checkpoint out of its
-  // reply (see `may_defer_state`), and `exit` makes the acquire fail if the
-  // record is retired.
-  op.repeat = true;
-  op.skip_retired();
-  return op;
+  return backend::operation::acquire(
+    record.work_id, holder_id, ends_in_lapse(record) ? lapsing_ttl : ttl, 0,
+    {.skips_retired = true, .may_defer_state = true});
 }
 
 bool is_unchanged(const backend::row& record, const backend::outcome& grant) {
@@ -96,11 +91,10 @@ backend::operation end_grant(const backend::row& record,
   auto found = grant.previous.exit;
   if (found == exit_mode::none)
     return backend::operation::forget(tok);
-  if (!mark) {
-    auto op = release_with_history_mark(tok, found, {});
-    op.reason = release_reason::unused;
-    return op;
-  }
+  if (!mark)
+    return backend::operation::release(
+      tok, is_declarable(found) ? found : exit_mode::abandoned,
+      {.reason = release_reason::unused});
   // The new history entry gets the ending `scheduled`, because earlier versions
   // ignore such an entry unless it has a detail text.
   mark->ending = run_ending::scheduled;

@@ -209,11 +209,9 @@ backend::operation release_with_history_mark(const token& tok, exit_mode found,
                                              const run_note& note) {
   // The release gets a reason, because all versions of leasehold then count it
   // as neither a success nor a failure.
-  auto op = backend::operation::release(
-    tok, is_declarable(found) ? found : exit_mode::abandoned);
-  op.reason = release_reason::stop;
-  op.note = encode_note(note);
-  return op;
+  return backend::operation::release(
+    tok, is_declarable(found) ? found : exit_mode::abandoned,
+    {.reason = release_reason::stop, .note = encode_note(note)});
 }
 
 bool was_unreleased(const run_record& run) {

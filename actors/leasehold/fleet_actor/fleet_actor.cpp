@@ -20,7 +20,7 @@ using namespace std::chrono_literals;
 
 using fleet_impl = fleet_actor::extend_with<
   trigger_actor,
-  typed_actor<caf::result<void>(internal::wake), caf::result<void>(freed)>>;
+  actor_with<caf::result<void>(internal::wake), caf::result<void>(freed)>>;
 
 /// See fleet_actor.
 class fleet_server : public fleet_impl::base {

@@ -10,7 +10,7 @@
 namespace leasehold::fleet {
 
 using fleet_call_impl = fleet_call_actor::extend_with<
-  typed_actor<caf::result<void>(internal::wake)>>;
+  actor_with<caf::result<void>(internal::wake)>>;
 
 /// Serves one request by running a blocking function of control.hpp on a thread
 /// that takes turns with this actor. The actor is that function's store and

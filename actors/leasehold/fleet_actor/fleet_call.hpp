@@ -8,10 +8,10 @@
 namespace leasehold::fleet {
 
 using fleet_call_actor
-  = typed_actor<caf::result<pause_report>(pause_request),
-                caf::result<resume_report>(resume_request),
-                caf::result<handover_report>(
-                  handover_request)>::extend_with<trigger_actor>;
+  = actor_with<caf::result<pause_report>(pause_request),
+               caf::result<resume_report>(resume_request),
+               caf::result<handover_report>(
+                 handover_request)>::extend_with<trigger_actor>;
 
 /// Spawns an actor that serves one request for a FLEET. `stop` cancels it.
 fleet_call_actor spawn_fleet_call(caf::actor_system& sys, backend_actor store,

@@ -31,9 +31,9 @@ std::optional<unit_standing> cleared(const backend::row& record,
 void write_reset(session& steps, run_note note, exit_mode found,
                  reset_unit& report) {
   auto& id = report.work_id;
-  auto op = backend::operation::acquire(
-    id, internal::operator_holder(note.by, found), writer_ttl);
-  op.skip_retired();
+  auto op
+    = backend::operation::acquire(id, internal::operator_holder(note.by, found),
+                                  writer_ttl, 0, {.skips_retired = true});
   auto got = steps.acquire_within(op, longest_check);
   if (got.also == ec::retire)
     return;

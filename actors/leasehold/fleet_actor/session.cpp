@@ -139,9 +139,8 @@ backend::outcome session::apply(const backend::operation& op) {
 std::optional<borrowed_lease> session::borrow(const backend::row& record,
                                               const std::string& by) {
   auto op = backend::operation::acquire(
-    record.work_id, internal::operator_holder(by, record.exit), writer_ttl);
-  if (record.exit != exit_mode::retired)
-    op.skip_retired();
+    record.work_id, internal::operator_holder(by, record.exit), writer_ttl, 0,
+    {.skips_retired = record.exit != exit_mode::retired});
   auto got = apply(op);
   if (got.code == ec::lease_held || got.also == ec::retire)
     return std::nullopt;

@@ -133,12 +133,9 @@ void acquirer::attempt(std::uint64_t id) {
     attempted.request = new_request_id(*options_.random);
   attempted.ttl = x.terms->ttl;
   x.due_ignored = ec::none;
-  if (x.request.due_is_optional) {
-    if (is_remote(self_, outbox_.store()))
-      x.due_ignored = ec::invalid_argument;
-    else if (no_rules_ != ec::none && self_->clock().now() < no_rules_until_)
-      x.due_ignored = no_rules_;
-  }
+  if (x.request.due_is_optional && no_rules_ != ec::none
+      && self_->clock().now() < no_rules_until_)
+    x.due_ignored = no_rules_;
   attempted.due
     = x.due_ignored == ec::none ? x.request.due : backend::due_rule{};
   attempted.skips_retired = x.request.skips_retired;
@@ -148,16 +145,15 @@ void acquirer::attempt(std::uint64_t id) {
 
 void acquirer::submit(std::uint64_t id, const std::string& work_id,
                       unanswered attempted, bool resolves_doubt) {
-  auto op = backend::operation::acquire(work_id, options_.holder_id,
-                                        attempted.ttl, attempted.request);
-  op.contact = options_.contact;
-  op.due = attempted.due;
-  if (attempted.skips_retired)
-    op.skip_retired();
-  // On an acquire, `repeat` lets the store leave a large checkpoint out of its
-  // reply, to be fetched separately. It is set while another acquire is in
-  // flight, so that many large checkpoints do not arrive at once.
-  op.repeat = in_flight_++ > 0;
+  // While another acquire is in flight, a large checkpoint is fetched
+  // separately, so that many of them do not arrive at once.
+  auto op = backend::operation::acquire(
+    work_id, options_.holder_id, attempted.ttl, attempted.request,
+    {.contact = options_.contact,
+     .due = attempted.due,
+     .skips_retired = attempted.skips_retired,
+     .may_defer_state = in_flight_ > 0});
+  ++in_flight_;
   if (resolves_doubt)
     settle_by_ = std::max(
       settle_by_, attempted.doubt_since.value_or(self_->clock().now())
@@ -183,7 +179,7 @@ void acquirer::submit(std::uint64_t id, const std::string& work_id,
   };
   auto then = [this, id, conclude, unit = op.work_id](
                 backend::outcome& got, const send_time& sent) mutable {
-    if (got.lacks_state())
+    if (got.deferred_bytes != 0)
       fetch_state(id, unit, got, sent, std::bind_front(conclude, unit));
     else
       conclude(unit, got, sent);
@@ -205,7 +201,7 @@ void acquirer::fetch_state(std::uint64_t id, const std::string& work_id,
       return;
     }
   }
-  got.take_deferred_size();
+  got.deferred_bytes = 0;
   then(got, sent);
 }
 

@@ -192,7 +192,7 @@ private:
 
   caf::result<confirmation> forget(forget_request& request);
 
-  caf::result<prior> annotate(const token& tok, run_note note);
+  caf::result<confirmation> annotate(const token& tok, run_note note);
 
   caf::result<prior> read(read_request& request);
 

@@ -71,7 +71,12 @@ lease::behavior_type lease::make_behavior() {
     [this](read_request& x) -> caf::result<prior> {
       if (readers_.contains(x.tok))
         return prior{};
-      return x.note ? annotate(x.tok, *x.note) : read(x);
+      return read(x);
+    },
+    [this](note_request& x) -> caf::result<confirmation> {
+      if (readers_.contains(x.tok))
+        return confirmation{};
+      return annotate(x.tok, std::move(x.note));
     },
     [this](checkpoint_request& x) -> caf::result<confirmation> {
       if (readers_.contains(x.tok))

@@ -81,11 +81,6 @@ void outbox::submit(backend::operation op, on_outcome then) {
     last_progress_ = self_->clock().now();
   if (!std::exchange(expects_flush_, true))
     post(self_, flush{}).send(lease_impl{self_});
-  if ((op.reason != release_reason::none || !op.note.empty())
-      && is_remote(self_, store())) {
-    op.reason = release_reason::none;
-    op.note.clear();
-  }
   enqueue_operation(std::move(op), std::move(then));
 }
 

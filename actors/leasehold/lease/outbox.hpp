@@ -17,7 +17,7 @@
 
 namespace leasehold::internal {
 
-using lease_impl = lease_actor::extend_with<typed_actor<
+using lease_impl = lease_actor::extend_with<actor_with<
   // From the LEASE itself: `flush` makes it send the operations in the outbox,
   // and `wake` says that a deadline has come.
   caf::result<void>(flush), caf::result<void>(wake),

@@ -95,7 +95,7 @@ void repeater::explain_fence(serial id, backend::outcome got,
   };
   list_request request;
   request.query.work_id = op.work_id;
-  request.query.with_history = !is_remote(self_, outbox_.store());
+  request.query.with_history = true;
   post(self_, std::move(request))
     .request(outbox_.store(), options_.store_timeout)
     .then(
@@ -127,7 +127,7 @@ void repeater::on_outcome(serial id, backend::outcome& got,
   x.is_in_doubt = got.code == ec::unknown_outcome;
   if (!may_repeat(x) || (!ends_lease(x.op) && says_store_is_full(got.detail)))
     return finish(id, std::move(got), {sent});
-  x.op.repeat |= x.op.kind == backend::op_kind::release;
+  x.op = backend::operation::repeat_of(std::move(x.op));
   x.failure = std::make_unique<backend::outcome>(got);
   if (x.repeats)
     x.repeats->note_error(to_error(got));

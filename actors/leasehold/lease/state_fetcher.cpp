@@ -22,7 +22,7 @@ state_fetcher::serial state_fetcher::fetch(const token& tok,
                                            outbox::on_outcome then) {
   auto id = self_->system().next_actor_id();
   auto load = flow_limit::load_of(
-    std::min<std::uint64_t>(got.take_deferred_size(), UINT32_MAX));
+    std::min<std::uint64_t>(std::exchange(got.deferred_bytes, 0), UINT32_MAX));
   auto& x = entries_[id] = {tok, std::move(got), sent, std::move(then), load};
   if (terms) {
     x.granted

@@ -23,7 +23,7 @@ public:
 
   /// Reads the state that `got` lacks, and calls `then` with the complete
   /// outcome or a failure. `terms` are those of a grant, and null for a read.
-  /// @pre `got.lacks_state()`
+  /// @pre `got.deferred_bytes != 0`
   serial fetch(const token& tok, const lease_terms_ptr& terms,
                backend::outcome got, const send_time& sent,
                outbox::on_outcome then);

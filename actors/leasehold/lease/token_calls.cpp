@@ -174,11 +174,15 @@ caf::result<confirmation> lease::release(release_request& request) {
     erase(request.tok.work_id());
     return confirmation{};
   }
-  auto op = backend::operation::release(request.tok, request.exit, repeat);
-  op.reason = request.reason;
-  if (request.note.is_afresh && is_success(request.exit, request.reason))
-    op.state.emplace();
-  auto op_note = op.note = encode_note(request.note);
+  auto op_note = encode_note(request.note);
+  auto op = backend::operation::release(
+    request.tok, request.exit,
+    {.reason = request.reason,
+     .note = op_note,
+     .clears_state
+     = request.note.is_afresh && is_success(request.exit, request.reason)});
+  if (repeat)
+    op = backend::operation::repeat_of(std::move(op));
   // Check the request here and not in the store, because an invalid exit mode
   // must not stop the renewals.
   if (!valid)
@@ -247,8 +251,8 @@ caf::result<confirmation> lease::forget(forget_request& request) {
   return *promise;
 }
 
-caf::result<prior> lease::annotate(const token& tok, run_note note) {
-  auto promise = make_response_promise<prior>();
+caf::result<confirmation> lease::annotate(const token& tok, run_note note) {
+  auto promise = make_response_promise<confirmation>();
   if (auto* entry = find(tok)) {
     // A note that says why the lease lapses is worth more than that of a loss.
     if (note.ending == run_ending::lost && entry->note
@@ -262,11 +266,8 @@ caf::result<prior> lease::annotate(const token& tok, run_note note) {
   }
   outbox_.annotate(tok, note,
                    [promise](backend::outcome& got, const send_time&) mutable {
-                     // A store that does not support `annotate` treats it as a
-                     // read. That may be fenced, so `fenced` counts as a
-                     // success here too.
-                     if (got.ok() || got.code == ec::fenced)
-                       promise.deliver(prior{});
+                     if (got.ok())
+                       promise.deliver(confirmation{});
                      else
                        promise.deliver(to_error(got));
                    });
@@ -289,12 +290,11 @@ caf::result<prior> lease::read(read_request& request) {
     else
       promise.deliver(to_error(got));
   };
-  auto op = backend::operation::read(request.tok);
-  op.repeat = true;
-  submit(find(request.tok), std::move(op), std::move(request.repeats),
+  submit(find(request.tok), backend::operation::read_if_small(request.tok),
+         std::move(request.repeats),
          [this, conclude, tok = request.tok](backend::outcome& got,
                                              const attempt& how) mutable {
-           if (!got.lacks_state())
+           if (got.deferred_bytes == 0)
              return conclude(got, how);
            states_.fetch(tok, nullptr, got, how.sent,
                          [conclude](auto& whole, auto& sent) mutable {

@@ -64,7 +64,7 @@ caf::error check(std::string_view name, const lock_settings& settings) {
 
 namespace internal {
 
-using lock_impl = lock_actor::extend_with<typed_actor<
+using lock_impl = lock_actor::extend_with<actor_with<
   // From the LOCK itself: a release has timed out, or `note_delay` has passed.
   caf::result<void>(wake)>>;
 

@@ -76,7 +76,7 @@ void planner::execute_with_retries(std::vector<backend::operation> ops,
         || std::ranges::none_of(outcomes, is_outage, code))
       return then(outcomes);
     for (auto& op : ops)
-      op.repeat |= op.kind == backend::op_kind::release;
+      op = backend::operation::repeat_of(std::move(op));
     repeats_.emplace_back(
       [this, ops, until, then] { execute_with_retries(ops, until, then); });
     io_.wake_at(repeat_at_ = std::min(repeat_at_, io_.now() + mark_retry));
@@ -99,15 +99,15 @@ void planner::acquire_for_history_marks() {
   std::vector<backend::operation> ops;
   for (; !awaiting_history_mark_.empty() && ops.size() < marks_at_once;
        awaiting_history_mark_.pop_back()) {
-    auto& op = ops.emplace_back(backend::operation::acquire(
-      awaiting_history_mark_.back(), how_.holder_id, how_.ttl));
-    op.request = internal::new_request_id(*how_.random);
-    // This makes the acquire fail for a retired unit, whose history must stay
-    // as it is.
-    op.skip_retired();
-    if (auto pos = entries_.find(op.work_id);
+    auto& work_id = awaiting_history_mark_.back();
+    // The history of a retired unit must stay as it is.
+    backend::acquire_details details{.skips_retired = true};
+    if (auto pos = entries_.find(work_id);
         pos != entries_.end() && pos->second.asked_us != 0)
-      op.due = pos->second.rule;
+      details.due = pos->second.rule;
+    ops.push_back(backend::operation::acquire(
+      work_id, how_.holder_id, how_.ttl, internal::new_request_id(*how_.random),
+      details));
   }
   writing_ = ops.size();
   execute_with_retries(

@@ -50,7 +50,14 @@ bool connection::receive() {
 
 std::optional<packet> connection::next() {
   auto rest = std::string_view{input_}.substr(parsed_);
-  auto result = session_.read(rest);
+  std::optional<packet> result;
+  try {
+    result = session_.read(rest);
+  } catch (const version_mismatch&) {
+    // The other side needs our greeting to report both versions.
+    flush();
+    throw;
+  }
   parsed_ = input_.size() - rest.size();
   compact(input_, parsed_);
   return result;

@@ -35,9 +35,6 @@ constexpr std::chrono::milliseconds max_drain_time{300};
 /// accepted one of its requests.
 constexpr std::size_t max_pending = 512;
 
-/// The most actors that one connection may subscribe to notifications.
-constexpr std::size_t max_sinks = 256;
-
 /// The memory limit for the buffers of all connections. Requests in flight have
 /// a second budget of the same size.
 constexpr std::size_t memory_budget = 256 * mebibyte;
@@ -67,7 +64,8 @@ struct peer {
   /// The connection waits in the handshake_queue, and is not read meanwhile.
   bool awaits_handshake = false;
   bool is_closed = false;
-  std::set<caf::actor_id> sinks;
+  /// The client's actor that has subscribed to notifications.
+  caf::actor_id sink = 0;
 };
 
 std::size_t half_of_open_files() {
@@ -400,11 +398,7 @@ private:
   }
 
   void subscribe(peer_id id, peer& x, caf::actor_id sink) {
-    // Drop the oldest subscriber, which is the most likely to have ended. It
-    // has the lowest actor ID.
-    if (x.sinks.size() == max_sinks)
-      x.sinks.erase(x.sinks.begin());
-    x.sinks.insert(sink);
+    x.sink = sink;
     subscribers_.insert(id);
     filter_.watch_releases();
     // The subscriber has missed all earlier releases. An empty `freed` tells it
@@ -419,8 +413,7 @@ private:
         // Skip a client with a large backlog. Notifications are only hints, so
         // it works without them.
         if (x.link.unsent_bytes() < mebibyte)
-          for (auto sink : x.sinks)
-            x.link.session().send(sink, {}, what);
+          x.link.session().send(x.sink, {}, what);
       });
   }
 

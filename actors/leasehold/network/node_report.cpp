@@ -46,6 +46,10 @@ void node_report::note_answer(const std::string& peer, const request& asked,
   };
   if (reply.match_elements<backend::listing>()) {
     note("list", reply.get_as<backend::listing>(0));
+  } else if (reply.match_elements<internal::changes>()) {
+    note("list", reply.get_as<internal::changes>(0).recent);
+  } else if (reply.match_elements<internal::store_report>()) {
+    note("list", reply.get_as<internal::store_report>(0));
   } else if (reply.match_elements<backend::sweep_result>()) {
     note("sweep", reply.get_as<backend::sweep_result>(0));
   } else if (!reply.match_elements<store_reply>()) {

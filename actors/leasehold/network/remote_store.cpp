@@ -5,7 +5,6 @@
 
 #include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/messages.hpp"
-#include "leasehold/network/change_messages.hpp"
 #include "leasehold/network/rules.hpp"
 #include "leasehold/session/server_io.hpp"
 #include "leasehold/session/store_threads.hpp"
@@ -13,7 +12,6 @@
 #include <algorithm>
 #include <iterator>
 #include <mutex>
-#include <type_traits>
 #include <utility>
 
 namespace leasehold::network {
@@ -37,20 +35,8 @@ std::span<backend::outcome> answers_in(store_reply& x) {
   return x.outcomes;
 }
 
-/// Leaves out of a request what a node of an older version cannot read.
-void omit_history(store_request& x) {
-  for (auto& op : x.ops)
-    op.note.clear();
-}
-
-void omit_history(list_request& x) {
-  x.query.with_history = false;
-  if (std::exchange(x.query.only_small_states, false))
-    x.query.with_state = false;
-}
-
-void omit_history(sweep_request&) {
-  // nop
+std::span<backend::listing> answers_in(changes& x) {
+  return {&x.recent, 1};
 }
 
 class remote_store : public backend::store {
@@ -131,6 +117,14 @@ public:
       });
   }
 
+  store_report report(internal::store_question question) {
+    store_report result;
+    if (auto why = call(report_request{question}, result, call_deadline());
+        !why.ok())
+      return result_of<store_report>(why);
+    return result;
+  }
+
 private:
   deadline call_deadline() const {
     return limit_clock::now() + nodes_->options.timeout;
@@ -161,20 +155,18 @@ private:
     }
   }
 
-  internal::changes list_changes(const internal::change_query& query,
-                                 deadline end) {
-    backend::listing got;
-    if (auto why = call(list_request{to_list_query(query)}, got, end);
-        !why.ok())
+  changes list_changes(const internal::change_query& query, deadline end) {
+    changes result;
+    if (auto why = call(changes_request{query}, result, end); !why.ok())
       return {result_of<backend::listing>(why)};
-    return to_changes(std::move(got));
+    return result;
   }
 
   /// Sends a request. After a failure it tries the other nodes, once each,
   /// unless the request may have taken effect.
   template <class Request, class Reply>
   failure call(Request request, Reply& reply, deadline end) {
-    constexpr auto writes = !std::is_same_v<Request, list_request>;
+    constexpr auto writes = one_of<Request, store_request, sweep_request>;
     std::lock_guard lock{mtx_};
     client_.keep_alive();
     outgoing message{std::move(request)};
@@ -193,8 +185,9 @@ private:
         .append(error.what());
     };
     auto has_reply = false;
-    // The endpoint at which a certificate was refused. The call reports that
-    // error even if nothing listens on the endpoint's other addresses.
+    // The endpoint at which a certificate or the version was refused. The call
+    // reports that error even if nothing listens on the endpoint's other
+    // addresses.
     auto distrusted = count;
     auto& addresses = client_.addresses();
     for (std::size_t i = 0; i < count; i += addresses.has_more() ? 0 : 1) {
@@ -216,10 +209,9 @@ private:
           if (!writes && !is_last())
             round_trip(list_request{probe_query()}, share);
         }
-        if (!client_.session().knows_history())
-          omit_history(*content_as<Request>(message));
-        content_as<Request>(message)->not_after = within(
-          std::chrono::duration_cast<duration>(end - limit_clock::now()));
+        if constexpr (requires { request.not_after; })
+          content_as<Request>(message)->not_after = within(
+            std::chrono::duration_cast<duration>(end - limit_clock::now()));
         is_unanswered = true;
         caf::message got = round_trip(message, end);
         if (auto* refused = content_as<backend::outcome>(got);
@@ -235,6 +227,10 @@ private:
       } catch (const certificate_error& error) {
         note(error);
         distrusted = i;
+      } catch (const version_mismatch& error) {
+        note(error);
+        distrusted = i;
+        result.also = ec::config_invalid;
       } catch (const std::exception& error) {
         note(error);
         if (distrusted != i || client_.is_connected())
@@ -244,6 +240,8 @@ private:
       if (writes && is_unanswered && client_.has_sent())
         return {ec::unknown_outcome, ec::none, result.detail};
     }
+    if (result.code == ec::unavailable)
+      result.also = ec::none;
     if (result.detail.empty())
       result.detail = internal::too_late;
     return has_reply ? failure{} : result;
@@ -334,6 +332,11 @@ private:
 
 backend::store_ptr open_remote_store(std::shared_ptr<node_list> nodes) {
   return std::make_unique<remote_store>(std::move(nodes));
+}
+
+store_report ask_for_report(std::shared_ptr<node_list> nodes,
+                            internal::store_question question) {
+  return remote_store{std::move(nodes)}.report(question);
 }
 
 } // namespace leasehold::network

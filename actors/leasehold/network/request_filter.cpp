@@ -3,7 +3,6 @@
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/caf_extensions/callbacks.hpp"
-#include "leasehold/network/change_messages.hpp"
 #include "leasehold/session/store_call.hpp"
 
 #include <algorithm>
@@ -154,6 +153,10 @@ outgoing request_filter::refusal(caf::message& request, ec code,
     return result_of<listing>(why);
   if (request.match_elements<sweep_request>())
     return result_of<sweep_result>(why);
+  if (request.match_elements<changes_request>())
+    return changes{result_of<listing>(why)};
+  if (request.match_elements<report_request>())
+    return result_of<store_report>(why);
   auto* batch = content_as<store_request>(request);
   // One outcome stands for all operations of a request that is too large.
   if (batch == nullptr || batch->ops.size() > max_batch)
@@ -177,6 +180,14 @@ void request_filter::handle(packet request, const on_reply& reply) {
              + " acquires or reads of one work ID; split it");
   } else if (auto* wanted = content_as<list_request>(content)) {
     list(std::move(*wanted), reply);
+  } else if (auto* since = content_as<changes_request>(content)) {
+    if (since->query.prefix != reserved_prefix
+        && since->query.prefix != wish_prefix)
+      return refuse(ec::invalid_argument,
+                    "only the changes of the fleet's records can be listed");
+    list_changes(since->query, since->not_after, reply);
+  } else if (auto* about = content_as<report_request>(content)) {
+    reporter_.ask(about->question, reply);
   } else if (auto* sweep = content_as<sweep_request>(content)) {
     if (rules_.is_restricted())
       return refuse(ec::store_failed,
@@ -227,7 +238,7 @@ void request_filter::execute(store_request request, const on_reply& reply) {
       auto frees = op.kind == op_kind::release || op.kind == op_kind::forget
                    || op.kind == op_kind::fence;
       origins.push_back({result->outcomes.size(), frees ? op.work_id : "",
-                         is_screened, op.may_defer_state()});
+                         is_screened, op.may_defer_state});
       allowed.ops.push_back(std::move(op));
       verdict = unanswered<backend::outcome>(ec::unknown_outcome);
     }
@@ -255,10 +266,6 @@ void request_filter::execute(store_request request, const on_reply& reply) {
 
 void request_filter::list(list_request request, const on_reply& reply) {
   auto& query = request.query;
-  if (reporter_.answers(query))
-    return reporter_.ask(query, reply);
-  if (auto wanted = to_change_query(query))
-    return list_changes(*wanted, request.not_after, reply);
   auto prefixes = rules_.visible_parts(query.prefix);
   auto fleet = screen_ ? fleet_screen::source_for(query) : std::nullopt;
   if (!query.work_id.empty())
@@ -283,16 +290,16 @@ void request_filter::list_changes(const internal::change_query& wanted,
       unanswered<listing>(ec::unavailable),
       [this, wanted, whole, reply](listing got) {
         auto result = unless_stale(std::move(got));
-        if (result.code == ec::none) {
-          if (screen_)
-            result.rows = screen_->show(result, whole);
-          result = to_listing(changes_in(std::move(result), wanted));
-          // If there are too many changes, send none. The client then finds
-          // that the checksum is wrong, and reads all records in pages.
-          if (result.rows.size() > max_batch)
-            result.rows.clear();
-        }
-        reply(std::move(result));
+        if (result.code != ec::none)
+          return reply(changes{std::move(result)});
+        if (screen_)
+          result.rows = screen_->show(result, whole);
+        auto found = changes_in(std::move(result), wanted);
+        // If there are too many changes, send none. The client then finds that
+        // the checksum is wrong, and reads all records in pages.
+        if (found.recent.rows.size() > max_batch)
+          found.recent.rows.clear();
+        reply(std::move(found));
       });
 }
 

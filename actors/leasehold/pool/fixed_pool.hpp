@@ -51,7 +51,4 @@ spawned<pool_actor> spawn_watched_pool(caf::actor_system& sys,
 /// An error for the first work ID that is no valid identifier.
 caf::error check_each_work_id(const std::vector<std::string>& work_ids);
 
-/// An error if the list is empty, or has an invalid or a duplicate work ID.
-caf::error check_work_ids(const std::vector<std::string>& work_ids);
-
 } // namespace leasehold::internal

@@ -103,14 +103,13 @@ pool::behavior_type pool::make_behavior() {
           result.work_ids.push_back(*x.id);
       return result;
     },
-    [this](const add_work& x) { return add(x); },
     [this](const replace_work_ids& x) {
       auto answer = replace(x);
       ++lists_;
       tell_watcher(current_stage());
       return answer;
     },
-    [this](const remove_work& x) { return remove(x); },
+    [this](const remove_work& x) { remove(x); },
     [this](const slot_is& x) {
       follow(x.index, {x.phase, x.yielded, x.is_stuck}, x.tally);
     },

@@ -15,10 +15,12 @@
 namespace leasehold::internal {
 
 using pool_impl = pool_actor::extend_with<
-  work_list_actor, typed_actor<
+  work_list_actor, actor_with<
                      // From SLOTs.
                      caf::result<void>(slot_is), caf::result<void>(slot_sleeps),
                      caf::result<void>(slot_asks),
+                     // From the program: see remove_units.
+                     caf::result<void>(remove_work),
                      // From BACKEND.
                      caf::result<void>(freed),
                      // To itself: a timer is due, such as the end of a slot's
@@ -123,8 +125,7 @@ private:
 
   // -- the pool's list of units, and their SLOTs: work_list.cpp ---------------
 
-  caf::result<added_work> add(const add_work& request);
-  caf::result<removed_work> remove(const remove_work& request);
+  void remove(const remove_work& request);
   caf::result<replaced_work_ids> replace(const replace_work_ids& request);
 
   /// Returns the error `why`, and logs it if the request has no sender to

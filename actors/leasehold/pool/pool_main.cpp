@@ -10,6 +10,7 @@
 #include <cstdio>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <utility>
 
 namespace leasehold {
@@ -20,12 +21,11 @@ void print_error(const std::string& text) {
   std::fprintf(stderr, "%s\n", text.c_str());
 }
 
-/// Runs a pool until it has ended. `listen` is called with a function that
-/// stops the pool, and its result is kept alive while the pool runs.
-template <class Listen>
-caf::expected<pool_result>
-run_pool_here(caf::actor_system& sys, pool_options options,
-              internal::pool_watcher watcher, Listen listen) {
+/// Runs a pool until it has ended. Sets `stop` if a signal has stopped it.
+caf::expected<pool_result> run_pool_here(caf::actor_system& sys,
+                                         pool_options options,
+                                         internal::pool_watcher watcher,
+                                         std::optional<stop_mode>& stop) {
   std::stop_source stopping;
   if (options.work)
     options.work
@@ -36,10 +36,12 @@ run_pool_here(caf::actor_system& sys, pool_options options,
     return pool.error();
   caf::expected<pool_result> result{pool_result{}};
   caf::scoped_actor self{sys};
-  auto listener = listen([&](stop_mode how) {
-    stopping.request_stop();
-    post_anon(*pool, stop_pool{how});
-  });
+  internal::stop_signals signals{
+    internal::stop_in_steps(sys, [&](stop_mode how) {
+      stop = how;
+      stopping.request_stop();
+      post_anon(*pool, stop_pool{how});
+    })};
   // No timeout: work may take days.
   auto answer = post(self, run_pool{}).request(*pool, caf::infinite);
   // A stop that came before run_pool had no effect, so repeat it.
@@ -56,19 +58,6 @@ run_pool_here(caf::actor_system& sys, pool_options options,
 }
 
 } // namespace
-
-caf::expected<pool_result> run_to_end(caf::actor_system& sys,
-                                      pool_options options) {
-  return run_to_end(sys, std::move(options), std::stop_token{});
-}
-
-caf::expected<pool_result> run_to_end(caf::actor_system& sys,
-                                      pool_options options,
-                                      const std::stop_token& stop) {
-  return run_pool_here(sys, std::move(options), {}, [&](auto stop_it) {
-    return std::stop_callback{stop, [stop_it] { stop_it(stop_mode::stop); }};
-  });
-}
 
 int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
               std::vector<std::string> work_ids, worker_factory work) {
@@ -88,13 +77,7 @@ int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
     *has_failed_here = x.has_failed_here;
   };
   std::optional<stop_mode> stop;
-  auto got = run_pool_here(sys, std::move(options), watcher, [&](auto stop_it) {
-    return internal::stop_signals{
-      internal::stop_in_steps(sys, [&, stop_it](stop_mode how) {
-        stop = how;
-        stop_it(how);
-      })};
-  });
+  auto got = run_pool_here(sys, std::move(options), watcher, stop);
   auto is_cut_short = stop == stop_mode::now;
   caf::anon_send_exit(*lease, is_cut_short ? caf::exit_reason::kill
                                            : caf::exit_reason::user_shutdown);

@@ -50,6 +50,21 @@ caf::error check(const fleet::options& x, const lease_actor& lease) {
   return {};
 }
 
+/// An error if the list is empty, or has an invalid or a duplicate work ID.
+caf::error check_work_ids(const std::vector<std::string>& work_ids) {
+  if (work_ids.empty())
+    return bad(ec::pool_empty_work_ids);
+  if (auto err = internal::check_each_work_id(work_ids))
+    return err;
+  std::unordered_set<std::string_view> seen;
+  for (auto& work_id : work_ids) {
+    if (!seen.insert(work_id).second)
+      return bad(ec::pool_duplicate_work_id,
+                 "duplicate work ID " + printable(work_id));
+  }
+  return {};
+}
+
 } // namespace
 
 caf::error
@@ -62,25 +77,11 @@ internal::check_each_work_id(const std::vector<std::string>& work_ids) {
   return {};
 }
 
-caf::error internal::check_work_ids(const std::vector<std::string>& work_ids) {
-  if (work_ids.empty())
-    return bad(ec::pool_empty_work_ids);
-  if (auto err = check_each_work_id(work_ids))
-    return err;
-  std::unordered_set<std::string_view> seen;
-  for (auto& work_id : work_ids) {
-    if (!seen.insert(work_id).second)
-      return bad(ec::pool_duplicate_work_id,
-                 "duplicate work ID " + printable(work_id));
-  }
-  return {};
-}
-
 caf::error check(const pool_options& options) {
   if (!options.lease)
     return bad(ec::pool_lease_required);
   if (!options.outlives_units || !options.work_ids.empty())
-    if (auto err = internal::check_work_ids(options.work_ids))
+    if (auto err = check_work_ids(options.work_ids))
       return err;
   if (!options.work)
     return bad(ec::pool_work_fn_required);

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // How units come into a POOL and leave it, and get their SLOTs.
-#include "leasehold/identifier.hpp"
 #include "leasehold/pool/pool_class.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/slot/semaphore_place.hpp"
@@ -12,54 +11,16 @@
 
 namespace leasehold::internal {
 
-namespace {
-
-template <class Reply>
-auto answer_with(caf::typed_response_promise<Reply> promise, Reply reply) {
-  return [promise, reply](const caf::error& why) mutable {
-    if (why)
-      promise.deliver(why);
-    else
-      promise.deliver(reply);
-  };
-}
-
-} // namespace
-
 // -- the list -----------------------------------------------------------------
 
-caf::result<added_work> pool::add(const add_work& request) {
-  auto& work_ids = request.work_ids;
-  for (auto& err : {check_work_ids(work_ids), why_over()})
-    if (err)
-      return refuse(err);
-  for (auto& work_id : work_ids)
-    if (has_unit(work_id))
-      return refuse(
-        fail(ec::pool_duplicate_work_id,
-             "work ID " + printable(work_id) + " is already in the pool",
-             ec::config_invalid));
-  for (auto& work_id : work_ids)
-    put(work_id);
-  end_enlisting();
-  return added_work{static_cast<std::uint32_t>(work_ids.size())};
-}
-
-caf::result<removed_work> pool::remove(const remove_work& request) {
+void pool::remove(const remove_work& request) {
   std::vector<std::uint32_t> indexes;
-  for (auto& work_id : request.work_ids) {
-    auto pos = permits_.index_of.find(work_id);
-    if (pos == permits_.index_of.end())
-      return refuse(fail(ec::invalid_argument, "work ID " + printable(work_id)
-                                                 + " is not in the pool"));
-    indexes.push_back(pos->second);
-  }
+  for (auto& work_id : request.work_ids)
+    if (has_unit(work_id))
+      indexes.push_back(permits_.index_of.at(work_id));
   std::ranges::sort(indexes);
   indexes.erase(std::unique(indexes.begin(), indexes.end()), indexes.end());
-  auto promise = make_response_promise<removed_work>();
-  removed_work reply{static_cast<std::uint32_t>(indexes.size())};
-  withdraw(indexes, request.how, answer_with(promise, reply));
-  return promise;
+  withdraw(indexes, stop_mode::stop, [](const caf::error&) {});
 }
 
 caf::result<replaced_work_ids> pool::replace(const replace_work_ids& request) {
@@ -81,7 +42,13 @@ caf::result<replaced_work_ids> pool::replace(const replace_work_ids& request) {
   }
   end_enlisting();
   auto promise = make_response_promise<replaced_work_ids>();
-  withdraw(unwanted, request.how, answer_with(promise, reply));
+  withdraw(unwanted, request.how,
+           [promise, reply](const caf::error& why) mutable {
+             if (why)
+               promise.deliver(why);
+             else
+               promise.deliver(reply);
+           });
   return promise;
 }
 

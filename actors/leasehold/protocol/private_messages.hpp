@@ -16,14 +16,24 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 namespace leasehold::internal {
+
+/// Occupies a type ID that no message has.
+template <int>
+struct unused_type {};
 
 /// An actor to itself: process what has been queued.
 struct flush {};
 
 /// A timer has fired. The receiver's own state says what is due.
 struct wake {};
+
+/// To a POOL: stops these units and takes them off its list.
+struct remove_work {
+  std::vector<std::string> work_ids;
+};
 
 /// See slot/semaphore_place.hpp.
 class semaphore_place;

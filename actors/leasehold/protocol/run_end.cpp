@@ -212,9 +212,8 @@ exit_mode exit_after_lock(const prior& found, const backend::listing& past) {
 backend::operation undo(const token& tok, exit_mode found) {
   if (found == exit_mode::none)
     return backend::operation::forget(tok);
-  auto op = backend::operation::release(tok, unused_exit(found));
-  op.reason = release_reason::unused;
-  return op;
+  return backend::operation::release(tok, unused_exit(found),
+                                     {.reason = release_reason::unused});
 }
 
 bool is_released(ec got) {

@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The type IDs of all messages. They are part of the wire format: add new ones
-// at the end, and never remove one.
+// The type IDs of all messages. They are part of the wire format, and entities
+// of two versions call each other during a deploy. So add new ones at the end,
+// and put an `unused_type` in the place of one that goes.
 #pragma once
 
 #include "leasehold/first_type_id.hpp"
 #include "leasehold/messages.hpp"
+#include "leasehold/protocol/node_messages.hpp"
 #include "leasehold/protocol/private_messages.hpp"
 
 // These messages never leave the process. Most of them carry a pointer, such as
@@ -34,11 +36,6 @@ LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::alarm_asked)
 namespace leasehold::internal {
 
 using leasehold::inspect;
-
-// CAF 0.17 identifies a type by its name as it is spelled below. This alias
-// gives the fleet's messages new names, because under their plain names version
-// 0.1 would accept them and ignore their fields.
-namespace fleet2 = leasehold::fleet;
 
 } // namespace leasehold::internal
 
@@ -84,10 +81,10 @@ CAF_BEGIN_TYPE_ID_BLOCK(leasehold, LEASEHOLD_FIRST_TYPE_ID)
   CAF_ADD_TYPE_ID(leasehold, (leasehold::run_pool))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::pool_result))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::stop_pool))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::add_work))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::remove_work))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::added_work))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::removed_work))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::unused_type<1>))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::remove_work))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::unused_type<2>))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::unused_type<3>))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::get_active_slots))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::active_slots))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::flush))
@@ -113,13 +110,13 @@ CAF_BEGIN_TYPE_ID_BLOCK(leasehold, LEASEHOLD_FIRST_TYPE_ID)
   CAF_ADD_TYPE_ID(leasehold, (leasehold::leader_actor))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::pool_actor))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::vacuum_actor))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::lease_event_kind))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::lease_event))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::slot_event_kind))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::slot_event))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::leader_event_kind))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::leader_event))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::sweep_event))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::unused_type<4>))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::unused_type<5>))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::unused_type<6>))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::unused_type<7>))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::unused_type<8>))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::unused_type<9>))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::unused_type<10>))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::freed))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::freed_sink))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::watch_freed))
@@ -132,16 +129,16 @@ CAF_BEGIN_TYPE_ID_BLOCK(leasehold, LEASEHOLD_FIRST_TYPE_ID)
   CAF_ADD_TYPE_ID(leasehold, (leasehold::lock_actor))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::slot_asks))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::slot_interrupt))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::get_view))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::view))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::find_holder))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::watch_holder))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::pause_request))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::pause_report))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::resume_request))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::resume_report))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::handover_request))
-  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::fleet2::handover_report))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::get_view))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::view))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::find_holder))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::watch_holder))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::pause_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::pause_report))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::resume_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::resume_report))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::handover_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::handover_report))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet::holder_info))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::fleet_actor))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::drop_hold))
@@ -173,6 +170,11 @@ CAF_BEGIN_TYPE_ID_BLOCK(leasehold, LEASEHOLD_FIRST_TYPE_ID)
   CAF_ADD_TYPE_ID(leasehold, (leasehold::work_list_actor))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::state_wait))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::share_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::note_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::changes_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::changes))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::report_request))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::store_report))
 CAF_END_TYPE_ID_BLOCK(leasehold)
 
 // The documentation reserves 250 type IDs for leasehold.

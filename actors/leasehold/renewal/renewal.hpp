@@ -17,9 +17,9 @@
 namespace leasehold::internal {
 
 using renewal_impl
-  = typed_actor<caf::result<void>(keep), caf::result<void>(drop),
-                caf::result<void>(drop_hold), caf::result<void>(state_wait),
-                caf::result<void>(wake)>;
+  = actor_with<caf::result<void>(keep), caf::result<void>(drop),
+               caf::result<void>(drop_hold), caf::result<void>(state_wait),
+               caf::result<void>(wake)>;
 
 /// Keeps every lease of one LEASE alive with one timer and, for all leases due
 /// at about the same time, one request.

@@ -540,7 +540,7 @@ private:
     // records it too, but the process may exit before the LEASE has done so.
     post(this, note_request(run.tok, loss_note(run.code)))
       .request(options_->lease, loss_note_timeout)
-      .then([this, &x](const prior&) { explain_fence(x); },
+      .then([this, &x](const confirmation&) { explain_fence(x); },
             [this, &x](const caf::error&) { explain_fence(x); });
   }
 

@@ -9,12 +9,12 @@
 namespace leasehold::internal {
 
 using runner_impl
-  = typed_actor<caf::result<run_result>(run_work), caf::result<void>(stop_runs),
-                // The requests that the actor serves as a LEADER.
-                caf::result<run_result>(elect), caf::result<void>(resign),
-                // `slot_asks` comes from SLOTs, and `wake` from the actor
-                // itself.
-                caf::result<void>(slot_asks), caf::result<void>(wake)>;
+  = actor_with<caf::result<run_result>(run_work), caf::result<void>(stop_runs),
+               // The requests that the actor serves as a LEADER.
+               caf::result<run_result>(elect), caf::result<void>(resign),
+               // `slot_asks` comes from SLOTs, and `wake` from the actor
+               // itself.
+               caf::result<void>(slot_asks), caf::result<void>(wake)>;
 
 /// A RUNNER that has this handler is a LEADER. The handler is called when a
 /// term as leader, or an attempt to be elected, has ended. It tells the

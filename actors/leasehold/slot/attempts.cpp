@@ -54,8 +54,8 @@ void slot::begin_attempt(slot_start start) {
     x.start.due_us = start.note.due_us;
     if (is_spent)
       found.state.reset();
-    return ask_before_start<prior>(note_request(x.held.tok, mark),
-                                   [this] { on_start(); });
+    return ask_before_start<confirmation>(note_request(x.held.tok, mark),
+                                          [this] { on_start(); });
   }
   if (!is_spent || !found.state) {
     start.note.discarded_us = 0;
@@ -110,7 +110,8 @@ void slot::note_start(run_note start, bool follows_spent_state) {
   // seem to belong to an earlier scheduled run.
   if (x.policy.attempts != 0 || (follows_spent_state && !single_)
       || fleet::is_for_named_time(note))
-    return ask_before_start<prior>(std::move(request), [this] { on_start(); });
+    return ask_before_start<confirmation>(std::move(request),
+                                          [this] { on_start(); });
   post_anon(options_->lease, std::move(request));
   on_start();
 }
@@ -173,7 +174,7 @@ void slot::end_attempt() {
   auto repeats = x.repeats = make_repeats();
   auto is_awaited
     = [this, repeats] { return run_ && run_->repeats == repeats; };
-  post(this, read_request{x.held.tok, {}, repeats})
+  post(this, read_request{x.held.tok, repeats})
     .request(options_->lease, caf::infinite)
     .then(
       [this, is_awaited](const prior& now) {

@@ -52,7 +52,7 @@ void slot::check_progress(bool has_read) {
     run_->progress_digest = digest;
     check_progress(true);
   };
-  post(this, read_request{x.held.tok, {}, repeats})
+  post(this, read_request{x.held.tok, repeats})
     .request(options_->lease, caf::infinite)
     .then([go_on](const prior& now) { go_on(&now); },
           [go_on](const caf::error&) { go_on(nullptr); });

@@ -76,7 +76,7 @@ struct slot_options {
 /// Fills in the defaults and caps all durations at max_duration.
 std::shared_ptr<const slot_options> share(slot_options options);
 
-using slot_impl = typed_actor<
+using slot_impl = actor_with<
   // From the worker.
   caf::result<void>(work_result), caf::result<void>(slot_yields),
   // From POOL.
@@ -94,11 +94,11 @@ using slot_impl = typed_actor<
 
 /// The interface through which a SLOT reports to its POOL.
 using slot_keeper
-  = typed_actor<caf::result<void>(slot_is), caf::result<void>(slot_sleeps)>;
+  = actor_with<caf::result<void>(slot_is), caf::result<void>(slot_sleeps)>;
 
 /// The actor that a SLOT asks, after a grant, whether a pause or a handover
 /// keeps the work from starting.
-using slot_admission = typed_actor<caf::result<void>(slot_asks)>;
+using slot_admission = actor_with<caf::result<void>(slot_asks)>;
 
 /// Whether a unit is new or its last run has succeeded.
 inline bool follows_success(const prior& found) {

@@ -39,10 +39,10 @@ constexpr auto answer_slack = std::chrono::seconds{1};
 
 } // namespace
 
-using vacuum_impl = typed_actor<caf::result<swept>(sweep_now),
-                                // From the VACUUM itself: the next sweep is
-                                // due.
-                                caf::result<void>(wake)>;
+using vacuum_impl = actor_with<caf::result<swept>(sweep_now),
+                               // From the VACUUM itself: the next sweep is
+                               // due.
+                               caf::result<void>(wake)>;
 
 /// See vacuum_actor.
 class vacuum : public vacuum_impl::base {

@@ -453,7 +453,7 @@ private:
   /// changed it in an SQL transaction. Calls `then` afterwards.
   void read_state(const std::function<void(const caf::error&)>& then,
                   internal::repeats_ptr repeats = nullptr) {
-    ask_lease(read_request{job_.tok, {}, std::move(repeats)})
+    ask_lease(read_request{job_.tok, std::move(repeats)})
       .then(
         [this, then, begun = tracker_.begin_read()](const prior& x) {
           tracker_.end_read(begun, x.state);
@@ -489,7 +489,7 @@ private:
       has_stopped_itself_ = true;
       return asked.answer(success());
     }
-    ask_lease(read_request{job_.tok, {}, repeats_for(asked.request)})
+    ask_lease(read_request{job_.tok, repeats_for(asked.request)})
       .then(
         [this, reply = asked.answer](prior& found) {
           auto got = success();

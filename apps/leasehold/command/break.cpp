@@ -140,15 +140,14 @@ int break_lease(const globals& flags, const break_options& options) {
   auto store = found.source.display();
   confirm(flags, fmt::format("{} in {} is {}; this will revoke the lease of {}",
                              work, store, describe_lease(x, now), holder));
-  backend::operation fence;
-  fence.kind = backend::op_kind::fence;
   auto left = std::max(duration{x.expires_us - now}, duration{0});
   // Keep others out for longer than the time that was left, since a renewal may
   // be in flight. The store caps the time at the actual expiry.
-  fence.ttl = std::min<duration>(left + std::chrono::hours{1}, max_duration);
+  auto reach = std::min<duration>(left + std::chrono::hours{1}, max_duration);
   auto by = operator_name();
-  fence.note = encode_note({.by = by, .reason = options.reason});
-  execute(found, std::move(fence));
+  execute(found, backend::operation::fence(
+                   found.tok(), reach,
+                   encode_note({.by = by, .reason = options.reason})));
   // The audit line ignores --quiet.
   logger{log_level::info,
          flags.log_format == "json" ? log_format::json : log_format::text}

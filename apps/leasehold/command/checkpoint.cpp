@@ -123,15 +123,13 @@ int put_stored(const globals& flags, const put_options& options) {
   require_text("--reason", options.reason);
   auto found = find_lease(flags, options.work_id);
   check_put(flags, found, options);
-  backend::operation op;
-  op.state = in_run::read_input(in_run::max_input_bytes, options.may_be_empty);
+  auto state
+    = in_run::read_input(in_run::max_input_bytes, options.may_be_empty);
   if (found.lease().exit != exit_mode::none)
-    return put_released(flags, found, options,
-                        std::move(op.state).value_or(""));
-  op.kind = backend::op_kind::checkpoint;
+    return put_released(flags, found, options, std::move(state));
   // A time in the past: the state changes, and the expiry stays as it is.
-  op.ttl = -max_duration;
-  execute(found, std::move(op));
+  execute(found, backend::operation::checkpoint(found.tok(), -max_duration,
+                                                std::move(state)));
   return exit_code::ok;
 }
 

@@ -43,18 +43,16 @@ int forget(const globals& flags, const forget_options& options) {
                              printable(work_id), found.source.display(),
                              describe_lease(x, now),
                              short_size(x.state_bytes.value_or(0))));
-  backend::operation op;
-  op.kind = backend::op_kind::forget;
   // Read the entity's alarm before its record is deleted. If a successor sets a
   // new alarm, that has another token and is not deleted below.
   auto alarm = list_alarm(*found.session, x.work_id);
   require_ok(found.source, alarm);
-  execute(found, op);
+  execute(found, backend::operation::forget(found.tok()));
   // A failure to delete the alarm is harmless: an alarm whose entity is gone is
   // dropped when it comes due.
   for (auto& row : alarm.rows) {
     auto marker = fleet::decode_alarm(row.state).marker;
-    op = backend::operation::forget(fleet::token_of_row(row));
+    auto op = backend::operation::forget(fleet::token_of_row(row));
     if (found.session->execute({&op, 1}).front().ok() && !marker.empty())
       found.session->execute(std::vector{backend::operation::forget(marker)});
   }

@@ -55,7 +55,7 @@ public:
   }
 
   void remove(std::vector<std::string> work_ids) override {
-    post_anon(actor, remove_work{std::move(work_ids)});
+    internal::remove_units(actor, std::move(work_ids));
   }
 
   void stop(stop_mode how) override {

@@ -36,7 +36,7 @@ public:
                      .Help("Operations that the node answered.")
                      .Register(in);
     for (auto* name : {"acquire", "read", "checkpoint", "renew", "release",
-                       "forget", "fence", "list", "sweep"}) {
+                       "forget", "fence", "annotate", "list", "sweep"}) {
       times_[name] = &times.Add({{"operation", name}}, request_buckets());
       for (auto* outcome : {"ok", "refused", "error"})
         counts_[{name, outcome}]

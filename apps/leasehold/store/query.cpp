@@ -233,10 +233,7 @@ void require_token(const globals& flags, const found_lease& found,
                    store_flags(flags)));
 }
 
-void execute(found_lease& on, backend::operation op) {
-  op.work_id = on.lease().work_id;
-  op.holder_id = on.lease().holder_id;
-  op.number = on.lease().number;
+void execute(found_lease& on, const backend::operation& op) {
   auto got = on.session->execute({&op, 1}).front();
   if (got.code == ec::fenced || got.code == ec::lease_expired)
     fail(exit_code::refused,

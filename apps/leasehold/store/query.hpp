@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/exit_code.hpp"
+#include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/store/choice.hpp"
 
 #include <cstdint>
@@ -21,6 +22,10 @@ struct found_lease {
 
   const backend::row& lease() const {
     return got.rows.front();
+  }
+
+  token tok() const {
+    return fleet::token_of_row(lease());
   }
 };
 
@@ -110,8 +115,8 @@ found_lease find_lease(const globals& flags, const std::string& work_id,
 void require_token(const globals& flags, const found_lease& found,
                    std::int64_t expected, const std::string& holder = {});
 
-/// Runs `op` with the holder and the fencing token of the lease in `on`, so it
-/// has no effect if that lease has changed hands since. Fails on any error.
-void execute(found_lease& on, backend::operation op);
+/// Runs an operation with `on.tok()`, which has no effect if that lease has
+/// changed hands since. Fails on any error.
+void execute(found_lease& on, const backend::operation& op);
 
 } // namespace leasehold::app

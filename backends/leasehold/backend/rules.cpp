@@ -89,7 +89,7 @@ outcome acquire(record& rec, std::int64_t& last_number, const operation& op,
     result.holder_id = rec.holder_id;
     return result;
   }
-  if (op.skips_retired() && rec.exit == exit_mode::retired)
+  if (op.skips_retired && rec.exit == exit_mode::retired)
     return internal::refuse_retired(rec.number, rec.holder_id, now);
   auto& details = rec.details;
   auto is_handed_over = details.reason == release_reason::handover;
@@ -149,11 +149,11 @@ outcome renew(record& rec, const operation& op, std::int64_t now) {
 }
 
 outcome release(record& rec, const operation& op, std::int64_t now) {
-  if (op.repeat && rec.exit == op.exit)
+  if (op.is_repeat && rec.exit == op.exit)
     return answer(ec::none, now, rec);
   if (rec.released() || rec.expires_us <= now)
     return answer(ec::lease_expired, now, rec);
-  if (op.is_clearing_release()) {
+  if (op.clears_state) {
     rec.state.reset();
     rec.external_state_bytes = 0;
   }
@@ -221,7 +221,7 @@ outcome apply_operation(record& rec, std::int64_t& last_number,
                         std::uint32_t history_runs) {
   if (op.kind == op_kind::acquire)
     return acquire(rec, last_number, op, now, history_runs);
-  if (op.is_annotation()) {
+  if (op.kind == op_kind::annotate) {
     if (rec.exists())
       annotate(rec, op);
     return {};
@@ -257,17 +257,14 @@ outcome apply_operation(record& rec, std::int64_t& last_number,
 
 bool is_swept(std::string_view work_id, const record& rec,
               const sweep_query& query, std::int64_t now) {
-  auto outlives_holder
-    = fleet::is_wish_record(work_id) || fleet::is_entity_record(work_id);
-  return is_swept(rec, query, now) && (rec.released() || !outlives_holder);
-}
-
-bool is_swept(const record& rec, const sweep_query& query, std::int64_t now) {
   if (now - rec.updated_us <= query.retention.count())
     return false;
   if (rec.exit == exit_mode::retired)
     return true;
-  return query.include_expired && !rec.released() && rec.expires_us < now;
+  auto outlives_holder
+    = fleet::is_wish_record(work_id) || fleet::is_entity_record(work_id);
+  return query.include_expired && !outlives_holder && !rec.released()
+         && rec.expires_us < now;
 }
 
 std::string first_work_id(const list_query& query) {

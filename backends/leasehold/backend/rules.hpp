@@ -82,10 +82,6 @@ bool add_row(listing& to, const list_query& query, const std::string& work_id,
 bool is_swept(std::string_view work_id, const record& rec,
               const sweep_query& query, std::int64_t now);
 
-/// Like the overload above, but without the exception for operators' requests
-/// and entities, which only the work ID reveals. Prefer that overload.
-bool is_swept(const record& rec, const sweep_query& query, std::int64_t now);
-
 /// Serializes a record in a form that all later versions will read, on any
 /// machine.
 std::string to_bytes(const record& rec);

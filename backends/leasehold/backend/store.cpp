@@ -4,7 +4,6 @@
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/run_note.hpp"
 #include "leasehold/support/enum_names.hpp"
-#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <numeric>
@@ -15,9 +14,10 @@ namespace leasehold::backend {
 
 namespace {
 
-constexpr leasehold::internal::enum_names<7> kinds{
+constexpr leasehold::internal::enum_names<8> kinds{
   "op_kind",
-  {"acquire", "read", "checkpoint", "renew", "release", "forget", "fence"}};
+  {"acquire", "read", "checkpoint", "renew", "release", "forget", "fence",
+   "annotate"}};
 
 operation with_token(op_kind kind, const token& tok) {
   operation op;
@@ -57,18 +57,29 @@ bool from_integer(std::uint8_t raw, op_kind& kind) {
 }
 
 operation operation::acquire(std::string work_id, std::string holder_id,
-                             duration ttl, std::int64_t request) {
+                             duration ttl, std::int64_t request,
+                             acquire_details details) {
   operation op;
   op.kind = op_kind::acquire;
   op.work_id = std::move(work_id);
   op.holder_id = std::move(holder_id);
   op.ttl = ttl;
   op.request = request;
+  op.contact = std::move(details.contact);
+  op.due = details.due;
+  op.skips_retired = details.skips_retired;
+  op.may_defer_state = details.may_defer_state;
   return op;
 }
 
 operation operation::read(const token& tok) {
   return with_token(op_kind::read, tok);
+}
+
+operation operation::read_if_small(const token& tok) {
+  auto op = read(tok);
+  op.may_defer_state = true;
+  return op;
 }
 
 operation operation::checkpoint(const token& tok, duration ttl,
@@ -87,10 +98,13 @@ operation operation::renew(const token& tok, duration ttl) {
   return op;
 }
 
-operation operation::release(const token& tok, exit_mode exit, bool repeat) {
+operation operation::release(const token& tok, exit_mode exit,
+                             release_details details) {
   auto op = with_token(op_kind::release, tok);
   op.exit = exit;
-  op.repeat = repeat;
+  op.reason = details.reason;
+  op.note = std::move(details.note);
+  op.clears_state = details.clears_state;
   return op;
 }
 
@@ -98,23 +112,22 @@ operation operation::forget(const token& tok) {
   return with_token(op_kind::forget, tok);
 }
 
-operation operation::fence(const token& tok, duration ttl) {
+operation operation::fence(const token& tok, duration ttl, std::string note) {
   auto op = with_token(op_kind::fence, tok);
   op.ttl = ttl;
+  op.note = std::move(note);
   return op;
 }
 
 operation operation::annotate(const token& tok, std::string note) {
-  auto op = with_token(op_kind::read, tok);
-  // An empty note would make it a read.
-  op.note = note.empty() ? "&" : std::move(note);
+  auto op = with_token(op_kind::annotate, tok);
+  op.note = std::move(note);
   return op;
 }
 
-std::uint64_t outcome::take_deferred_size() {
-  also = ec::none;
-  return internal::parse_number<std::uint64_t>(std::exchange(detail, {}))
-    .value_or(0);
+operation operation::repeat_of(operation first) {
+  first.is_repeat = first.kind == op_kind::release;
+  return first;
 }
 
 duration reach_of_fence(const operation& op) noexcept {

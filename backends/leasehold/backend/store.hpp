@@ -29,7 +29,7 @@ enum class op_kind : std::uint8_t {
   /// number and the prior record, else `lease_held`. A refusal writes nothing.
   acquire,
   /// Reads the prior record: `fenced` without a matching row. Does not look at
-  /// expiry and does not extend. With a `note`, see `operation::annotate`.
+  /// expiry and does not extend.
   read,
   /// Stores `state` *and* moves the expiry to now + ttl, together or not at
   /// all. Revives a lapsed lease that nobody took. `fenced` without a matching
@@ -51,9 +51,11 @@ enum class op_kind : std::uint8_t {
   /// record stay: the next holder reads *expired*. Held and lapsed leases
   /// alike; `fenced` without a matching row, `lease_expired` after a release.
   fence,
+  /// Replaces the note of a run that has not been released. If the run has
+  /// lapsed and has a successor, its history says from now on that it was lost.
+  /// Changes nothing else and returns nothing; ok even if there is no such run.
+  annotate,
 };
-
-inline constexpr auto last_op_kind = op_kind::fence;
 
 /// "acquire", "read", ...
 std::string to_string(op_kind kind);
@@ -87,7 +89,23 @@ struct due_rule {
   friend bool operator==(const due_rule&, const due_rule&) = default;
 };
 
-/// One operation on one work ID. Which fields count depends on `kind`.
+/// What only some acquires need. Each field is that of `operation`.
+struct acquire_details {
+  std::string contact = {};
+  due_rule due = {};
+  bool skips_retired = false;
+  bool may_defer_state = false;
+};
+
+/// What only some releases need. Each field is that of `operation`.
+struct release_details {
+  release_reason reason = release_reason::none;
+  std::string note = {};
+  bool clears_state = false;
+};
+
+/// One operation on one work ID, made by one of its static functions. Each
+/// field names the kinds for which it counts.
 struct operation {
   op_kind kind = op_kind::acquire;
 
@@ -109,8 +127,7 @@ struct operation {
   /// not repeatable.
   std::int64_t request = 0;
 
-  /// checkpoint: absent and empty both clear the stored state. release: an
-  /// empty one clears it in the same step. Earlier versions ignore that.
+  /// checkpoint: absent and empty both clear the stored state.
   std::optional<std::string> state;
 
   /// checkpoint: grows with each checkpoint of one token, so that a delayed
@@ -120,14 +137,12 @@ struct operation {
   std::int64_t sequence = 0;
 
   /// release: finished, abandoned or retired. Anything else is answered with
-  /// `invalid_exit_mode` before every other check. acquire: see
-  /// `skips_retired`.
+  /// `invalid_exit_mode` before every other check.
   exit_mode exit = exit_mode::none;
 
   /// release: this repeats a call whose outcome was unknown; if the row shows
   /// that the first one took effect with the same mode, the answer is ok.
-  /// acquire, read: see `may_defer_state`.
-  bool repeat = false;
+  bool is_repeat = false;
 
   /// release: why the run ended, if not by itself.
   release_reason reason = release_reason::none;
@@ -140,55 +155,40 @@ struct operation {
   /// nothing is written.
   due_rule due = {};
 
-  /// release, fence: for the history of the run, from `encode_note`.
+  /// release, fence, annotate: printable text for the history of the run.
   std::string note = {};
 
+  /// acquire: a retired record stays as it is, and the answer is `not_due` and
+  /// `retire`, with the number and the holder of the record. This comes before
+  /// `due`. A store may ignore it, so the caller must check its grant as well.
+  bool skips_retired = false;
+
+  /// acquire, read: the store may leave a large state out, by
+  /// `outcome::defer_state`. It need not.
+  bool may_defer_state = false;
+
+  /// release: the stored state is cleared in the same step.
+  bool clears_state = false;
+
   static operation acquire(std::string work_id, std::string holder_id,
-                           duration ttl, std::int64_t request = 0);
+                           duration ttl, std::int64_t request = 0,
+                           acquire_details details = {});
   static operation read(const token& tok);
+  /// A read with `may_defer_state`.
+  static operation read_if_small(const token& tok);
   static operation checkpoint(const token& tok, duration ttl,
                               std::optional<std::string> state,
                               std::int64_t sequence = 0);
   static operation renew(const token& tok, duration ttl);
   static operation release(const token& tok, exit_mode exit,
-                           bool repeat = false);
+                           release_details details = {});
   static operation forget(const token& tok);
-  static operation fence(const token& tok, duration ttl = duration{0});
-
-  /// Replaces the note of a run that has not been released. If the run has
-  /// lapsed and has a successor, its history says from now on that it was lost.
-  /// Changes nothing else and returns nothing; ok even if there is no such run.
-  ///
-  /// Its kind is `read`, so a store that knows no notes does no harm with it.
+  static operation fence(const token& tok, duration ttl = duration{0},
+                         std::string note = {});
   static operation annotate(const token& tok, std::string note);
 
-  bool is_annotation() const noexcept {
-    return kind == op_kind::read && !note.empty();
-  }
-
-  /// Whether it is an acquire whose `exit` is retired. A record with that exit
-  /// stays as it is, and the answer is `not_due` and `retire`, with the number
-  /// and the holder of the record. This comes before `due`. A store may ignore
-  /// it, as earlier versions do, so the caller must check its grant as well.
-  bool skips_retired() const noexcept {
-    return kind == op_kind::acquire && exit == exit_mode::retired;
-  }
-
-  /// Makes `skips_retired` true for an acquire.
-  void skip_retired() noexcept {
-    exit = exit_mode::retired;
-  }
-
-  /// Whether it is an acquire or a read with `repeat`. The store may then leave
-  /// a large state out, by `outcome::defer_state`. It need not.
-  bool may_defer_state() const noexcept {
-    return repeat && (kind == op_kind::acquire || kind == op_kind::read);
-  }
-
-  /// Whether it is a release that also clears the state.
-  bool is_clearing_release() const noexcept {
-    return kind == op_kind::release && state && state->empty();
-  }
+  /// What to send after the outcome of `first` was unknown.
+  static operation repeat_of(operation first);
 
   friend bool operator==(const operation&, const operation&) = default;
 };
@@ -226,24 +226,19 @@ struct outcome {
   /// For people; holds neither bound values nor credentials nor state.
   std::string detail;
 
+  /// acquire and read: the size of a state that `previous` lacks, and that the
+  /// caller reads by itself; otherwise 0.
+  std::uint64_t deferred_bytes = 0;
+
   bool ok() const noexcept {
     return code == ec::none;
   }
 
-  /// Leaves out a state of this size, which the caller then reads by itself.
+  /// Leaves out a state of this size.
   void defer_state(std::uint64_t bytes) {
     previous.state.reset();
-    also = ec::state_too_large;
-    detail = std::to_string(bytes);
+    deferred_bytes = bytes;
   }
-
-  /// Whether `defer_state` was called. `detail` is then the size.
-  bool lacks_state() const noexcept {
-    return ok() && also == ec::state_too_large;
-  }
-
-  /// Removes what `defer_state` has set, and returns the size.
-  std::uint64_t take_deferred_size();
 
   friend bool operator==(const outcome&, const outcome&) = default;
 };
@@ -397,8 +392,8 @@ public:
   /// in order. Each operation is atomic; the batch as a whole is not.
   ///
   /// `unavailable` says that the operation was surely not applied,
-  /// `unknown_outcome` that nobody knows: repeating it, with the same fields,
-  /// is idempotent.
+  /// `unknown_outcome` that nobody knows: its `operation::repeat_of` is
+  /// idempotent.
   virtual std::vector<outcome> execute(std::span<const operation> ops) = 0;
 
   /// Rows in byte order of their work ID. Reads committed data only.

@@ -32,7 +32,7 @@ bool extends(const operation& op) noexcept {
 
 bool changes_runs(const operation& op) noexcept {
   return op.kind == op_kind::acquire || op.kind == op_kind::fence
-         || op.is_annotation();
+         || op.kind == op_kind::annotate;
 }
 
 /// The progress of one operation through the rounds of a batch.
@@ -71,11 +71,11 @@ public:
     task x{&op, &result};
     // Several acquires at once are mostly polls that will be refused, so only a
     // single acquire fetches the record's history in advance.
-    x.wants_extra
-      = op.kind == op_kind::acquire
-          ? is_alone
-          : changes_runs(op) || (is_plain_read(op) && !op.may_defer_state());
-    if (!changes_runs(op) && !is_plain_read(op))
+    x.wants_extra = op.kind == op_kind::acquire
+                      ? is_alone
+                      : changes_runs(op)
+                          || (op.kind == op_kind::read && !op.may_defer_state);
+    if (!changes_runs(op) && op.kind != op_kind::read)
       if (auto known = table_.seen.find(op.work_id)) {
         x.seen = std::move(*known);
         x.rests_on = task::basis::remembered;
@@ -147,8 +147,8 @@ private:
       unread.push_back(&x);
       keys.push_back(table_.keys.lease(id));
       if (x.wants_extra)
-        keys.push_back(is_plain_read(*x.op) ? table_.keys.state(id)
-                                            : table_.keys.runs(id));
+        keys.push_back(x.op->kind == op_kind::read ? table_.keys.state(id)
+                                                   : table_.keys.runs(id));
     }
     auto may_draw = std::ranges::any_of(
       unread, [](auto* x) { return changes_runs(*x->op); });
@@ -229,10 +229,10 @@ private:
         && (x.seen.stored.is_frozen || (is_sealed_ && x.draws_token())))
       *x.result = result_of({ec::store_failed, ec::none, sealed_text});
     auto is_ok = x.result->ok();
-    auto defers = op.may_defer_state()
+    auto defers = op.may_defer_state
                   && std::cmp_greater(rec.external_state_bytes, inline_limit_);
     auto lacks_extra = lacks_runs
-                       || (is_plain_read(op) && !x.wants_extra && !defers
+                       || (op.kind == op_kind::read && !x.wants_extra && !defers
                            && rec.external_state_bytes != 0);
     if (is_ok ? lacks_extra : x.rests_on == task::basis::remembered) {
       x.wants_extra = lacks_extra;
@@ -241,10 +241,10 @@ private:
     }
     if (is_ok && defers)
       x.result->defer_state(rec.external_state_bytes);
-    else if (is_ok && is_plain_read(op) && !x.extra.empty())
+    else if (is_ok && op.kind == op_kind::read && !x.extra.empty())
       x.result->previous.state = std::move(x.extra);
-    x.is_done
-      = !is_ok || is_plain_read(op) || (op.is_annotation() && !rec.exists());
+    x.is_done = !is_ok || op.kind == op_kind::read
+                || (op.kind == op_kind::annotate && !rec.exists());
     return !x.is_done;
   }
 
@@ -282,7 +282,7 @@ private:
                != x.seen.stored.rec.external_state_bytes) {
       steps.erase(keys.state(id));
     } else if (x.op->kind == op_kind::acquire && rec.external_state_bytes != 0
-               && !x.result->lacks_state()) {
+               && x.result->deferred_bytes == 0) {
       steps.get({keys.state(id)});
     }
     if (auto runs = take_runs(rec); runs != x.extra)

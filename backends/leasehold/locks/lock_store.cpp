@@ -50,12 +50,16 @@ std::pair<std::string, std::int64_t> from_owner(const std::string& owner) {
   return {owner.substr(half), number};
 }
 
-lock_verb verb_of(op_kind kind) {
+/// Nothing for a kind that changes no lock.
+std::optional<lock_verb> verb_of(op_kind kind) {
   switch (kind) {
     case op_kind::acquire:
       return lock_verb::claim;
     case op_kind::renew:
       return lock_verb::extend;
+    case op_kind::read:
+    case op_kind::annotate:
+      return std::nullopt;
     default:
       return lock_verb::remove;
   }
@@ -135,19 +139,16 @@ std::vector<outcome> lock_store::execute(std::span<const operation> ops) {
     // Renewals go first.
     for (auto verb : {lock_verb::extend, lock_verb::remove, lock_verb::claim}) {
       std::map<duration, indexes> by_ttl;
-      for (auto i : part) {
-        auto kind = ops[i].kind;
-        if (results[i].ok() && kind != op_kind::read && verb_of(kind) == verb)
+      for (auto i : part)
+        if (results[i].ok() && verb_of(ops[i].kind) == verb)
           by_ttl[ops[i].ttl].push_back(i);
-      }
       for (auto& [ttl, chosen] : by_ttl)
         for_each_chunk(
           ops, chosen, {max_rows, 1024 * 1024, 0},
           [&](const indexes& chunk) { run_all(verb, ops, chunk, results); });
     }
     for (auto i : part)
-      if (results[i].ok() && ops[i].kind == op_kind::read
-          && !ops[i].is_annotation())
+      if (results[i].ok() && ops[i].kind == op_kind::read)
         read(ops[i], results[i]);
   }
   return results;
@@ -210,7 +211,7 @@ void lock_store::run_all(lock_verb verb, std::span<const operation> ops,
           = from_owner(other->second->owner);
         result.expires_us = other->second->expires_us;
       }
-    } else if (op.kind != op_kind::release || !op.repeat) {
+    } else if (op.kind != op_kind::release || !op.is_repeat) {
       result.code = ec::fenced;
     } else {
       repeats.push_back(chosen[k]);

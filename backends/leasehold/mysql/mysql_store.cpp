@@ -339,7 +339,7 @@ private:
 
   statement_fault release(const indexes& chunk) {
     auto clears = std::ranges::any_of(
-      chunk, [this](auto i) { return ops_[i].is_clearing_release(); });
+      chunk, [this](auto i) { return ops_[i].clears_state; });
     return apply(clears ? "release clearing" : "release", chunk);
   }
 
@@ -402,14 +402,14 @@ private:
       }
       if (kind == op_kind::release) {
         rows.add_word(to_string(op.exit));
-        rows.add(op.repeat ? 1 : 0);
+        rows.add(op.is_repeat ? 1 : 0);
         rows.add_word(stored_reason(op.reason));
         rows.add(is_success(op.exit, op.reason) ? 1 : 0);
       }
       if (kind == op_kind::release || kind == op_kind::fence
-          || op.is_annotation())
+          || kind == op_kind::annotate)
         rows.add_hex(op.note);
-      if (op.is_clearing_release())
+      if (op.clears_state)
         rows.add(1);
     }
     return rows.finish();

@@ -337,7 +337,7 @@ private:
       // Flag 1 notifies waiters, which is needless if this call acquires the
       // lease again. Flag 2 clears the state.
       flags.add(std::int64_t{(is_acquired_next(ops_[i]) ? 0 : 1)
-                             + (ops_[i].is_clearing_release() ? 2 : 0)});
+                             + (ops_[i].clears_state ? 2 : 0)});
     }
     return run_on(chunk, defers_flush ? "release unflushed" : "release",
                   tokens_of(chunk), modes, flags, reasons, notes_of(chunk));
@@ -399,7 +399,8 @@ private:
         catch_up_and_forget(i);
         continue;
       }
-      auto is_done = op.repeat && row.bytes("exit_mode") == to_string(op.exit);
+      auto is_done
+        = op.is_repeat && row.bytes("exit_mode") == to_string(op.exit);
       if (is_done)
         repeats_.push_back(i);
       results_[i].code = is_done ? ec::none : ec::lease_expired;

@@ -54,7 +54,7 @@ std::string_view holder_of(redis_view owner) {
 /// retired work, and then the numbers of its `due_rule`. Empty if it has no
 /// such conditions.
 std::string rule_of(const operation& op) {
-  std::string skips = op.skips_retired() ? "r" : "";
+  std::string skips = op.skips_retired ? "r" : "";
   if (!has_due_rule(op))
     return skips;
   auto word = [](std::int64_t x) { return std::to_string(x) + ' '; };
@@ -230,7 +230,7 @@ private:
       auto size = view[k + 1][5].integer();
       if (!results[i].ok() || size <= inline_limit)
         continue;
-      if (ops[i].may_defer_state())
+      if (ops[i].may_defer_state)
         results[i].defer_state(static_cast<std::uint64_t>(size));
       else
         fetch_state(ops[i], results[i]);
@@ -268,7 +268,7 @@ private:
   }
 
   static void add(redis_words& words, const operation& op) {
-    words.add(op.is_annotation() ? "annotate" : to_string(op.kind));
+    words.add(to_string(op.kind));
     if (op.kind == op_kind::acquire)
       words.add(op.holder_id);
     else
@@ -294,14 +294,15 @@ private:
         break;
       case op_kind::release:
         words.add(to_string(op.exit));
-        words.add(op.repeat ? "1" : "0");
+        words.add(op.is_repeat ? "1" : "0");
         words.add(stored_reason(op.reason));
         words.add(op.note);
-        words.add(op.is_clearing_release() ? "1" : "0");
+        words.add(op.clears_state ? "1" : "0");
+        break;
+      case op_kind::annotate:
+        words.add(op.note);
         break;
       default:
-        if (op.is_annotation())
-          words.add(op.note);
         break;
     }
   }
@@ -355,9 +356,8 @@ private:
   /// Fetches a checkpoint that was too large to be included in the reply to its
   /// batch.
   void fetch_state(const operation& op, outcome& into) {
-    auto read = op;
-    read.kind = op_kind::read;
-    read.number = into.number;
+    auto read = operation::read(
+      token_access::make(op.work_id, op.holder_id, into.number, 0));
     std::vector<outcome> found(1);
     run_chunk({&read, 1}, {0}, std::numeric_limits<std::int64_t>::max(), found);
     add_state(op.kind, into, std::move(found[0]));

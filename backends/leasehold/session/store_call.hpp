@@ -42,7 +42,7 @@ inline std::int64_t inline_state_limit(std::span<const backend::operation> ops,
                                        const indexes& chunk) {
   constexpr std::ptrdiff_t few = 4;
   auto count = std::ranges::count_if(
-    chunk, [ops](auto i) { return ops[i].may_defer_state(); });
+    chunk, [ops](auto i) { return ops[i].may_defer_state; });
   return count > std::max(few, std::ssize(chunk) / 2)
            ? backend::small_state_bytes
            : max_inline_state;
@@ -119,10 +119,6 @@ inline bool ends_listing(const list_query& query, const listing& result,
   auto selected = query.work_id.empty() ? work_id.starts_with(query.prefix)
                                         : work_id == query.work_id;
   return !selected || (query.limit != 0 && result.rows.size() == query.limit);
-}
-
-inline bool is_plain_read(const backend::operation& op) noexcept {
-  return op.kind == op_kind::read && !op.is_annotation();
 }
 
 /// Why a SQL statement failed, and how to recover.

@@ -28,7 +28,8 @@ public:
 
   /// Applies the operations. One whose record is locked gets no outcome.
   std::vector<std::optional<outcome>> apply(const std::vector<operation>& ops) {
-    if (is_plain_read(ops.front()) && table_.has_row(table_.server.is_replica))
+    if (ops.front().kind == op_kind::read
+        && table_.has_row(table_.server.is_replica))
       throw session_error{ec::unavailable, ec::none,
                           "the server is a replica, which may be behind; name "
                           "its primary in the URL"};
@@ -96,9 +97,10 @@ private:
       = apply_operation(rec, last, op, now_, table_.options.history_runs);
     if (got.ok() && !counter_.seal.empty() && (draws_token(op) || revives(op)))
       return result_of({ec::store_failed, ec::none, sealed_text});
-    if (got.ok() && is_plain_read(op))
+    if (got.ok() && op.kind == op_kind::read)
       add_state(op, before, got);
-    if (!got.ok() || !writes_ || (op.is_annotation() && !rec.exists()))
+    if (!got.ok() || !writes_
+        || (op.kind == op_kind::annotate && !rec.exists()))
       return got;
     if (op.kind == op_kind::acquire)
       add_state(op, before, got);
@@ -123,7 +125,7 @@ private:
 
   void add_state(const operation& op, const backend::record& rec, outcome& to) {
     auto size = rec.external_state_bytes;
-    if (size > backend::small_state_bytes && op.may_defer_state())
+    if (size > backend::small_state_bytes && op.may_defer_state)
       return to.defer_state(size);
     if (size == 0)
       return;
@@ -184,9 +186,9 @@ void soci_batch::run_part(const indexes& part) {
 
 void soci_batch::run_step(step kind, indexes some) {
   std::erase_if(some, [&](auto i) {
-    return draws_token(ops_[i])     ? kind < step::look
-           : is_plain_read(ops_[i]) ? kind != step::read
-                                    : kind != step::change;
+    return draws_token(ops_[i])            ? kind < step::look
+           : ops_[i].kind == op_kind::read ? kind != step::read
+                                           : kind != step::change;
   });
   for_each_chunk(ops_, some, soci_limits,
                  [&](const indexes& chunk) { run_chunk(kind, chunk); });

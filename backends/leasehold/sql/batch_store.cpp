@@ -33,6 +33,10 @@ std::vector<outcome> batch_store::execute(std::span<const operation> ops) try {
   start_call();
   if (format_.should_detect(ops))
     detect_format();
+  // Operations that keep leases alive go first.
+  constexpr std::array order_of_kinds{
+    op_kind::renew, op_kind::checkpoint, op_kind::release, op_kind::forget,
+    op_kind::fence, op_kind::acquire,    op_kind::read,    op_kind::annotate};
   ops_ = ops;
   results_.clear();
   results_.reserve(ops.size());
@@ -41,23 +45,13 @@ std::vector<outcome> batch_store::execute(std::span<const operation> ops) try {
   auto parts = backend::split_by_work_id(ops);
   for (auto& part : parts) {
     next_part_ = &part == &parts.back() ? nullptr : &part + 1;
-    std::array<indexes, static_cast<std::size_t>(backend::last_op_kind) + 1>
-      by_kind;
-    indexes notes;
+    std::array<indexes, order_of_kinds.size()> by_kind;
     for (auto i : part)
       if (results_[i].ok())
-        (ops[i].is_annotation()
-           ? notes
-           : by_kind[static_cast<std::size_t>(ops[i].kind)])
-          .push_back(i);
-    // Operations that keep leases alive go first.
-    for (auto kind :
-         {op_kind::renew, op_kind::checkpoint, op_kind::release,
-          op_kind::forget, op_kind::fence, op_kind::acquire, op_kind::read})
+        by_kind.at(static_cast<std::size_t>(ops[i].kind)).push_back(i);
+    for (auto kind : order_of_kinds)
       if (auto& all = by_kind[static_cast<std::size_t>(kind)]; !all.empty())
         run_kind(kind, std::move(all));
-    if (!notes.empty() && format_.has_history)
-      run_kind(op_kind::read, std::move(notes));
   }
   finish();
   ops_ = {};
@@ -70,6 +64,8 @@ std::vector<outcome> batch_store::execute(std::span<const operation> ops) try {
 }
 
 void batch_store::run_kind(op_kind kind, indexes all) {
+  if (kind == op_kind::annotate && !format_.has_history)
+    return;
   if (kind == op_kind::acquire || kind == op_kind::fence
       || kind == op_kind::forget)
     if (auto why = prepare_counter(); !why.ok())
@@ -84,7 +80,7 @@ void batch_store::run_chunk(op_kind kind, const indexes& chunk) {
   can_isolate_ = chunk.size() > 1;
   if (kind == op_kind::acquire)
     acquire(chunk);
-  else if (ops_[chunk.front()].is_annotation())
+  else if (kind == op_kind::annotate)
     isolate(kind, chunk, annotate(chunk));
   else if (kind == op_kind::read)
     read(chunk);
@@ -190,7 +186,7 @@ void batch_store::read(const indexes& chunk) {
 }
 
 void batch_store::fetch_state(std::size_t i, std::int64_t bytes) {
-  if (results_[i].ok() && ops_[i].may_defer_state())
+  if (results_[i].ok() && ops_[i].may_defer_state)
     return results_[i].defer_state(static_cast<std::uint64_t>(bytes));
   auto found = find({i}, all_states);
   auto answer = result_of(found.fault.why);

@@ -210,7 +210,7 @@ protected:
                      row.timestamp("success_ended_at"),
                      row.timestamp("attempted_at"), row.integer("schedule"),
                      row.bytes("exit_mode") == "retired"};
-      if (past.is_retired && ops_[i].skips_retired())
+      if (past.is_retired && ops_[i].skips_retired)
         result = refuse_retired(-version, std::string{row.bytes("holder_id")},
                                 result.now_us);
       else if (auto answer
@@ -232,7 +232,7 @@ protected:
   /// not checked here on a table of format version 1.
   bool is_conditional(std::size_t i) const {
     return has_due_rule(ops_[i])
-           || (ops_[i].skips_retired() && format_.has_details);
+           || (ops_[i].skips_retired && format_.has_details);
   }
 
   table_format format_;

@@ -87,7 +87,7 @@ bool table_format::should_detect(std::span<const operation> ops) {
   if (has_history || std::all_of(ops.begin(), ops.end(), is_renewal))
     return false;
   return should_detect(std::any_of(ops.begin(), ops.end(), [](auto& op) {
-    return has_due_rule(op) || op.skips_retired() || !op.contact.empty()
+    return has_due_rule(op) || op.skips_retired || !op.contact.empty()
            || op.reason != release_reason::none;
   }));
 }

@@ -203,8 +203,7 @@ private:
                   std::span<const std::size_t> chunk,
                   std::vector<outcome>& results) {
     for (auto i : chunk)
-      if ((ops[i].kind != op_kind::acquire && ops[i].kind != op_kind::read)
-          || ops[i].is_annotation())
+      if (ops[i].kind != op_kind::acquire && ops[i].kind != op_kind::read)
         return false;
     sql_->begin.run();
     // The time is taken before the snapshot, which starts at the first
@@ -278,7 +277,7 @@ private:
   /// granted request. Returns nothing if a new lease is to be granted.
   std::optional<outcome> refusal(const operation& op, const sqlite_row* row,
                                  std::int64_t now) {
-    if (op.skips_retired() && row != nullptr && row->exit == "retired")
+    if (op.skips_retired && row != nullptr && row->exit == "retired")
       return refuse_retired(row->number, row->holder_id, now);
     if (!format_.has_details && has_due_rule(op))
       return result_of(outdated_table(options_));
@@ -371,11 +370,11 @@ private:
 
   outcome release(const operation& op, const sqlite_row& row,
                   std::int64_t now) {
-    if (op.repeat && row.exit == to_string(op.exit))
+    if (op.is_repeat && row.exit == to_string(op.exit))
       return answer(ec::none, now, row.number, row.expires_us);
     if (row.released() || row.expires_us <= now)
       return answer(ec::lease_expired, now, row.number, row.expires_us);
-    if (op.is_clearing_release())
+    if (op.clears_state)
       checkpoint(op, row, now);
     sql_->expires_us = now - 1000;
     sql_->exit = to_string(op.exit);
@@ -397,7 +396,7 @@ private:
     bind(op, now);
     if (op.kind == op_kind::acquire)
       return acquire(op, now);
-    if (op.is_annotation()) {
+    if (op.kind == op_kind::annotate) {
       if (format_.has_history)
         sql_->annotate.run();
       return {};

@@ -39,17 +39,40 @@ constexpr std::size_t max_control_bytes = 4096;
 // bytes before them name the format, which depends on the version of CAF.
 constexpr std::size_t node_id_value_bytes = 24;
 
-// A node lists this text among the signatures of its actor if it can store
-// details about runs (`run_note`) and answer queries for run histories. Older
-// clients ignore the text.
-constexpr const char* history_signature = "leasehold history";
+// A client appends its greeting to CAF's handshake. A node offers its own as
+// the only signature of its actor.
+constexpr std::string_view greeting_start = "leasehold ";
+constexpr std::string_view our_greeting = "leasehold " LEASEHOLD_MINOR_VERSION;
 
 std::string text_of(const wire_buffer& x) {
   return {reinterpret_cast<const char*>(x.data()), x.size()};
 }
 
+wire_buffer buffer_of(std::string_view x) {
+  auto* first = reinterpret_cast<const wire_buffer::value_type*>(x.data());
+  return {first, first + x.size()};
+}
+
 [[noreturn]] void violation(const char* what) {
   throw std::runtime_error{what};
+}
+
+void check_greeting(std::string_view theirs, side ours) {
+  if (theirs == our_greeting)
+    return;
+  // The text comes from the network, and goes to logs.
+  auto is_version
+    = theirs.starts_with(greeting_start) && theirs.size() <= 20
+      && theirs.find_first_not_of("0123456789.", greeting_start.size())
+           == theirs.npos;
+  throw version_mismatch{
+    std::string{"it runs "}
+      .append(is_version ? theirs
+                         : "leasehold 0.6 or earlier, or another CAF program")
+      .append(ours == side::client ? ", but this client runs "
+                                   : ", but this node runs ")
+      .append(our_greeting)
+      .append("; give each client a node of its own version")};
 }
 
 struct wire_config : config_base<caf::id_block::leasehold> {
@@ -71,15 +94,18 @@ struct wire_system {
   caf::actor_system sys{cfg};
   caf::actor broker = basp_broker_of(sys);
   std::string node_id = bytes_of(sys.node());
-  std::set<std::string> signatures = sys.message_types<backend_actor>();
   std::string subscription = prefix_of<watch_freed>();
-  std::vector<std::string> requests{prefix_of<store_request>(),
-                                    prefix_of<list_request>(),
-                                    prefix_of<sweep_request>()};
-  std::vector<std::string> replies{
-    prefix_of<store_reply>(), prefix_of<backend::listing>(),
-    prefix_of<backend::sweep_result>(), prefix_of<backend::outcome>(),
-    prefix_of<freed>()};
+  std::vector<std::string> requests{
+    prefix_of<store_request>(), prefix_of<list_request>(),
+    prefix_of<sweep_request>(), prefix_of<changes_request>(),
+    prefix_of<report_request>()};
+  std::vector<std::string> replies{prefix_of<store_reply>(),
+                                   prefix_of<backend::listing>(),
+                                   prefix_of<backend::sweep_result>(),
+                                   prefix_of<backend::outcome>(),
+                                   prefix_of<changes>(),
+                                   prefix_of<store_report>(),
+                                   prefix_of<freed>()};
 
   template <class T>
   std::string bytes_of(T x) {
@@ -135,12 +161,11 @@ public:
                 *this) {
     shared.sys.registry().put(self_->id(), self_);
     if (ours == side::client) {
-      instance_.write_client_handshake(context(), output_);
+      greet_node();
     } else {
       constexpr std::uint16_t any_port = 1;
-      auto offered = shared.signatures;
-      offered.emplace(history_signature);
-      instance_.add_published_actor(any_port, self_, std::move(offered));
+      instance_.add_published_actor(any_port, self_,
+                                    {std::string{our_greeting}});
       instance_.write_server_handshake(context(), output_, any_port);
     }
   }
@@ -151,10 +176,6 @@ public:
 
   bool is_ready() const noexcept {
     return !peer_id_.empty();
-  }
-
-  bool knows_history() const noexcept {
-    return knows_history_;
   }
 
   bool is_for_us(const basp::header& hdr) const {
@@ -174,8 +195,9 @@ public:
     if (theirs == ours)
       payload[ours.size() - 2] = static_cast<char>(~ours[ours.size() - 2]);
     run(hdr, payload);
-    if (side_ == side::client && published_ == 0)
-      violation("it is a CAF program, but not a leasehold node");
+    check_greeting(side_ == side::client ? node_greeting_
+                                         : payload.substr(ours.size()),
+                   side_);
     peer_id_ = std::move(theirs);
   }
 
@@ -236,10 +258,20 @@ public:
   }
 
 private:
+  void greet_node() {
+    instance_.write_client_handshake(context(), output_);
+    auto frame = take_output();
+    basp::header hdr{};
+    if (!from_binary(frame.substr(0, basp::header_size), hdr))
+      throw std::logic_error{"CAF cannot read its own handshake"};
+    hdr.payload_len += static_cast<std::uint32_t>(our_greeting.size());
+    frame.replace(0, basp::header_size, shared_.bytes_of(hdr))
+      .append(our_greeting);
+    output_ = buffer_of(frame);
+  }
+
   void run(basp::header hdr, std::string_view payload) {
-    auto* first
-      = reinterpret_cast<const wire_buffer::value_type*>(payload.data());
-    wire_buffer bytes{first, first + payload.size()};
+    auto bytes = buffer_of(payload);
     if (instance_.handle(context(), caf::io::connection_handle::from_int(1),
                          hdr, &bytes)
         != basp::await_header)
@@ -254,11 +286,9 @@ private:
 
   void finalize_handshake(const caf::node_id&, caf::actor_id id,
                           std::set<std::string>& offered) override {
-    auto& needed = shared_.signatures;
-    if (std::includes(offered.begin(), offered.end(), needed.begin(),
-                      needed.end()))
-      published_ = id;
-    knows_history_ = offered.contains(history_signature);
+    published_ = id;
+    if (offered.size() == 1)
+      node_greeting_ = *offered.begin();
   }
 
   wire_buffer& get_buffer(caf::io::connection_handle) override {
@@ -314,7 +344,7 @@ private:
   /// The peer's node ID, in the bytes that the peer has sent.
   std::string peer_id_;
   caf::actor_id published_ = 0;
-  bool knows_history_ = false;
+  std::string node_greeting_;
 };
 
 void basp_session::prepare() {
@@ -375,17 +405,12 @@ std::optional<packet> basp_session::read(std::string_view& input) {
                    && !hdr.has(basp::header::named_receiver_flag))) {
       violation("it addressed an actor that is not published");
     }
-    // Any other frame is CAF's own housekeeping and needs no answer:
-    // heartbeats, monitor messages, and a question to CAF's spawn service.
+    // Any other frame, such as a heartbeat, needs no answer.
   }
 }
 
 bool basp_session::is_ready() const noexcept {
   return engine_ && engine_->is_ready();
-}
-
-bool basp_session::knows_history() const noexcept {
-  return engine_ && engine_->knows_history();
 }
 
 void basp_session::request(std::uint64_t id, const caf::message& what) {

@@ -10,16 +10,26 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 
 namespace leasehold::network {
 
+using internal::changes;
+using internal::changes_request;
 using internal::content_as;
 using internal::envelope;
 using internal::inbox;
+using internal::report_request;
+using internal::store_report;
 
 enum class side : std::uint8_t { client, server };
+
+/// The other side has greeted with another version of leasehold, or with none.
+struct version_mismatch : std::runtime_error {
+  using std::runtime_error::runtime_error;
+};
 
 template <class T, class... Ts>
 concept one_of = (std::is_same_v<T, Ts> || ...);
@@ -28,8 +38,9 @@ concept one_of = (std::is_same_v<T, Ts> || ...);
 /// types that the basp_session at the other end accepts.
 struct outgoing : caf::message {
   template <
-    one_of<store_request, list_request, sweep_request, store_reply,
-           backend::listing, backend::sweep_result, backend::outcome, freed>
+    one_of<store_request, list_request, sweep_request, changes_request,
+           report_request, store_reply, backend::listing, backend::sweep_result,
+           changes, store_report, backend::outcome, freed>
       T>
   outgoing(T what) : caf::message(caf::make_message(std::move(what))) {
     // nop
@@ -47,7 +58,7 @@ struct packet {
 };
 
 /// CAF's protocol engine behind a filter. The engine trusts its input, so the
-/// filter passes only the messages of `backend_actor`, addressed to the one
+/// filter passes only the messages of `outgoing`, addressed to the one
 /// actor of this connection. Not thread-safe.
 class basp_session {
 public:
@@ -59,15 +70,12 @@ public:
   ~basp_session();
 
   /// Reads frames from the front of `input` up to the next message.
-  /// @throws std::runtime_error if the other side breaks the protocol.
+  /// @throws std::runtime_error if the other side breaks the protocol. After a
+  /// `version_mismatch`, the output still has the greeting of this side.
   std::optional<packet> read(std::string_view& input);
 
   /// Whether the handshake is complete. Nothing can be sent before.
   bool is_ready() const noexcept;
-
-  /// For a client: whether the server can store details about runs (`run_note`)
-  /// and answer queries for run histories.
-  bool knows_history() const noexcept;
 
   /// For a client: sends request number `id` to the published actor.
   void request(std::uint64_t id, const caf::message& what);
