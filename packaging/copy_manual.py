@@ -16,6 +16,7 @@ from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
 FOLDERS = ("docs", "examples")
+PAGES = ("README.md", "CHANGELOG.md")
 #: What running or building an example leaves in a checkout.
 LEFTOVERS = shutil.ignore_patterns(
     ".*", "build", "__pycache__", "*.db", "*.db-*", "*.node", "*.key", "*.pem")
@@ -46,12 +47,13 @@ def mend_link(source: Path, target: Path, page: Path,
 
 def main() -> None:
     source, target = (Path(x).resolve() for x in sys.argv[1:])
-    pages = [target / "README.md"]
+    pages = [target / x for x in PAGES]
     for folder in FOLDERS:
         shutil.copytree(source / folder, target / folder, ignore=LEFTOVERS,
                         dirs_exist_ok=True)
         pages += (target / folder).rglob("*.md")
-    shutil.copyfile(source / "README.md", pages[0])
+    for name in PAGES:
+        shutil.copyfile(source / name, target / name)
     for page in pages:
         text = CODE_OR_LINK.sub(partial(mend_link, source, target, page),
                                 page.read_text("utf-8"))
