@@ -68,23 +68,15 @@ leasehold_add_component(actors
     leasehold/worker.hpp
     leasehold/worker/child.hpp
   PRIVATE_HEADERS
-    leasehold/backend/flow_limit.hpp
-    leasehold/backend/router.hpp
-    leasehold/backend/store_requests.hpp
     leasehold/caf_extensions/scheduler_choice.hpp
     leasehold/fleet/look_messages.hpp
-    leasehold/protocol/alarms.hpp
     leasehold/protocol/call_repeats.hpp
     leasehold/protocol/common_messages.hpp
     leasehold/protocol/entity_messages.hpp
     leasehold/protocol/inspectors.hpp
     leasehold/protocol/node_messages.hpp
     leasehold/protocol/private_messages.hpp
-    leasehold/protocol/run_end.hpp
     leasehold/protocol/type_ids.hpp
-    leasehold/renewal/hold.hpp
-    leasehold/renewal/overruns.hpp
-    leasehold/renewal/renewal.hpp
   SOURCES ${sources}
   ON_TOP "/(blocking|entities|lock|service)/|/(${fleet_actor}).cpp"
   PUBLIC leasehold::backends leasehold::schedule CAF::core)

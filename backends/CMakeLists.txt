@@ -14,7 +14,6 @@ leasehold_add_component(backends
     leasehold/exit_mode.hpp
     leasehold/identifier.hpp
     leasehold/lease_window.hpp
-    leasehold/nearest.hpp
     leasehold/observer.hpp
     leasehold/random.hpp
     leasehold/run_history.hpp
@@ -24,7 +23,6 @@ leasehold_add_component(backends
   PRIVATE_HEADERS
     leasehold/backend/calls.hpp
     leasehold/backend/fleet_mirror.hpp
-    leasehold/support/enum_names.hpp
   SOURCES ${core_sources}
   PRIVATE Threads::Threads)
 set_source_files_properties(${core_sources} PROPERTIES UNITY_GROUP core_all)

@@ -24,12 +24,4 @@ backend_actor spawn_backends(caf::actor_system& sys,
                              const session_factory& factory,
                              std::size_t sessions);
 
-/// As above; `unit` has no effect, because a session runs no other actors.
-backend_actor spawn_backend(caf::actor_system& sys, backend::store_ptr store,
-                            caller_runs& unit);
-
-backend_actor spawn_backends(caf::actor_system& sys,
-                             const session_factory& factory,
-                             std::size_t sessions, caller_runs& unit);
-
 } // namespace leasehold

@@ -34,9 +34,4 @@ struct slot_timing {
   duration finish{0};
 };
 
-/// Stops counting a run toward `max_held`, while it continues and keeps its
-/// lease. For work that only blocks other holders. Thread-safe; does nothing
-/// outside a pool.
-void yield_place(const assignment& job);
-
 } // namespace leasehold

@@ -332,9 +332,8 @@ BOOST_AUTO_TEST_CASE(a_caller_that_blocks_on_its_grant_holds_up_no_session) {
     }
   };
 
-  caller_runs unit{&sys};
   auto lease = *spawn_lease(
-    sys, spawn_backend(sys, std::make_unique<waiting_store>(), unit), who);
+    sys, spawn_backend(sys, std::make_unique<waiting_store>()), who);
   to_end.push_back(lease.address());
   auto was_renewed = std::make_shared<std::promise<bool>>();
   auto answer = was_renewed->get_future();

@@ -134,18 +134,6 @@ BOOST_AUTO_TEST_CASE(a_heavier_member_on_which_a_unit_fails_leaves_it_alone) {
   BOOST_TEST(heard->interrupts == 1);
 }
 
-BOOST_AUTO_TEST_CASE(quarantined_units_count_and_stay) {
-  use_units(4, share_mode::move);
-  join("a");
-  advance(5s);
-  for (auto* id : {"unit-2", "unit-3"})
-    yield_place(jobs.at(id));
-  join("b");
-  advance(20s);
-  BOOST_TEST(
-    (active(pools["a"]) == std::vector<std::string>{"unit-2", "unit-3"}));
-}
-
 // contract 320
 BOOST_AUTO_TEST_CASE(greedy_pools_leave_units_to_those_that_have_none) {
   use_units(40, share_mode::greedy);

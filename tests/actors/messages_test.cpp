@@ -309,9 +309,8 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   check_wire<0>(internal::flush{});
   check_wire<0>(internal::wake{});
   check_wire<2>(internal::slot_recall{ec::paused, "w"});
-  check_wire<5>(internal::slot_is{11, internal::unit_phase::dead, true});
+  check_wire<4>(internal::slot_is{11, internal::unit_phase::dead});
   check_wire<4>(internal::slot_sleeps{12, duration{13}, ec::not_due});
-  check_wire<1>(internal::slot_yields{14});
   check_wire<6>(internal::run_report{tok, ec::fenced, ec::lease_expired, "x",
                                      exit_mode::retired, ec::fenced});
 }

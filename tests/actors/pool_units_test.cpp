@@ -327,65 +327,6 @@ BOOST_AUTO_TEST_CASE(no_permit_is_lost_when_units_come_and_go) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(work_that_only_keeps_others_away_leaves_its_place) {
-  auto options = options_for_pool({"a", "b", "c"});
-  options.max_held = 1;
-  auto pool = make(options);
-  run_it(pool);
-  yield_place(jobs.at("a"));
-  run();
-  BOOST_TEST(active(pool) == (std::vector<std::string>{"a", "b"}),
-             boost::test_tools::per_element());
-  // It ends later, and there is still one place.
-  tell("a", succeeded());
-  BOOST_TEST(active(pool) == std::vector<std::string>{"b"},
-             boost::test_tools::per_element());
-  yield_place(jobs.at("a")); // Over: without effect.
-  advance(10s);
-  BOOST_TEST(active(pool) == std::vector<std::string>{"b"},
-             boost::test_tools::per_element());
-  tell("b", succeeded());
-  BOOST_TEST(active(pool) == std::vector<std::string>{"c"},
-             boost::test_tools::per_element());
-}
-
-BOOST_AUTO_TEST_CASE(
-  what_an_earlier_run_says_late_keeps_the_place_of_the_next) {
-  auto options = options_for_pool({"a", "b"});
-  options.max_held = 1;
-  options.timing.rerun = 1s;
-  auto pool = make(options);
-  run_it(pool);
-  auto earlier = jobs.at("a");
-  tell("a", succeeded());
-  tell("b", succeeded());
-  advance(2s);
-  BOOST_TEST(active(pool) == std::vector<std::string>{"a"},
-             boost::test_tools::per_element());
-  yield_place(earlier);
-  run();
-  BOOST_TEST(active(pool) == std::vector<std::string>{"a"},
-             boost::test_tools::per_element());
-}
-
-BOOST_AUTO_TEST_CASE(who_left_its_place_waits_for_another_after_a_loss) {
-  auto options = options_for_pool({"a", "b"});
-  options.max_held = 1;
-  auto pool = make(options);
-  run_it(pool);
-  yield_place(jobs.at("a"));
-  run();
-  auto broken = backend::operation::fence(jobs.at("a").tok);
-  BOOST_TEST(data.share()->execute({&broken, 1}).front().ok());
-  advance(1min);
-  BOOST_TEST(logged("lost a fenced"));
-  BOOST_TEST(active(pool) == std::vector<std::string>{"b"},
-             boost::test_tools::per_element());
-  tell("b", succeeded());
-  BOOST_TEST(active(pool) == std::vector<std::string>{"a"},
-             boost::test_tools::per_element());
-}
-
 BOOST_AUTO_TEST_CASE(a_unit_that_returns_does_not_inherit_a_pause) {
   auto options = options_for_pool({"a", "b"});
   options.max_held = 1;

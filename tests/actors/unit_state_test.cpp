@@ -129,9 +129,8 @@ private:
   }
 
   void hear_of_worker() {
-    auto event
-      = one_of<ev::any>({ev::worker_down{}, ev::yield{}, ev::lost{},
-                         ev::overdue{}, ev::grace_over{}, ev::grace_over{}});
+    auto event = one_of<ev::any>({ev::worker_down{}, ev::lost{}, ev::overdue{},
+                                  ev::grace_over{}, ev::grace_over{}});
     if (std::holds_alternative<ev::grace_over>(event)
         && !std::exchange(in_grace_, false))
       return;
@@ -163,8 +162,6 @@ private:
     check(!state.has_ended() || step.state.phase == state.phase,
           "an end is final");
     check(state.stop <= step.state.stop, "a stop never gets less urgent");
-    check(!step.state.yielded || step.state.has_grant(),
-          "only a unit with a grant has yielded");
     // A `follow` event only repeats a transition of the SLOT, so it is not
     // recorded.
     if (step.state.phase != state.phase
@@ -182,9 +179,8 @@ private:
     auto before = slot_;
     auto what = apply(slot_, event);
     effects_.insert(what);
-    if (!slot_.once
-        && (slot_.phase != before.phase || slot_.yielded != before.yielded))
-      to_pool_.emplace_back(ev::follow{slot_.phase, slot_.yielded});
+    if (!slot_.once && slot_.phase != before.phase)
+      to_pool_.emplace_back(ev::follow{slot_.phase});
     perform(what);
     auto is_pause = what >= effect::retry && what <= effect::back_off;
     check(is_pause == (slot_.is_waiting() && before.is_active()),
@@ -192,7 +188,7 @@ private:
     check(!slot_.once || !slot_.is_waiting(), "a single run never rests");
     check(slot_.is_active() || abandoned_ || !(working_ || granted_),
           "a unit with a worker or a lease is active");
-    check(!slot_.has_permit() || slot_.once || pool_.is_active(),
+    check(!slot_.is_active() || slot_.once || pool_.is_active(),
           "the POOL counts each permit");
   }
 

@@ -363,15 +363,4 @@ backend_actor spawn_backends(caf::actor_system& sys,
     sys, senders_thread, std::vector(all.begin(), bulk), all.back(), *bulk);
 }
 
-backend_actor spawn_backend(caf::actor_system& sys, backend::store_ptr store,
-                            caller_runs&) {
-  return spawn_backend(sys, std::move(store));
-}
-
-backend_actor spawn_backends(caf::actor_system& sys,
-                             const session_factory& factory,
-                             std::size_t sessions, caller_runs&) {
-  return spawn_backends(sys, factory, sessions);
-}
-
 } // namespace leasehold

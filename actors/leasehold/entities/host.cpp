@@ -169,7 +169,6 @@ entity_host::behavior_type entity_host::make_behavior() {
     turn_for<find_host>(),
     turn_for<shard_granted>(),
     turn_for<shard_stopped>(),
-    turn_for<slot_yields>(),
     turn_for<slot_stop>(),
   };
 }
@@ -288,12 +287,6 @@ void entity_host::handle(shard_stopped& x) {
   });
   if (shard->session && x.reason == caf::exit_reason::kill)
     parts_->shards.end_session(*shard, {}, x.reason);
-}
-
-void entity_host::handle(slot_yields& x) {
-  if (auto& now = parts_->shards.of_entity({}).session;
-      now && parts_->host.is_singleton())
-    post_anon(caf::actor_cast<caf::actor>(now->job.slot), x);
 }
 
 // -- ENTITY_ROUTERs -----------------------------------------------------------

@@ -75,8 +75,6 @@ private:
 
   void handle(entity_released& x);
 
-  void handle(slot_yields& x);
-
   void handle(slot_stop& x);
 
   void handle(wake&);

@@ -15,8 +15,8 @@ using host_impl = slot_actor::extend_with<actor_with<
   // About shards.
   caf::result<void>(shard_granted), caf::result<void>(shard_stopped),
   // From entities and singletons, and about them.
-  caf::result<void>(alarm_asked), caf::result<void>(slot_yields),
-  caf::result<void>(entity_down), caf::result<void>(entity_released),
+  caf::result<void>(alarm_asked), caf::result<void>(entity_down),
+  caf::result<void>(entity_released),
   // From its relay, and to itself.
   caf::result<void>(batch_ready), caf::result<void>(flush),
   caf::result<void>(wake)>>;

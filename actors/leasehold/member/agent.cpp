@@ -560,9 +560,8 @@ void agent::give_surplus() {
     return;
   std::vector<unit*> movable;
   for (auto& x : permits_.units)
-    if (x.state.phase == unit_phase::running && !x.state.yielded
-        && !x.state.stop && x.state.veto == ec::none && !x.pinned
-        && x.given_in != plan_.epoch
+    if (x.state.phase == unit_phase::running && !x.state.stop
+        && x.state.veto == ec::none && !x.pinned && x.given_in != plan_.epoch
         && pause_of(view_poller_.seen(), *x.id) == nullptr)
       movable.push_back(&x);
   // Hand over the youngest runs first. They have the least progress to lose,

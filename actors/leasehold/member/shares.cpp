@@ -77,8 +77,7 @@ std::uint32_t surplus_of(const member& self, const member_list& members,
 } // namespace
 
 std::vector<portion> divide(std::uint32_t units, const member_list& members) {
-  // A member may hold more than its max_held, because units whose work has
-  // called yield_place do not count toward that limit.
+  // The counts come from another process, which may hold more than max_held.
   auto cap = [&](std::size_t i) -> std::uint64_t {
     auto& x = *members[i];
     return x.max_held == 0 ? units : std::max(x.max_held, x.held);

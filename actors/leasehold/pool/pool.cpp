@@ -111,7 +111,7 @@ pool::behavior_type pool::make_behavior() {
     },
     [this](const remove_work& x) { remove(x); },
     [this](const slot_is& x) {
-      follow(x.index, {x.phase, x.yielded, x.is_stuck}, x.tally);
+      follow(x.index, {x.phase, x.is_stuck}, x.tally);
     },
     [this](const slot_sleeps& x) { on_sleep(x); },
     [this](const slot_asks& x) {

@@ -287,8 +287,7 @@ LEASEHOLD_INSPECT(flush)
 LEASEHOLD_INSPECT(wake)
 LEASEHOLD_INSPECT(remove_work, field("work_ids", x.work_ids))
 LEASEHOLD_INSPECT(slot_recall, field("code", x.code), field("detail", x.detail))
-LEASEHOLD_INSPECT(slot_is, field("index", x.index), field("phase", x.phase),
-                  field("yielded", x.yielded))
+LEASEHOLD_INSPECT(slot_is, field("index", x.index), field("phase", x.phase))
 LEASEHOLD_INSPECT(slot_sleeps, field("index", x.index), field("pause", x.pause),
                   field("cause", x.cause))
 LEASEHOLD_INSPECT(slot_give_back, field("number", x.number),
@@ -296,7 +295,6 @@ LEASEHOLD_INSPECT(slot_give_back, field("number", x.number),
 LEASEHOLD_INSPECT(slot_interrupt, field("number", x.number),
                   field("code", x.code), field("detail", x.detail))
 LEASEHOLD_INSPECT(drop_hold, field("hold", x.hold), field("what", x.what))
-LEASEHOLD_INSPECT(slot_yields, field("number", x.number))
 LEASEHOLD_INSPECT(run_once, field("call", x.call))
 LEASEHOLD_INSPECT(run_report, field("tok", x.tok), field("code", x.code),
                   field("also", x.also), field("detail", x.detail),

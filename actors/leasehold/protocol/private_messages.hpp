@@ -129,7 +129,6 @@ enum class run_tally : std::uint8_t {
 struct slot_is {
   std::uint32_t index = 0;
   unit_phase phase{};
-  bool yielded = false;
   run_tally tally = run_tally::none;
   /// The worker has not ended, and its lease is left to lapse.
   bool is_stuck = false;
@@ -145,12 +144,6 @@ struct slot_sleeps {
   /// failed here. `store_failed` or an outage: the acquire has failed.
   ec cause = ec::none;
   run_tally tally = run_tally::none;
-};
-
-/// A worker to its SLOT: the run with the fencing token `number` keeps its
-/// lease, but stops counting toward the pool's limit. See yield_place.
-struct slot_yields {
-  std::int64_t number = 0;
 };
 
 /// Asks a LEASE to answer once each release that has begun is over, its lease

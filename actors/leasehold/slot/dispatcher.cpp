@@ -26,8 +26,7 @@ internal::unit_effect dispatcher::step(unit& x, const unit_events::any& event) {
   auto& after = x.state;
   if (effect == internal::unit_effect::illegal)
     on_illegal_(x);
-  permits_ = permits_ + after.has_permit() - before.has_permit();
-  yielded_ = yielded_ + after.yielded - before.yielded;
+  permits_ = permits_ + after.is_active() - before.is_active();
   if (after.stop || after.phase == unit_phase::retired)
     x.digest = 0;
   if (after.phase == before.phase && after.urgent == before.urgent)
@@ -45,7 +44,7 @@ bool dispatcher::has_next() const {
   if (queue_.empty() || (max_held_ != 0 && permits_ >= max_held_))
     return false;
   return units[queue_.begin()->second].state.urgent || !limit
-         || permits_ + yielded_ < *limit;
+         || permits_ < *limit;
 }
 
 unit* dispatcher::next() {

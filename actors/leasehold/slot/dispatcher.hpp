@@ -78,8 +78,7 @@ public:
   std::unordered_map<std::string, std::uint32_t> index_of;
 
   /// The number of permits that the pool's share allows; absent = no limit.
-  /// Unlike max_held, this limit also counts running units that have yielded
-  /// (given their permit back), and urgent units may exceed it.
+  /// Unlike max_held, urgent units may exceed it.
   std::optional<std::uint32_t> limit;
 
   /// The unit with this work ID; null unless it has a SLOT.
@@ -109,7 +108,6 @@ private:
   std::uint32_t max_held_;
   std::function<void(const unit&)> on_illegal_;
   std::uint32_t permits_ = 0;
-  std::uint32_t yielded_ = 0;
   std::uint64_t last_turn_ = 0;
   /// The indexes of the units that wait for a permit, the urgent ones first.
   std::map<std::pair<bool, std::uint64_t>, std::uint32_t> queue_;

@@ -74,10 +74,6 @@ slot::behavior_type slot::make_behavior() {
         log_stray_result(work_id_, result);
       }
     },
-    [this](const slot_yields& x) {
-      if (is_current(x.number))
-        step(unit_events::yield{});
-    },
     [this](slot_go& go) {
       place_ = std::move(go.place);
       due_ = go.due;
@@ -150,14 +146,13 @@ void slot::step(const unit_events::any& event, const run_report& cause,
     alarms_.clear();
   auto tell_pool = [&] {
     if (pool_)
-      post(this, slot_is{index_, after.phase, after.yielded,
-                         std::exchange(tally_, {}), after.is_stuck()})
+      post(this, slot_is{index_, after.phase, std::exchange(tally_, {}),
+                         after.is_stuck()})
         .send(pool_);
   };
   // The POOL learns of the other phases from slot_asks and slot_sleeps.
   if (after.is_active() && after.phase != unit_phase::checking
-      && (after.phase != before.phase || after.yielded != before.yielded
-          || after.is_stuck() != before.is_stuck()))
+      && (after.phase != before.phase || after.is_stuck() != before.is_stuck()))
     tell_pool();
   perform(effect, cause, due_in);
   if (after.has_ended()) {
@@ -471,12 +466,3 @@ void slot::sleep(duration pause, ec cause) {
 }
 
 } // namespace leasehold::internal
-
-namespace leasehold {
-
-void yield_place(const assignment& job) {
-  post_anon(caf::actor_cast<caf::actor>(job.slot),
-            internal::slot_yields{job.tok.number()});
-}
-
-} // namespace leasehold

@@ -78,7 +78,7 @@ std::shared_ptr<const slot_options> share(slot_options options);
 
 using slot_impl = actor_with<
   // From the worker.
-  caf::result<void>(work_result), caf::result<void>(slot_yields),
+  caf::result<void>(work_result),
   // From POOL.
   caf::result<void>(slot_go),
   // From RUNNER.

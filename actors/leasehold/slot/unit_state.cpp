@@ -52,7 +52,6 @@ struct unit_rules {
       return effect::illegal;
     if (what.phase <= checking)
       x.veto = ec::none;
-    x.yielded = what.yielded;
     x.force = what.is_stuck ? escalation::abandoned : escalation::none;
     return to(what.phase);
   }
@@ -119,11 +118,6 @@ struct unit_rules {
 
   // -- events from the start of the work to the end of the release ------------
 
-  effect operator()(unit_events::yield) {
-    x.yielded = x.yielded || x.phase == running;
-    return effect::none;
-  }
-
   effect operator()(unit_events::interrupt what) {
     if (x.phase != running || x.veto != ec::none)
       return effect::none;
@@ -180,11 +174,10 @@ struct unit_rules {
       return leave(resting, effect::wait_until_due);
     if (step == next_step::backoff)
       return leave(resting, effect::back_off);
-    // After a pause or a handover, or if the unit has given up its permit to
-    // acquire (`yielded`), it goes back to the POOL. Otherwise its lease was
-    // taken over, and it acquires again with the permit that it still has.
-    return what.obeyed || x.yielded ? leave(resting, effect::retry)
-                                    : leave(acquiring, effect::acquire);
+    // After a pause or a handover, the unit goes back to the POOL. Otherwise
+    // its lease was taken over, and it acquires again with the same permit.
+    return what.obeyed ? leave(resting, effect::retry)
+                       : leave(acquiring, effect::acquire);
   }
 
   // -- events that can come in any phase --------------------------------------
@@ -217,7 +210,6 @@ private:
 
   /// Like `to`, but also clears the fields that belong to the ended attempt.
   effect leave(unit_phase phase, effect then = effect::none) {
-    x.yielded = false;
     x.veto = ec::none;
     x.force = escalation::none;
     return to(phase, then);
@@ -229,10 +221,9 @@ private:
 };
 
 constexpr std::array unit_event_names{
-  "queue",   "block",      "park",        "withdraw", "follow",
-  "permit",  "interrupt",  "recall",      "granted",  "refused",
-  "start",   "give_back",  "yield",       "stop",     "lost",
-  "overdue", "grace_over", "worker_down", "released"};
+  "queue",     "block",  "park",    "withdraw",   "follow",      "permit",
+  "interrupt", "recall", "granted", "refused",    "start",       "give_back",
+  "stop",      "lost",   "overdue", "grace_over", "worker_down", "released"};
 static_assert(unit_event_names.size() == std::variant_size_v<unit_events::any>);
 
 constexpr enum_names<12> unit_phases{

@@ -74,10 +74,6 @@ struct unit_state {
   /// The acquire waits in the LEASE instead of failing with lease_held.
   bool waits = false;
 
-  /// The unit keeps its lease, but no longer counts toward the pool's limit on
-  /// held units: see yield_place.
-  bool yielded = false;
-
   /// The most urgent request to stop. The unit begins no further run.
   std::optional<stop_mode> stop = {};
 
@@ -114,10 +110,6 @@ struct unit_state {
     return force == escalation::abandoned;
   }
 
-  bool has_permit() const {
-    return is_active() && !yielded;
-  }
-
   bool has_ended() const {
     return phase >= unit_phase::retired;
   }
@@ -146,7 +138,6 @@ struct withdraw {
 /// The SLOT has reported a new phase.
 struct follow {
   unit_phase phase;
-  bool yielded = false;
   bool is_stuck = false;
 };
 
@@ -186,8 +177,6 @@ struct give_back {
   ec why;
 };
 
-struct yield {};
-
 struct stop {
   stop_mode how;
 };
@@ -215,7 +204,7 @@ struct released {
 
 using any
   = std::variant<queue, block, park, withdraw, follow, permit, interrupt,
-                 recall, granted, refused, start, give_back, yield, stop, lost,
+                 recall, granted, refused, start, give_back, stop, lost,
                  overdue, grace_over, worker_down, released>;
 
 } // namespace unit_events
