@@ -14,7 +14,6 @@ leasehold_add_component(backends
     leasehold/exit_mode.hpp
     leasehold/identifier.hpp
     leasehold/lease_window.hpp
-    leasehold/observer.hpp
     leasehold/random.hpp
     leasehold/run_history.hpp
     leasehold/run_note.hpp

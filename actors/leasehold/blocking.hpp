@@ -19,12 +19,12 @@
 #include "leasehold/clock.hpp"
 #include "leasehold/duration.hpp"
 #include "leasehold/error.hpp"
+#include "leasehold/event_stream.hpp"
 #include "leasehold/exit_mode.hpp"
 #include "leasehold/failure_policy.hpp"
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/fleet/requests.hpp"
 #include "leasehold/identifier.hpp"
-#include "leasehold/observer.hpp"
 #include "leasehold/random.hpp"
 #include "leasehold/retry.hpp"
 #include "leasehold/run_history.hpp"
@@ -157,15 +157,15 @@ struct client_options {
   /// Larger checkpoints are refused with state_too_large.
   std::size_t max_state_bytes = default_max_state_bytes;
 
-  /// Early warning and retries of renewals; see lease_observer.
+  /// Early warning and retries of renewals; see event_kind.
   std::optional<duration> warn_below{};
   retry_policy retry{};
 
-  /// May be null. Called on threads of the client; see lease_observer.
-  lease_observer_ptr observer{};
+  /// May be null. Called on threads of the client; see event_reader.
+  event_stream_ptr observer{};
 
   /// Of sweeps. May be null.
-  vacuum_observer_ptr sweep_observer{};
+  event_stream_ptr sweep_observer{};
 
   /// What windows are judged by; tests bring their own. Must outlive the client
   /// and all leases that it granted.
@@ -179,7 +179,7 @@ struct client_options {
   std::string contact{};
 
   /// Abort the process if a work function still runs when its lost window has
-  /// ended, after lease_observer::on_overrun.
+  /// ended, after the event `overrun`.
   bool abort_on_overrun = false;
 };
 
@@ -335,7 +335,7 @@ struct pool_options {
   std::stop_token stop{};
 
   /// May be null. Called on threads of the client.
-  pool_observer_ptr observer{};
+  event_stream_ptr observer{};
 
   /// Shares, weight and schedule.
   leasehold::fleet::options fleet{};

@@ -12,8 +12,8 @@
 #pragma once
 
 #include "leasehold/codec/work.hpp"
+#include "leasehold/event_stream.hpp"
 #include "leasehold/messages.hpp"
-#include "leasehold/observer.hpp"
 #include "leasehold/random.hpp"
 #include "leasehold/work.hpp"
 
@@ -70,7 +70,7 @@ struct entity_options {
 
   /// Gets the events of shards, each of which is reported like a job of a pool,
   /// and the events of entities that fail. Null means log_events().
-  pool_observer_ptr observer{};
+  event_stream_ptr observer{};
 
   /// Null means the system's random source.
   random_source_ptr random{};

@@ -1,14 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The calls of all observer interfaces as one stream of events (ADR 56).
+// What leases, pools, leaders and vacuums tell their observers (ADR 56).
 #pragma once
 
-#include "leasehold/fleet/options.hpp"
-#include "leasehold/observer.hpp"
+#include "leasehold/duration.hpp"
+#include "leasehold/error.hpp"
+#include "leasehold/fleet/view.hpp"
+#include "leasehold/run_note.hpp"
+#include "leasehold/token.hpp"
 
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -16,52 +20,124 @@
 
 namespace leasehold {
 
-/// The observer member that an event stands for. Each kind lists the fields of
-/// event_view that it sets, besides `tok` and `work_id`.
+/// What has happened. Each kind names the fields of event_view that it sets,
+/// besides `tok` and `work_id`.
 enum class event_kind : std::uint8_t {
-  // The events of leases.
-  acquire,         ///< `found`, `result`
-  checkpoint,      ///< `result`, `state_bytes`
-  renew,           ///< `result`, `attempt`, `window_left`
-  release,         ///< `result`, `exit`
-  read_checkpoint, ///< `found`, `result`
-  forget,          ///< `result`
-  fenced,          ///< `result.code`, `operation`
-  window_low,      ///< `result.detail`, `attempt` (failures), `window_left`
-  window_safe,     ///< `window_left`
-  lost,            ///< `result`, `attempt` (failures), `span` (unconfirmed)
-  overrun,         ///< `result.code`
-  // The events of pools.
-  slot_acquired, ///< `found`
-  slot_lost,     ///< `result`
-  slot_backoff,  ///< `result`, `span` (the pause)
-  slot_released, ///< `exit`
-  slot_retired,  ///< No further fields.
-  slot_dead,     ///< `result`
-  slot_stuck,    ///< `span` (the grace time)
-  entity_failed, ///< `result`
-  slot_gave_up,  ///< `result`, `note`
-  // The events of leaders.
-  elected,      ///< `found`
-  leader_lost,  ///< `result`
-  relinquished, ///< `exit`
-  // The event of a vacuum.
-  sweep, ///< `result`, `span` (the retention), `include_expired`, `deleted`
-  // The events of the fleet.
-  fleet_view,      ///< `view`
-  fleet_share,     ///< `members`, `share`
-  fleet_wish,      ///< `wish`, `in_force`
-  fleet_elsewhere, ///< No further fields.
-  fleet_interrupt, ///< `result.detail`, `reason`
-  fleet_warning,   ///< `result`
-  fleet_waiting,   ///< `in_force` (it is quarantined)
-  // Further events of leaders.
-  term_failed,     ///< `result`
-  election_failed, ///< `result`
+  // -- a lease: each operation is reported after it, success or not -----------
+
+  /// One attempt; a waiting acquire reports each. `tok` is empty unless it was
+  /// granted. `found`, `result`
+  acquire,
+  /// `result`, `state_bytes`
+  checkpoint,
+  /// `result`; `attempt`, from 1 in each cycle; `window_left` at the answer
+  renew,
+  /// `result`; `exit`, which is none if an unused lease has no record again
+  release,
+  /// `found`, `result`
+  read_checkpoint,
+  /// `result`
+  forget,
+  /// Directly follows the event of the `operation` that was fenced: Checkpoint,
+  /// Renew, Release or Forget. `result.code`
+  fenced,
+  /// The window of a managed lease is about to close. `window_left`; `attempt`
+  /// counts the failed renewals, and `result.detail` has the last error.
+  window_low,
+  /// A renewal was confirmed after window_low. `window_left`
+  window_safe,
+  /// A managed lease has ended against its holder's will. `result.code` is
+  /// fenced or lease_window_exhausted, and `result.also` is lease_expired if
+  /// the
+  /// store said so. `span` is the time since the last confirmation; `attempt`
+  /// and `result.detail` are as for window_low.
+  lost,
+  /// The window of a lost lease has ended, and its worker still runs: another
+  /// holder may work beside it. `result.code`
+  overrun,
+
+  // -- a pool -----------------------------------------------------------------
+
+  /// The work is about to start. `found`
+  slot_acquired,
+  /// The lease was taken away; the slot tries again at once. `result`
+  slot_lost,
+  /// A run has failed, and the slot pauses for `span`. `result`
+  slot_backoff,
+  /// The run has ended, and its `exit` is recorded.
+  slot_released,
+  /// The unit is done for good. With `skips_retired`, `tok` may be that of
+  /// another holder.
+  slot_retired,
+  /// A permanent error has ended the slot. `result`
+  slot_dead,
+  /// Work has not ended in its grace period, `span`, and cannot be killed.
+  slot_stuck,
+  /// An entity has ended with an error, or a message to one has failed that was
+  /// no request, so that its sender is not told. `result`
+  entity_failed,
+  /// A unit has used up its attempts, is quarantined, or has failed for good.
+  /// One member reports it. `result`; `note`, with a `standing`
+  slot_gave_up,
+
+  // -- a leader ---------------------------------------------------------------
+
+  /// The work is about to start. `found`. Exactly one of leader_lost,
+  /// relinquished and term_failed follows, or none if the work is stopped.
+  elected,
+  /// The lease was fenced, or its window ran out. `result`
+  leader_lost,
+  /// The lease was released with the `exit` finished or retired. With
+  /// `skips_retired`, this alone reports that the work had retired.
+  relinquished,
+
+  /// A sweep has reached the store. `result`, `span` (the retention),
+  /// `include_expired`, `deleted`
+  sweep,
+
+  // -- a pool's place in the fleet --------------------------------------------
+
+  /// Follows each poll, and each change of the wishes. `view`
+  fleet_view,
+  /// The number of `members` that share the units, or our `share`, has changed.
+  fleet_share,
+  /// A `wish` for any pool has come `in_force`, or has ended.
+  fleet_wish,
+  /// Another holder has a unit, which the pool therefore does not try.
+  fleet_elsewhere,
+  /// A run is asked to stop, for a handover or a pause. `result.detail`,
+  /// `reason`
+  fleet_interrupt,
+  /// Another member has a different schedule (config_invalid), or the store
+  /// lacks a feature, and the pool goes on without it. Comes once. `result`
+  fleet_warning,
+  /// The pool holds a unit back, or has changed until when. `in_force` says
+  /// that the unit is quarantined.
+  fleet_waiting,
+
+  // -- a leader's failures ----------------------------------------------------
+
+  /// The work or its release has failed, without a stop. `result`
+  term_failed,
+  /// The store has refused the election, or has not answered. `result`
+  election_failed,
 };
 
-/// The arguments of one observer call. It borrows them, so it allocates nothing
-/// and is valid only during the call.
+/// How an operation ended, as an observer sees it.
+struct result_info {
+  ec code = ec::none;
+  ec also = ec::none;
+  /// For people; never holds state bytes or credentials.
+  std::string_view detail{};
+  /// How long the one store call took, by the actor clock.
+  duration took{0};
+  /// acquire, if granted: how long nobody had held the lease, by the store's
+  /// clock; absent if nobody ever had, or the store cannot tell.
+  std::optional<duration> free_for{};
+};
+
+/// One event. It borrows its parts, so it allocates nothing and is valid only
+/// during the call.
 struct event_view {
   static inline const token no_token{};
   static inline const prior no_prior{};
@@ -98,112 +174,27 @@ inline lease_key lease_key_of(const token& tok) {
   return {tok.number(), tok.work_id()};
 }
 
-/// Turns each call of the observers of leases, pools, leaders and vacuums into
-/// one call of `on_event`.
-class event_adapter : public lease_observer,
-                      public pool_observer,
-                      public leader_observer,
-                      public vacuum_observer {
-public:
-  /// Runs in the actor that reports the event, so in several threads at once.
-  /// Must return quickly and must not throw.
-  virtual void on_event(const event_view& x) = 0;
-
-  void on_acquire(std::string_view work_id, const token& tok,
-                  const prior& found, const result_info& info) override;
-
-  void on_checkpoint(const token& tok, std::size_t state_bytes,
-                     const result_info& info) override;
-
-  void on_renew(const token& tok, int attempt, duration left,
-                const result_info& info) override;
-
-  void on_release(const token& tok, exit_mode mode,
-                  const result_info& info) override;
-
-  void on_read_checkpoint(const token& tok, const prior& found,
-                          const result_info& info) override;
-
-  void on_forget(const token& tok, const result_info& info) override;
-
-  void on_fenced(const token& tok, std::string_view operation) override;
-
-  void on_window_low(const token& tok, duration left, int attempts,
-                     std::string_view last_error) override;
-
-  void on_window_safe(const token& tok, duration left) override;
-
-  void on_lost(const token& tok, const loss_report& report) override;
-
-  void on_overrun(const token& tok, ec cause) override;
-
-  void on_slot_acquired(const token& tok, const prior& found) override;
-
-  void on_slot_lost(const token& tok, ec cause,
-                    std::string_view detail) override;
-
-  void on_slot_backoff(std::string_view work_id, const token& tok, ec cause,
-                       std::string_view detail, duration pause) override;
-
-  void on_slot_released(const token& tok, exit_mode mode) override;
-
-  void on_slot_retired(const token& tok) override;
-
-  void on_slot_dead(std::string_view work_id, ec cause,
-                    std::string_view detail) override;
-
-  void on_slot_stuck(const token& tok, duration since) override;
-
-  void on_entity_failed(std::string_view work_id, ec cause,
-                        std::string_view detail) override;
-
-  void on_slot_gave_up(const token& tok, const run_note& last) override;
-
-  void on_elected(const token& tok, const prior& found) override;
-
-  void on_lost(const token& tok, ec cause, std::string_view detail) override;
-
-  void on_relinquished(const token& tok, exit_mode mode) override;
-
-  void on_term_failed(const token& tok, ec cause,
-                      std::string_view detail) override;
-
-  void on_election_failed(std::string_view name, ec cause,
-                          std::string_view detail) override;
-
-  void on_sweep(duration retention, bool include_expired, std::uint64_t deleted,
-                const result_info& info) override;
-};
-
-/// A function that gets each event, under the rules of event_adapter::on_event.
+/// A function that gets each event. It runs in the actor that reports the
+/// event, so in several threads at once. It must return quickly, and must not
+/// throw.
 using event_reader = std::function<void(const event_view&)>;
 
-/// An observer of every kind, the fleet's included, that passes each event to
-/// its readers, in their order:
-///
-///     auto events = stream_events_to({count, print});
-///     lease_options.observer = pool_options.observer = events;
-///     pool_options.fleet.observer = events;
-class event_stream final : public event_adapter, public fleet::observer {
+/// An observer: passes each event to its readers, in their order.
+class event_stream {
 public:
-  explicit event_stream(std::vector<event_reader> readers);
+  explicit event_stream(std::vector<event_reader> readers)
+    : readers_(std::move(readers)) {
+    // nop
+  }
 
-  void on_event(const event_view& x) override;
+  void on_event(const event_view& x) const {
+    for (auto& read : readers_)
+      read(x);
+  }
 
-  void on_view(const fleet::view& all) override;
-
-  void on_share(std::uint32_t members, std::uint32_t share) override;
-
-  void on_wish(const fleet::wish& wish, bool in_force) override;
-
-  void on_elsewhere(std::string_view work_id) override;
-
-  void on_interrupt(std::string_view work_id, release_reason reason,
-                    std::string_view detail) override;
-
-  void on_warning(ec code, std::string_view detail) override;
-
-  void on_waiting(std::string_view work_id, bool is_quarantined) override;
+  bool has_readers() const noexcept {
+    return !readers_.empty();
+  }
 
 private:
   const std::vector<event_reader> readers_;
@@ -211,7 +202,13 @@ private:
 
 using event_stream_ptr = std::shared_ptr<event_stream>;
 
-/// An event_stream, ready to be assigned to all kinds of observer.
-event_stream_ptr stream_events_to(std::vector<event_reader> readers);
+/// Makes what each option `observer` takes:
+///
+///     auto events = stream_events_to({count, print});
+///     lease_options.observer = pool_options.observer = events;
+///     pool_options.fleet.observer = events;
+inline event_stream_ptr stream_events_to(std::vector<event_reader> readers) {
+  return std::make_shared<event_stream>(std::move(readers));
+}
 
 } // namespace leasehold

@@ -30,7 +30,7 @@ struct leader_options {
   duration grace = std::chrono::seconds{10};
 
   /// May be null.
-  leader_observer_ptr observer;
+  event_stream_ptr observer;
 
   /// Null means the system's random source.
   random_source_ptr random;

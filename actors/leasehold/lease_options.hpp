@@ -4,9 +4,9 @@
 #include "leasehold/clock.hpp"
 #include "leasehold/duration.hpp"
 #include "leasehold/errors.hpp"
+#include "leasehold/event_stream.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/lease_terms.hpp"
-#include "leasehold/observer.hpp"
 #include "leasehold/peers.hpp"
 #include "leasehold/random.hpp"
 #include "leasehold/retry.hpp"
@@ -48,7 +48,7 @@ struct lease_options {
   std::size_t max_state_bytes = default_max_state_bytes;
 
   /// May be null.
-  lease_observer_ptr observer{};
+  event_stream_ptr observer{};
 
   /// What windows are judged by; tests bring their own. Must outlive every
   /// actor and window made with it.
@@ -62,7 +62,7 @@ struct lease_options {
   std::string contact{};
 
   /// Abort the process if a handler of a worker still runs when its lost window
-  /// has ended, after lease_observer::on_overrun.
+  /// has ended, after the event `overrun`.
   bool abort_on_overrun = false;
 
   /// The LEASE and its RENEWAL each get a thread, so that busy actors cannot

@@ -28,7 +28,7 @@ struct pool_options {
   std::uint32_t max_held = 0;
 
   /// May be null.
-  pool_observer_ptr observer;
+  event_stream_ptr observer;
 
   /// Null means the system's random source.
   random_source_ptr random;

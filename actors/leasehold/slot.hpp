@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/event_stream.hpp"
 #include "leasehold/messages.hpp"
-#include "leasehold/observer.hpp"
 #include "leasehold/random.hpp"
 #include "leasehold/work.hpp"
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/event_stream.hpp"
 #include "leasehold/messages.hpp"
-#include "leasehold/observer.hpp"
 
 #include <string>
 #include <vector>
@@ -29,7 +29,7 @@ struct vacuum_options {
   duration timeout = std::chrono::minutes{1};
 
   /// May be null.
-  vacuum_observer_ptr observer;
+  event_stream_ptr observer;
 
   /// Under these prefixes of work IDs, old records are deleted with their
   /// checkpoints, whatever their exit. A unit of a pool stays until its removal

@@ -36,7 +36,7 @@ struct client_state {
   std::size_t max_state_bytes;
   duration ttl;
   bool has_tokens;
-  lease_observer_ptr log;
+  event_stream_ptr log;
   std::stop_source stop{};
   std::shared_ptr<stop_relay> stops = std::make_shared<stop_relay>();
 };

@@ -50,7 +50,7 @@ void replace_writer(int writer) {
 
 } // namespace
 
-lease_observer_ptr c::make_log() {
+event_stream_ptr c::make_log() {
   auto lines = log_events({.write = [](bool is_problem, auto& line) {
     if (is_problem)
       send_line(line);
@@ -65,7 +65,7 @@ lease_observer_ptr c::make_log() {
   }});
 }
 
-blocking::open_run::wait_observer c::log_waits(lease_observer_ptr log) {
+blocking::open_run::wait_observer c::log_waits(event_stream_ptr log) {
   using clock = std::chrono::steady_clock;
   return [log = std::move(log), was_paused = false,
           quiet_until = clock::time_point{}](auto& work_id, ec cause,
@@ -77,10 +77,9 @@ blocking::open_run::wait_observer c::log_waits(lease_observer_ptr log) {
     if (!is_paused)
       quiet_until = clock::now() + std::chrono::minutes{1};
     auto text = detail + "; the wait goes on";
-    result_info info;
-    info.code = cause;
-    info.detail = text;
-    log->on_acquire(work_id, {}, {}, info);
+    log->on_event({.kind = event_kind::acquire,
+                   .work_id = work_id,
+                   .result = {.code = cause, .detail = text}});
   };
 }
 

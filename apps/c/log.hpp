@@ -8,10 +8,10 @@
 namespace leasehold::c {
 
 /// Turns the problems of one client into warnings, at a limited rate.
-lease_observer_ptr make_log();
+event_stream_ptr make_log();
 
 /// Tells `log` why one request waits: once for a pause, and once a minute
 /// during an outage.
-blocking::open_run::wait_observer log_waits(lease_observer_ptr log);
+blocking::open_run::wait_observer log_waits(event_stream_ptr log);
 
 } // namespace leasehold::c

@@ -193,7 +193,9 @@ BOOST_AUTO_TEST_CASE(the_log_tells_of_an_outage_without_a_flood) {
   BOOST_TEST_REQUIRE(lines.size() == 11u);
   BOOST_TEST(has(lines[0], "\"x\" could not be acquired: unavailable: the"));
   BOOST_TEST(has(lines[10], "15 like this were left out"));
-  log->on_entity_failed("e", ec::work_failed, "two\nlines");
+  log->on_event({.kind = event_kind::entity_failed,
+                 .work_id = "e",
+                 .result = {.code = ec::work_failed, .detail = "two\nlines"}});
   BOOST_TEST(lines.back() == "\"e\" failed: work_failed: two lines");
 }
 

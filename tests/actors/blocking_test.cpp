@@ -7,6 +7,7 @@
 #include "leasehold/blocking.hpp"
 #include "leasehold/lock.hpp"
 
+#include "support/observer.hpp"
 #include "support/temporary_folder.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -130,17 +131,17 @@ private:
   std::shared_ptr<faults> how_;
 };
 
-struct counting_observer : lease_observer {
+struct counting_observer : test::observer {
   event renewed;
   event released;
 
-  void on_renew(const token&, int, duration, const result_info& info) override {
-    if (info.code == ec::none)
-      renewed.happen();
-  }
-
-  void on_release(const token&, exit_mode, const result_info&) override {
-    released.happen();
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::renew) {
+      if (x.result.code == ec::none)
+        renewed.happen();
+    } else if (x.kind == event_kind::release) {
+      released.happen();
+    }
   }
 };
 
@@ -1190,17 +1191,15 @@ BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_FIXTURE_TEST_SUITE(blocking_pool_suite, fixture)
 
-struct pool_events : pool_observer {
+struct pool_events : test::observer {
   event backoff;
   event stuck;
 
-  void on_slot_backoff(std::string_view, const token&, ec, std::string_view,
-                       duration) override {
-    backoff.happen();
-  }
-
-  void on_slot_stuck(const token&, duration) override {
-    stuck.happen();
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::slot_backoff)
+      backoff.happen();
+    else if (x.kind == event_kind::slot_stuck)
+      stuck.happen();
   }
 };
 
@@ -1317,11 +1316,12 @@ BOOST_AUTO_TEST_SUITE_END()
 
 BOOST_FIXTURE_TEST_SUITE(blocking_sweep_suite, fixture)
 
-struct sweep_events : vacuum_observer {
+struct sweep_events : test::observer {
   std::atomic<int> count{0};
 
-  void on_sweep(duration, bool, std::uint64_t, const result_info&) override {
-    ++count;
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::sweep)
+      ++count;
   }
 };
 

@@ -6,6 +6,7 @@
 #include "leasehold/event_stream.hpp"
 #include "leasehold/leasehold.hpp"
 
+#include "support/observer.hpp"
 #include "support/run_to_end.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -41,13 +42,12 @@ public:
   std::atomic<bool> is_cut{false};
 };
 
-struct counts : lease_observer {
-  void on_lost(const token&, const loss_report&) override {
-    ++lost;
-  }
-
-  void on_overrun(const token& tok, ec) override {
-    (tok.work_id() == "deaf" ? deaf_overruns : other_overruns) += 1;
+struct counts : test::observer {
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::lost)
+      ++lost;
+    else if (x.kind == event_kind::overrun)
+      (x.tok.work_id() == "deaf" ? deaf_overruns : other_overruns) += 1;
   }
 
   std::atomic<int> lost{0};

@@ -188,7 +188,7 @@ BOOST_AUTO_TEST_CASE(a_loss_is_told_directly_after_what_found_it) {
   BOOST_TEST((lost.span == 15s));
 }
 
-// contract 214
+// contract 214, 215
 BOOST_AUTO_TEST_CASE(each_turn_of_a_slot_is_an_event_in_order) {
   run_pool_with({failed("no disk", "hunter2"), succeeded(), retired()});
   advance(10s);

@@ -11,6 +11,8 @@
 #include "leasehold/pool.hpp"
 #include "leasehold/runner.hpp"
 
+#include "support/observer.hpp"
+
 #include <boost/test/unit_test.hpp>
 
 #include <chrono>
@@ -218,11 +220,12 @@ BOOST_FIXTURE_TEST_CASE(an_exception_releases_nothing, fixture) {
 
 // contract 131, 164: a thread cannot be killed, but its loss can be told
 BOOST_FIXTURE_TEST_CASE(a_function_that_is_left_alone_has_lost, watchful) {
-  struct ear : leader_observer {
+  struct ear : test::observer {
     std::promise<ec> lost;
 
-    void on_lost(const token&, ec cause, std::string_view) override {
-      lost.set_value(cause);
+    void hear(const event_view& x) override {
+      if (x.kind == event_kind::leader_lost)
+        lost.set_value(x.result.code);
     }
   };
 

@@ -2,6 +2,7 @@
 #include "leasehold/blocking.hpp"
 #include "leasehold/leader.hpp"
 
+#include "support/observer.hpp"
 #include "support/pool_world.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -13,20 +14,17 @@ using namespace std::chrono_literals;
 
 using leasehold::test::puppet;
 
-class recording_leader_observer : public leader_observer {
+class recording_leader_observer : public test::observer {
 public:
   std::vector<std::string> events;
 
-  void on_elected(const token& tok, const prior&) override {
-    events.push_back("elected " + tok.work_id());
-  }
-
-  void on_lost(const token&, ec cause, std::string_view) override {
-    events.push_back("lost " + to_string(cause));
-  }
-
-  void on_relinquished(const token&, exit_mode mode) override {
-    events.push_back("relinquished " + to_string(mode));
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::elected)
+      events.push_back("elected " + x.tok.work_id());
+    else if (x.kind == event_kind::leader_lost)
+      events.push_back("lost " + to_string(x.result.code));
+    else if (x.kind == event_kind::relinquished)
+      events.push_back("relinquished " + to_string(x.exit));
   }
 };
 

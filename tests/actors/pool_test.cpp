@@ -2,6 +2,7 @@
 #include "leasehold/pool.hpp"
 #include "leasehold/worker.hpp"
 
+#include "support/observer.hpp"
 #include "support/pool_world.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -321,9 +322,9 @@ BOOST_AUTO_TEST_CASE(a_slot_that_failed_is_replaced_and_its_lease_lapses) {
   struct throws_in_the_middle : test::recording_pool_observer {
     bool thrown = false;
 
-    void on_slot_acquired(const token& tok, const prior& found) override {
-      test::recording_pool_observer::on_slot_acquired(tok, found);
-      if (!std::exchange(thrown, true))
+    void hear(const event_view& x) override {
+      test::recording_pool_observer::hear(x);
+      if (x.kind == event_kind::slot_acquired && !std::exchange(thrown, true))
         throw std::runtime_error("a bad observer");
     }
   };
@@ -756,13 +757,15 @@ BOOST_AUTO_TEST_CASE(a_late_result_of_an_earlier_run_does_not_count) {
 }
 
 BOOST_AUTO_TEST_CASE(no_process_keeps_a_unit_to_itself) {
-  struct announcer : pool_observer {
+  struct announcer : test::observer {
     std::shared_ptr<test::store_script> script;
     bool on = false;
 
-    void on_slot_released(const token& tok, exit_mode) override {
-      if (on)
-        script->tell_freed({&tok.work_id(), 1});
+    void hear(const event_view& x) override {
+      if (x.kind == event_kind::slot_released) {
+        if (on)
+          script->tell_freed({&x.tok.work_id(), 1});
+      }
     }
   };
 

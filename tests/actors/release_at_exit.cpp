@@ -5,6 +5,7 @@
 #include "leasehold/backend/open.hpp"
 #include "leasehold/lock.hpp"
 
+#include "support/observer.hpp"
 #include "support/temporary_folder.hpp"
 
 #include <dlfcn.h>
@@ -68,7 +69,7 @@ blocking::store_factory reluctant(const source& real, int refusals) {
 }
 
 blocking::client with_pending_release(const source& real, int refusals,
-                                      lease_observer_ptr observer = nullptr) {
+                                      event_stream_ptr observer = nullptr) {
   blocking::client_options options;
   options.holder_id = "a";
   options.ttl = 1h;
@@ -158,9 +159,10 @@ void with_tls(const source&) {
 }
 
 void in_an_observer(const source& real) {
-  struct exiter : lease_observer {
-    void on_forget(const token&, const result_info&) override {
-      std::exit(0);
+  struct exiter : test::observer {
+    void hear(const event_view& x) override {
+      if (x.kind == event_kind::forget)
+        std::exit(0);
     }
   };
 

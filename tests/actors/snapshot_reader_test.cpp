@@ -3,6 +3,7 @@
 #include "leasehold/caf_extensions/inbox.hpp"
 
 #include "support/fleet_world.hpp"
+#include "support/observer.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -145,9 +146,10 @@ BOOST_AUTO_TEST_CASE(one_pool_of_a_process_deletes_a_lapsed_member) {
 }
 
 BOOST_AUTO_TEST_CASE(pools_share_one_copy_of_the_view) {
-  struct noting : fleet::observer {
-    void on_view(const fleet::view& all) override {
-      views.push_back(&all);
+  struct noting : test::observer {
+    void hear(const event_view& x) override {
+      if (x.kind == event_kind::fleet_view)
+        views.push_back(x.view);
     }
 
     std::vector<const fleet::view*> views;

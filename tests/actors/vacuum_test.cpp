@@ -2,6 +2,7 @@
 #include "leasehold/vacuum.hpp"
 
 #include "support/lease_world.hpp"
+#include "support/observer.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -10,16 +11,17 @@ namespace vacuum_test {
 using namespace leasehold;
 using namespace std::chrono_literals;
 
-struct sweeps : vacuum_observer {
+struct sweeps : test::observer {
   int seen = 0;
   std::uint64_t deleted = 0;
   ec last = ec::none;
 
-  void on_sweep(duration, bool, std::uint64_t n,
-                const result_info& info) override {
-    ++seen;
-    deleted += n;
-    last = info.code;
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::sweep) {
+      ++seen;
+      deleted += x.deleted;
+      last = x.result.code;
+    }
   }
 };
 

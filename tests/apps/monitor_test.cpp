@@ -68,15 +68,15 @@ struct pool_fixture : monitor_fixture {
   }
 
   void grant(const token& tok) {
-    events.on_acquire(tok.work_id(), tok, {}, {});
-    events.on_slot_acquired(tok, {"state", exit_mode::expired, "b"});
+    events.on_event({.kind = event_kind::acquire, .tok = tok});
+    events.on_event({.kind = event_kind::slot_acquired,
+                     .tok = tok,
+                     .found = {"state", exit_mode::expired, "b"}});
   }
 };
 
 struct election_fixture : monitor_fixture {
   event_stream_ptr events = watch.add_election(pool_named("e")).events;
-  lease_observer& lease = *events;
-  leader_observer& leader = *events;
 
   election_status election() const {
     return watch.status().elections.at(0);
@@ -120,7 +120,9 @@ BOOST_FIXTURE_TEST_SUITE(pool_board_suite, pool_fixture)
 
 BOOST_AUTO_TEST_CASE(a_unit_goes_through_its_phases) {
   BOOST_TEST((unit().phase == shown_phase::acquiring));
-  events.on_acquire("w", {}, {}, failure(ec::lease_held));
+  events.on_event({.kind = event_kind::acquire,
+                   .work_id = "w",
+                   .result = failure(ec::lease_held)});
   BOOST_TEST((unit().phase == shown_phase::elsewhere));
   grant(first);
   BOOST_TEST((unit().phase == shown_phase::running));
@@ -128,12 +130,20 @@ BOOST_AUTO_TEST_CASE(a_unit_goes_through_its_phases) {
   BOOST_TEST(unit().prior_holder == "b");
   BOOST_TEST(unit().state_bytes.value() == 5u);
   BOOST_TEST(!unit().stored_at);
-  events.on_checkpoint(first, 7, {});
+  events.on_event(
+    {.kind = event_kind::checkpoint, .tok = first, .state_bytes = 7});
   BOOST_TEST(unit().state_bytes.value() == 7u);
   BOOST_TEST(unit().stored_at.has_value());
-  events.on_release(first, exit_mode::abandoned, {});
-  events.on_slot_released(first, exit_mode::abandoned);
-  events.on_slot_backoff("w", first, ec::work_failed, "it broke", 1s);
+  events.on_event(
+    {.kind = event_kind::release, .tok = first, .exit = exit_mode::abandoned});
+  events.on_event({.kind = event_kind::slot_released,
+                   .tok = first,
+                   .exit = exit_mode::abandoned});
+  events.on_event({.kind = event_kind::slot_backoff,
+                   .tok = first,
+                   .work_id = "w",
+                   .result = {.code = ec::work_failed, .detail = "it broke"},
+                   .span = 1s});
   BOOST_TEST((unit().phase == shown_phase::backoff));
   BOOST_TEST(unit().number == 0);
   BOOST_TEST(unit().problem == "it broke");
@@ -142,16 +152,28 @@ BOOST_AUTO_TEST_CASE(a_unit_goes_through_its_phases) {
 
 BOOST_AUTO_TEST_CASE(what_the_store_gave_to_others_is_not_held) {
   grant(first);
-  events.on_release(first, exit_mode::finished, failure(ec::unavailable));
+  events.on_event({.kind = event_kind::release,
+                   .tok = first,
+                   .result = failure(ec::unavailable),
+                   .exit = exit_mode::finished});
   BOOST_TEST(unit().number == 1);
-  events.on_acquire("w", {}, {}, failure(ec::lease_held));
+  events.on_event({.kind = event_kind::acquire,
+                   .work_id = "w",
+                   .result = failure(ec::lease_held)});
   BOOST_TEST(unit().number == 0);
 }
 
 BOOST_AUTO_TEST_CASE(failures_of_the_store_are_not_those_of_the_work) {
-  events.on_slot_backoff("w", {}, ec::unavailable, "no store", 1s);
+  events.on_event({.kind = event_kind::slot_backoff,
+                   .work_id = "w",
+                   .result = {.code = ec::unavailable, .detail = "no store"},
+                   .span = 1s});
   BOOST_TEST(unit().failures_in_a_row == 0u);
-  events.on_slot_backoff("w", first, ec::work_failed, "it broke", 1s);
+  events.on_event({.kind = event_kind::slot_backoff,
+                   .tok = first,
+                   .work_id = "w",
+                   .result = {.code = ec::work_failed, .detail = "it broke"},
+                   .span = 1s});
   BOOST_TEST(unit().failures_in_a_row == 1u);
 }
 
@@ -159,17 +181,24 @@ BOOST_AUTO_TEST_CASE(an_answer_to_an_older_token_changes_nothing) {
   grant(first);
   auto second = token_of("w", 2);
   grant(second);
-  events.on_lost(first, {});
-  events.on_release(first, exit_mode::finished, {});
+  events.on_event({.kind = event_kind::lost, .tok = first});
+  events.on_event(
+    {.kind = event_kind::release, .tok = first, .exit = exit_mode::finished});
   BOOST_TEST(unit().number == 2);
   BOOST_TEST((unit().phase == shown_phase::running));
 }
 
 BOOST_AUTO_TEST_CASE(a_lease_that_could_not_be_released_is_still_held) {
   grant(first);
-  events.on_release(first, exit_mode::finished, failure(ec::unavailable));
+  events.on_event({.kind = event_kind::release,
+                   .tok = first,
+                   .result = failure(ec::unavailable),
+                   .exit = exit_mode::finished});
   BOOST_TEST(unit().number == 1);
-  events.on_release(first, exit_mode::finished, failure(ec::fenced));
+  events.on_event({.kind = event_kind::release,
+                   .tok = first,
+                   .result = failure(ec::fenced),
+                   .exit = exit_mode::finished});
   BOOST_TEST(unit().number == 0);
 }
 
@@ -179,7 +208,9 @@ BOOST_AUTO_TEST_CASE(units_that_stay_keep_what_is_known_of_them) {
   BOOST_TEST(unit(0).work_id == "new");
   BOOST_TEST((unit(1).phase == shown_phase::running));
   // Of one that left.
-  events.on_acquire("x", {}, {}, failure(ec::lease_held));
+  events.on_event({.kind = event_kind::acquire,
+                   .work_id = "x",
+                   .result = failure(ec::lease_held)});
   BOOST_TEST(watch.status().pools.at(0).units.size() == 2u);
 }
 
@@ -188,7 +219,10 @@ BOOST_AUTO_TEST_CASE(status_and_exit_report_agree_on_what_is_held) {
   grant(token_of("x", 1));
   BOOST_TEST(held().size() == 2u);
   // No release follows a final checkpoint that was fenced.
-  events.on_checkpoint(first, 7, failure(ec::fenced));
+  events.on_event({.kind = event_kind::checkpoint,
+                   .tok = first,
+                   .result = failure(ec::fenced),
+                   .state_bytes = 7});
   BOOST_TEST(unit(0).number == 0);
   BOOST_TEST(unit(1).number == 1);
   BOOST_TEST_REQUIRE(held().size() == 1u);
@@ -197,29 +231,41 @@ BOOST_AUTO_TEST_CASE(status_and_exit_report_agree_on_what_is_held) {
 
 BOOST_AUTO_TEST_CASE(a_loss_that_a_checkpoint_found_first_stops_the_unit) {
   grant(first);
-  events.on_checkpoint(first, 7, failure(ec::fenced));
-  loss_report loss;
-  loss.cause = ec::fenced;
-  events.on_lost(first, loss);
+  events.on_event({.kind = event_kind::checkpoint,
+                   .tok = first,
+                   .result = failure(ec::fenced),
+                   .state_bytes = 7});
+  events.on_event(
+    {.kind = event_kind::lost, .tok = first, .result = {ec::fenced}});
   BOOST_TEST((unit().phase == shown_phase::stopping));
   BOOST_TEST(unit().problem == to_string(ec::fenced));
 }
 
 BOOST_AUTO_TEST_CASE(a_renewal_moves_the_window_from_before_its_request) {
-  events.on_acquire("w", first, {}, {.took = 5s});
+  events.on_event({.kind = event_kind::acquire,
+                   .tok = first,
+                   .work_id = "w",
+                   .result = {.took = 5s}});
   auto before = std::chrono::steady_clock::now();
   BOOST_TEST((unit().window_end <= before + 4900ms));
-  events.on_renew(first, 1, 4s, failure(ec::unavailable));
+  events.on_event({.kind = event_kind::renew,
+                   .tok = first,
+                   .result = failure(ec::unavailable),
+                   .attempt = 1,
+                   .window_left = 4s});
   BOOST_TEST((unit().window_end <= before + 4900ms));
-  events.on_renew(first, 2, 4s, {});
+  events.on_event(
+    {.kind = event_kind::renew, .tok = first, .attempt = 2, .window_left = 4s});
   BOOST_TEST((unit().window_end >= before + 9900ms));
 }
 
 BOOST_AUTO_TEST_CASE(a_failed_release_is_reported_wherever_its_unit_went) {
   grant(first);
-  events.on_release(first, exit_mode::finished,
-                    {.code = ec::unavailable, .detail = "no store"});
-  events.on_elsewhere("w");
+  events.on_event({.kind = event_kind::release,
+                   .tok = first,
+                   .result = {.code = ec::unavailable, .detail = "no store"},
+                   .exit = exit_mode::finished});
+  events.on_event({.kind = event_kind::fleet_elsewhere, .work_id = "w"});
   BOOST_TEST((unit().phase == shown_phase::elsewhere));
   BOOST_TEST(unit().number == 0);
   watch.remove_pool("p");
@@ -263,9 +309,13 @@ BOOST_AUTO_TEST_CASE(readers_get_each_event_in_their_order) {
     };
   };
   auto stream = stream_events_to({reader(" 1"), reader(" 2")});
-  stream->on_overrun(first, ec::fenced);
-  stream->on_slot_dead("x", ec::work_permanent, "");
-  stream->on_elsewhere("y");
+  stream->on_event({.kind = event_kind::overrun,
+                    .tok = first,
+                    .result = {.code = ec::fenced}});
+  stream->on_event({.kind = event_kind::slot_dead,
+                    .work_id = "x",
+                    .result = {.code = ec::work_permanent}});
+  stream->on_event({.kind = event_kind::fleet_elsewhere, .work_id = "y"});
   BOOST_TEST(seen == " 1w 2w 1x 2x 1y 2y");
 }
 
@@ -275,41 +325,54 @@ BOOST_FIXTURE_TEST_SUITE(election_board_suite, election_fixture)
 
 BOOST_AUTO_TEST_CASE(a_term_ends_with_its_lease) {
   auto first = token_of("e", 1);
-  leader.on_elected(first, {});
+  events->on_event({.kind = event_kind::elected, .tok = first});
   BOOST_TEST(election().number == 1);
   // The work failed: nothing but the release tells of it.
-  lease.on_release(first, exit_mode::abandoned, {});
+  events->on_event(
+    {.kind = event_kind::release, .tok = first, .exit = exit_mode::abandoned});
   BOOST_TEST(election().number == 0);
   auto second = token_of("e", 2);
-  leader.on_elected(second, {});
-  lease.on_release(first, exit_mode::abandoned, {});
+  events->on_event({.kind = event_kind::elected, .tok = second});
+  events->on_event(
+    {.kind = event_kind::release, .tok = first, .exit = exit_mode::abandoned});
   BOOST_TEST(election().number == 2);
-  lease.on_lost(second, loss_report{});
-  leader.on_lost(second, ec::fenced, "");
+  events->on_event({.kind = event_kind::lost, .tok = second});
+  events->on_event({.kind = event_kind::leader_lost,
+                    .tok = second,
+                    .result = {.code = ec::fenced}});
   BOOST_TEST(election().number == 0);
   BOOST_TEST(election().elected == 2u);
   BOOST_TEST(election().lost == 1u);
 }
 
 BOOST_AUTO_TEST_CASE(a_term_that_others_have_ended_is_over) {
-  leader.on_elected(token_of("e", 1), {});
-  lease.on_release(token_of("e", 1), exit_mode::abandoned, failure(ec::fenced));
+  events->on_event({.kind = event_kind::elected, .tok = token_of("e", 1)});
+  events->on_event({.kind = event_kind::release,
+                    .tok = token_of("e", 1),
+                    .result = failure(ec::fenced),
+                    .exit = exit_mode::abandoned});
   BOOST_TEST(election().number == 0);
-  leader.on_elected(token_of("e", 3), {});
-  lease.on_release(token_of("e", 3), exit_mode::abandoned,
-                   failure(ec::unavailable));
-  lease.on_acquire("e", {}, {}, failure(ec::lease_held));
+  events->on_event({.kind = event_kind::elected, .tok = token_of("e", 3)});
+  events->on_event({.kind = event_kind::release,
+                    .tok = token_of("e", 3),
+                    .result = failure(ec::unavailable),
+                    .exit = exit_mode::abandoned});
+  events->on_event({.kind = event_kind::acquire,
+                    .work_id = "e",
+                    .result = failure(ec::lease_held)});
   BOOST_TEST(election().number == 0);
 }
 
 BOOST_AUTO_TEST_CASE(nobody_has_to_lead_what_is_done_for_good) {
-  leader.on_elected(token_of("e", 1), {});
-  leader.on_relinquished(token_of("e", 1), exit_mode::retired);
+  events->on_event({.kind = event_kind::elected, .tok = token_of("e", 1)});
+  events->on_event({.kind = event_kind::relinquished,
+                    .tok = token_of("e", 1),
+                    .exit = exit_mode::retired});
   BOOST_TEST(!contains(watch.render_metrics(), "leasehold_leader{"));
 }
 
 BOOST_AUTO_TEST_CASE(metrics_tell_who_leads) {
-  leader.on_elected(token_of("e", 1), {});
+  events->on_event({.kind = event_kind::elected, .tok = token_of("e", 1)});
   auto text = watch.render_metrics();
   BOOST_TEST(contains(text, "leasehold_leader{election=\"e\"} 1"));
   BOOST_TEST(contains(text, "leasehold_leader_changes_total{change=\"elected\","

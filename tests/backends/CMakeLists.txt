@@ -8,7 +8,6 @@ leasehold_add_test(backends
     identifier_test.cpp
     lease_window_test.cpp
     nearest_test.cpp
-    observer_test.cpp
     rules_test.cpp
     run_note_test.cpp
     text_test.cpp

@@ -15,6 +15,8 @@
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/network/options.hpp"
 
+#include "support/observer.hpp"
+
 #include <malloc.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -33,7 +35,7 @@ using namespace leasehold;
 namespace {
 
 /// Counts what happens to the leases, and the tightest renewal.
-struct tally : lease_observer {
+struct tally : test::observer {
   std::atomic<std::uint64_t> renewed{0};
   std::atomic<std::uint64_t> failed{0};
   std::atomic<std::uint64_t> lost{0};
@@ -42,23 +44,22 @@ struct tally : lease_observer {
   std::atomic<std::int64_t> tightest_us{INT64_MAX};
   duration quarter{0};
 
-  void on_renew(const token&, int, duration left,
-                const result_info& info) override {
-    if (info.code != ec::none) {
-      ++failed;
-      return;
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::renew) {
+      if (x.result.code != ec::none) {
+        ++failed;
+        return;
+      }
+      ++renewed;
+      if (x.window_left >= quarter)
+        ++early;
+      auto seen = tightest_us.load();
+      while (x.window_left.count() < seen
+             && !tightest_us.compare_exchange_weak(seen, x.window_left.count()))
+        ;
+    } else if (x.kind == event_kind::lost) {
+      ++lost;
     }
-    ++renewed;
-    if (left >= quarter)
-      ++early;
-    auto seen = tightest_us.load();
-    while (left.count() < seen
-           && !tightest_us.compare_exchange_weak(seen, left.count()))
-      ;
-  }
-
-  void on_lost(const token&, const loss_report&) override {
-    ++lost;
   }
 };
 

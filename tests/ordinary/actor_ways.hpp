@@ -26,7 +26,7 @@ struct quiet_config : lease_config<> {
 
 /// An actor system with its LEASE.
 struct host {
-  explicit host(lease_observer_ptr observer = nullptr)
+  explicit host(event_stream_ptr observer = nullptr)
     : lease(*open_lease(
       sys, {.holder_id = holder_name(),
             .observer = std::move(observer),
@@ -232,10 +232,10 @@ inline void entity_servers(const orders& todo) {
   });
 }
 
-struct interrupts : fleet::observer {
-  void on_interrupt(std::string_view unit, release_reason,
-                    std::string_view) override {
-    note(std::string{unit}, "interrupted");
+struct interrupts : leasehold::test::observer {
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::fleet_interrupt)
+      note(std::string{x.work_id}, "interrupted");
   }
 };
 

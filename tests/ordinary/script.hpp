@@ -7,6 +7,8 @@
 #include "leasehold/blocking.hpp"
 #include "leasehold/support/text.hpp"
 
+#include "support/observer.hpp"
+
 #include <filesystem>
 #include <fstream>
 #include <thread>
@@ -184,27 +186,19 @@ struct orders {
 };
 
 /// Notes what a pool or a region would tell its operator.
-class alerts : public pool_observer {
+class alerts : public leasehold::test::observer {
 public:
-  void on_slot_lost(const token& tok, ec cause, std::string_view) override {
-    alert(tok.work_id(), "lost " + to_string(cause));
-  }
-
-  void on_slot_dead(std::string_view id, ec cause, std::string_view) override {
-    alert(id, "dead " + to_string(cause));
-  }
-
-  void on_slot_stuck(const token& tok, duration) override {
-    alert(tok.work_id(), "stuck");
-  }
-
-  void on_entity_failed(std::string_view id, ec,
-                        std::string_view detail) override {
-    alert(id, "entity_failed " + std::string{detail});
-  }
-
-  void on_slot_gave_up(const token& tok, const run_note&) override {
-    alert(tok.work_id(), "gave_up");
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::slot_lost)
+      alert(x.tok.work_id(), "lost " + to_string(x.result.code));
+    else if (x.kind == event_kind::slot_dead)
+      alert(x.work_id, "dead " + to_string(x.result.code));
+    else if (x.kind == event_kind::slot_stuck)
+      alert(x.tok.work_id(), "stuck");
+    else if (x.kind == event_kind::entity_failed)
+      alert(x.work_id, "entity_failed " + std::string{x.result.detail});
+    else if (x.kind == event_kind::slot_gave_up)
+      alert(x.tok.work_id(), "gave_up");
   }
 
 private:

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "ordinary/actor_ways.hpp"
+#include "support/observer.hpp"
 
 #include <mutex>
 
@@ -56,17 +57,15 @@ inline void counter_callers(const orders& todo) {
 
 /// An observer that buffers its notes until the end, so that they cost the
 /// LEASE little time.
-class lease_notes : public lease_observer {
+class lease_notes : public leasehold::test::observer {
 public:
-  void on_renew(const token& tok, int, duration,
-                const result_info& info) override {
-    add(tok, info.code == ec::none ? "renewed " : "not_renewed ");
-  }
-
-  void on_release(const token& tok, exit_mode,
-                  const result_info& info) override {
-    if (info.code == ec::none)
-      add(tok, "released ");
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::renew) {
+      add(x.tok, x.result.code == ec::none ? "renewed " : "not_renewed ");
+    } else if (x.kind == event_kind::release) {
+      if (x.result.code == ec::none)
+        add(x.tok, "released ");
+    }
   }
 
   void write() {

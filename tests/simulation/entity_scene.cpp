@@ -218,7 +218,7 @@ public:
                                       const lease_actor& lease) override {
     auto options = play_.options;
     options.lease = lease;
-    options.observer = std::make_shared<pool_observer>();
+    options.observer = stream_events_to({});
     options.random = std::make_shared<dice_source>(at.luck.split());
     if (place_ > 0)
       options.make = worker_of<listing_entity>(&at, &play_);

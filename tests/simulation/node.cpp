@@ -13,6 +13,7 @@
 #include "simulation/bugs.hpp"
 #include "simulation/fleet_users.hpp"
 #include "simulation/users.hpp"
+#include "support/observer.hpp"
 
 #include <algorithm>
 #include <cmath>
@@ -172,60 +173,59 @@ private:
   std::uint64_t last_id_ = 0;
 };
 
-class note_losses : public lease_observer {
+class note_losses : public leasehold::test::observer {
 public:
   explicit note_losses(site& at) : at_(at) {
     // nop
   }
 
-  void on_lost(const token& tok, const loss_report&) override {
-    at_.note(mark_kind::lost, tok);
-    auto pos = at_.stop_tokens.find({tok.work_id(), tok.number()});
-    if (pos != at_.stop_tokens.end() && !pos->second.stop_requested())
-      at_.outside.complain("stop-token", tok.work_id(),
-                           "it was lost, and its work has not been told");
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::lost) {
+      at_.note(mark_kind::lost, x.tok);
+      auto pos = at_.stop_tokens.find({x.tok.work_id(), x.tok.number()});
+      if (pos != at_.stop_tokens.end() && !pos->second.stop_requested())
+        at_.outside.complain("stop-token", x.tok.work_id(),
+                             "it was lost, and its work has not been told");
+    }
   }
 
 private:
   site& at_;
 };
 
-class note_slots : public pool_observer {
+class note_slots : public leasehold::test::observer {
 public:
   explicit note_slots(site& at) : at_(at) {
     // nop
   }
 
-  void on_slot_retired(const token& tok) override {
-    at_.done.insert(tok.work_id());
-    at_.note(mark_kind::retired, tok);
-  }
-
-  void on_slot_dead(std::string_view work_id, ec, std::string_view) override {
-    at_.done.insert(std::string{work_id});
-    at_.outside.note(mark_kind::retired, at_.me, std::string{work_id});
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::slot_retired) {
+      at_.done.insert(x.tok.work_id());
+      at_.note(mark_kind::retired, x.tok);
+    } else if (x.kind == event_kind::slot_dead) {
+      at_.done.insert(std::string{x.work_id});
+      at_.outside.note(mark_kind::retired, at_.me, std::string{x.work_id});
+    }
   }
 
 private:
   site& at_;
 };
 
-class note_leaders : public leader_observer {
+class note_leaders : public leasehold::test::observer {
 public:
   explicit note_leaders(site& at) : at_(at) {
     // nop
   }
 
-  void on_elected(const token& tok, const prior&) override {
-    at_.note(mark_kind::elected, tok);
-  }
-
-  void on_lost(const token& tok, ec, std::string_view) override {
-    at_.note(mark_kind::deposed, tok);
-  }
-
-  void on_relinquished(const token& tok, exit_mode) override {
-    at_.note(mark_kind::relinquished, tok);
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::elected)
+      at_.note(mark_kind::elected, x.tok);
+    else if (x.kind == event_kind::leader_lost)
+      at_.note(mark_kind::deposed, x.tok);
+    else if (x.kind == event_kind::relinquished)
+      at_.note(mark_kind::relinquished, x.tok);
   }
 
 private:

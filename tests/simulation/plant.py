@@ -36,9 +36,9 @@ BUGS = {
         "if (!BUG) send_exit(x.held.hold,"),
     "loss_is_told_twice": (
         "actors/leasehold/renewal/renewal.cpp",
-        "options_.observer->on_lost(x.held.tok, report);",
+        "options_.observer->on_event({.kind = event_kind::lost,",
         "for (int i = BUG ? 0 : 1; i < 2; ++i)"
-        " options_.observer->on_lost(x.held.tok, report);"),
+        " options_.observer->on_event({.kind = event_kind::lost,"),
     "stalled_request_blocks": (
         "actors/leasehold/renewal/renewal.cpp",
         "alarms_.set(id, std::min(",
@@ -63,10 +63,10 @@ BUGS = {
         "return BUG ? effect::none : effect::cancel_acquire_soon;"),
     "leader_hears_both": (
         "actors/leasehold/runner/leader.cpp",
-        "options_.observer->on_lost(got.tok, got.lost, got.detail);",
-        "{ options_.observer->on_lost(got.tok, got.lost, got.detail);"
-        " if (BUG) options_.observer->on_relinquished("
-        "got.tok, exit_mode::finished); }"),
+        "else if (is_relinquished(got))",
+        "if (BUG && got.lost != ec::none) options_.observer->on_event("
+        "{.kind = event_kind::relinquished, .tok = got.tok,"
+        " .exit = exit_mode::finished}); else if (is_relinquished(got))"),
     "loss_waits_in_the_mailbox": (
         "actors/leasehold/worker/worker.cpp",
         "if (!job.hold ||",

@@ -149,27 +149,22 @@ protected:
   }
 };
 
-class alert_observer : public pool_observer {
+class alert_observer : public leasehold::test::observer {
 public:
   explicit alert_observer(desk_ptr at) : desk_(std::move(at)) {
     // nop
   }
 
-  void on_slot_dead(std::string_view, ec, std::string_view detail) override {
-    desk_->complain("alert", "a slot died: " + std::string{detail});
-  }
-
-  void on_slot_stuck(const token&, duration) override {
-    desk_->complain("alert", "its work is stuck");
-  }
-
-  void on_entity_failed(std::string_view, ec,
-                        std::string_view detail) override {
-    desk_->complain("alert", "an entity failed: " + std::string{detail});
-  }
-
-  void on_slot_gave_up(const token&, const run_note& last) override {
-    desk_->complain("alert", "it was given up: " + last.detail);
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::slot_dead)
+      desk_->complain("alert", "a slot died: " + std::string{x.result.detail});
+    else if (x.kind == event_kind::slot_stuck)
+      desk_->complain("alert", "its work is stuck");
+    else if (x.kind == event_kind::entity_failed)
+      desk_->complain("alert",
+                      "an entity failed: " + std::string{x.result.detail});
+    else if (x.kind == event_kind::slot_gave_up)
+      desk_->complain("alert", "it was given up: " + x.note->detail);
   }
 
 private:

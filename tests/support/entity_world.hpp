@@ -8,6 +8,7 @@
 #include "leasehold/worker.hpp"
 
 #include "support/fleet_world.hpp"
+#include "support/observer.hpp"
 
 #include <deque>
 #include <map>
@@ -28,12 +29,12 @@ struct response {
 };
 
 struct entity_world : test::fleet_world {
-  struct failures : pool_observer {
+  struct failures : test::observer {
     std::vector<std::string> all;
 
-    void on_entity_failed(std::string_view work_id, ec cause,
-                          std::string_view) override {
-      all.push_back(std::string{work_id} + ' ' + to_string(cause));
+    void hear(const event_view& x) override {
+      if (x.kind == event_kind::entity_failed)
+        all.push_back(std::string{x.work_id} + ' ' + to_string(x.result.code));
     }
   };
 

@@ -8,33 +8,29 @@
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/runner.hpp"
 
+#include "support/observer.hpp"
 #include "support/pool_world.hpp"
 #include "support/printing.hpp"
 
 namespace leasehold::test {
 
-struct recording_fleet_observer : fleet::observer {
+struct recording_fleet_observer : observer {
   std::vector<ec> warnings;
   std::string wishes;
   int interrupts = 0;
   int elsewhere = 0;
 
-  void on_elsewhere(std::string_view) override {
-    ++elsewhere;
-  }
-
-  void on_warning(ec code, std::string_view) override {
-    warnings.push_back(code);
-  }
-
-  void on_wish(const fleet::wish& x, bool in_force) override {
-    wishes += in_force ? '+' : '-';
-    wishes += to_string(x.kind);
-  }
-
-  void on_interrupt(std::string_view, release_reason,
-                    std::string_view) override {
-    ++interrupts;
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::fleet_elsewhere) {
+      ++elsewhere;
+    } else if (x.kind == event_kind::fleet_warning) {
+      warnings.push_back(x.result.code);
+    } else if (x.kind == event_kind::fleet_wish) {
+      wishes += x.in_force ? '+' : '-';
+      wishes += to_string(x.wish->kind);
+    } else if (x.kind == event_kind::fleet_interrupt) {
+      ++interrupts;
+    }
   }
 };
 

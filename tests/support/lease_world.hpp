@@ -9,6 +9,7 @@
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/messages.hpp"
 
+#include "support/observer.hpp"
 #include "support/world.hpp"
 
 #include <boost/test/unit_test.hpp>
@@ -197,7 +198,7 @@ private:
 };
 
 /// Writes down every lease event as one word per event.
-class recording_observer : public lease_observer {
+class recording_observer : public observer {
 public:
   std::vector<std::string> events;
   std::vector<int> attempts;
@@ -205,62 +206,40 @@ public:
   std::size_t last_size = 0;
   ec last_code = ec::none;
 
-  void on_acquire(std::string_view, const token& tok, const prior&,
-                  const result_info& info) override {
-    note(tok.empty() ? "acquire-" : "acquire", info);
-  }
-
-  void on_checkpoint(const token&, std::size_t bytes,
-                     const result_info& info) override {
-    last_size = bytes;
-    note("checkpoint", info);
-  }
-
-  void on_renew(const token&, int attempt, duration,
-                const result_info& info) override {
-    attempts.push_back(attempt);
-    note("renew", info);
-  }
-
-  void on_release(const token&, exit_mode mode,
-                  const result_info& info) override {
-    note("release " + to_string(mode), info);
-  }
-
-  void on_read_checkpoint(const token&, const prior&,
-                          const result_info& info) override {
-    note("read", info);
-  }
-
-  void on_forget(const token&, const result_info& info) override {
-    note("forget", info);
-  }
-
-  void on_fenced(const token&, std::string_view operation) override {
-    events.push_back("fenced " + std::string{operation});
-  }
-
-  void on_window_low(const token&, duration left, int tries,
-                     std::string_view) override {
-    events.push_back("low " + format_duration(left) + " "
-                     + std::to_string(tries));
-  }
-
-  void on_window_safe(const token&, duration left) override {
-    events.push_back("safe " + format_duration(left));
-  }
-
-  void on_lost(const token&, const loss_report& report) override {
-    events.push_back("lost " + to_string(report.cause));
-    silent_for = report.silent_for;
-    last_error = report.last_error;
-    failed.assign(report.attempts.begin(), report.attempts.end());
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::acquire) {
+      note(x.tok.empty() ? "acquire-" : "acquire", x.result);
+    } else if (x.kind == event_kind::checkpoint) {
+      last_size = x.state_bytes;
+      note("checkpoint", x.result);
+    } else if (x.kind == event_kind::renew) {
+      attempts.push_back(x.attempt);
+      note("renew", x.result);
+    } else if (x.kind == event_kind::release) {
+      note("release " + to_string(x.exit), x.result);
+    } else if (x.kind == event_kind::read_checkpoint) {
+      note("read", x.result);
+    } else if (x.kind == event_kind::forget) {
+      note("forget", x.result);
+    } else if (x.kind == event_kind::fenced) {
+      events.push_back("fenced " + std::string{x.operation});
+    } else if (x.kind == event_kind::window_low) {
+      events.push_back("low " + format_duration(x.window_left) + " "
+                       + std::to_string(x.attempt));
+    } else if (x.kind == event_kind::window_safe) {
+      events.push_back("safe " + format_duration(x.window_left));
+    } else if (x.kind == event_kind::lost) {
+      events.push_back("lost " + to_string(x.result.code));
+      silent_for = x.span;
+      last_error = x.result.detail;
+      failures = x.attempt;
+    }
   }
 
   /// Of the last loss.
   duration silent_for{0};
   std::string last_error;
-  std::vector<failed_attempt> failed;
+  int failures = 0;
 
   std::size_t count(std::string_view event) const {
     std::size_t n = 0;

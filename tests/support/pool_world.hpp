@@ -6,6 +6,7 @@
 #include "leasehold/pool.hpp"
 
 #include "support/lease_world.hpp"
+#include "support/observer.hpp"
 
 #include <algorithm>
 #include <functional>
@@ -61,44 +62,32 @@ private:
   on_stop stop_;
 };
 
-class recording_pool_observer : public pool_observer {
+class recording_pool_observer : public observer {
 public:
   std::vector<std::string> events;
   std::vector<std::string> given_up;
 
-  void on_slot_acquired(const token& tok, const prior&) override {
-    events.push_back("acquired " + tok.work_id());
-  }
-
-  void on_slot_lost(const token& tok, ec cause, std::string_view) override {
-    events.push_back("lost " + tok.work_id() + " " + to_string(cause));
-  }
-
-  void on_slot_backoff(std::string_view work_id, const token&, ec cause,
-                       std::string_view, duration pause) override {
-    events.push_back("backoff " + std::string{work_id} + " " + to_string(cause)
-                     + " " + format_duration(pause));
-  }
-
-  void on_slot_released(const token& tok, exit_mode mode) override {
-    events.push_back("released " + tok.work_id() + " " + to_string(mode));
-  }
-
-  void on_slot_retired(const token& tok) override {
-    events.push_back("retired " + tok.work_id());
-  }
-
-  void on_slot_dead(std::string_view work_id, ec cause,
-                    std::string_view) override {
-    events.push_back("dead " + std::string{work_id} + " " + to_string(cause));
-  }
-
-  void on_slot_gave_up(const token&, const run_note& last) override {
-    given_up.push_back(last.detail);
-  }
-
-  void on_slot_stuck(const token& tok, duration) override {
-    events.push_back("stuck " + tok.work_id());
+  void hear(const event_view& x) override {
+    if (x.kind == event_kind::slot_acquired)
+      events.push_back("acquired " + x.tok.work_id());
+    else if (x.kind == event_kind::slot_lost)
+      events.push_back("lost " + x.tok.work_id() + " "
+                       + to_string(x.result.code));
+    else if (x.kind == event_kind::slot_backoff)
+      events.push_back("backoff " + std::string{x.work_id} + " "
+                       + to_string(x.result.code) + " "
+                       + format_duration(x.span));
+    else if (x.kind == event_kind::slot_released)
+      events.push_back("released " + x.tok.work_id() + " " + to_string(x.exit));
+    else if (x.kind == event_kind::slot_retired)
+      events.push_back("retired " + x.tok.work_id());
+    else if (x.kind == event_kind::slot_dead)
+      events.push_back("dead " + std::string{x.work_id} + " "
+                       + to_string(x.result.code));
+    else if (x.kind == event_kind::slot_gave_up)
+      given_up.push_back(x.note->detail);
+    else if (x.kind == event_kind::slot_stuck)
+      events.push_back("stuck " + x.tok.work_id());
   }
 };
 

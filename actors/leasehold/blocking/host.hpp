@@ -208,7 +208,7 @@ class client::impl : public host {
 public:
   using host::host;
 
-  vacuum_observer_ptr sweep_observer;
+  event_stream_ptr sweep_observer;
 };
 
 /// Creates a host on a short-lived thread: CAF 0.17 ties an actor system to the

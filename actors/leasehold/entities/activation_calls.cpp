@@ -245,7 +245,10 @@ alarm_keeper& activation::alarm() {
         found_exit_ == exit_mode::finished,
         [observer = shared_.host.options.observer,
          work_id = tok_.work_id()](auto& detail) {
-          observer->on_entity_failed(work_id, ec::work_failed, detail);
+          observer->on_event(
+            {.kind = event_kind::entity_failed,
+             .work_id = work_id,
+             .result = {.code = ec::work_failed, .detail = detail}});
         },
         [&touched = shared_.touched, number = serial] {
           touched.push_back(number);

@@ -57,7 +57,9 @@ void activation::forget_worker() {
 void activation::abandon_worker() {
   auto& host = shared_.host;
   note_stuck_work(host.self->system(), tok_.work_id(), control_, worker_);
-  host.options.observer->on_slot_stuck(tok_, host.options.timeout);
+  host.options.observer->on_event({.kind = event_kind::slot_stuck,
+                                   .tok = tok_,
+                                   .span = host.options.timeout});
   post(host.self, stop_request{tok_}).send(host.options.lease);
   window_->lose(ec::lease_window_exhausted);
   forget_worker();
@@ -98,8 +100,10 @@ void activation::conclude(const entity_state& before) {
     return;
   }
   if (x.has_failed)
-    shared_.host.options.observer->on_entity_failed(tok_.work_id(), code,
-                                                    detail);
+    shared_.host.options.observer->on_event(
+      {.kind = event_kind::entity_failed,
+       .work_id = tok_.work_id(),
+       .result = {.code = code, .detail = detail}});
   else
     report_dropped_work(*control_, tok_.work_id(), x.result.note,
                         shared_.runs_with_drops);
@@ -225,8 +229,10 @@ void activation::release() {
     x.has_failed = true;
     result
       = failed("its final state was not stored, because its alarm was not");
-    host.options.observer->on_entity_failed(tok_.work_id(), result.code,
-                                            result.detail);
+    host.options.observer->on_event(
+      {.kind = event_kind::entity_failed,
+       .work_id = tok_.work_id(),
+       .result = {.code = result.code, .detail = result.detail}});
   }
   if (alarm_)
     alarm_->seal();
@@ -290,10 +296,12 @@ void activation::rest() {
       keeper && !keeper->failure()) {
     keeper->let_go();
   } else if (keeper) {
-    shared_.host.options.observer->on_entity_failed(
-      tok_.work_id(), code_of(keeper->failure()),
-      "its alarm could not be read or stored: "
-        + describe_error(keeper->failure()));
+    shared_.host.options.observer->on_event(
+      {.kind = event_kind::entity_failed,
+       .work_id = tok_.work_id(),
+       .result = {.code = code_of(keeper->failure()),
+                  .detail = "its alarm could not be read or stored: "
+                            + describe_error(keeper->failure())}});
     // Drop the due alarms from the entity's queue; they are the items with a
     // `marker`. The scan that finds due alarms delivers them again after a
     // pause.

@@ -2,8 +2,9 @@
 #pragma once
 
 #include "leasehold/fleet/entity_records.hpp"
-#include "leasehold/fleet/options.hpp"
+#include "leasehold/fleet/view.hpp"
 
+#include <functional>
 #include <map>
 #include <mutex>
 #include <optional>
@@ -14,15 +15,12 @@ namespace leasehold::internal {
 
 /// Collects operators' requests to retry failing entity alarms at once. Such a
 /// request is a trigger that names an alarm's marker, the record by which a
-/// scan finds the alarm. This class observes the pool of an entity type's
-/// shards, and passes all events on to the application's observer. Thread-safe.
-class alarm_triggers : public fleet::observer {
+/// scan finds the alarm. This class reads the events of the pool of an entity
+/// type's shards. Thread-safe.
+class alarm_triggers {
 public:
-  /// `next` may be null.
-  alarm_triggers(fleet::observer_ptr next, std::string type,
-                 std::function<void()> on_change)
-    : next_(next ? std::move(next) : std::make_shared<fleet::observer>()),
-      type_(std::move(type)), on_change_(std::move(on_change)) {
+  alarm_triggers(std::string type, std::function<void()> on_change)
+    : type_(std::move(type)), on_change_(std::move(on_change)) {
     // nop
   }
 
@@ -38,8 +36,7 @@ public:
     return all;
   }
 
-  void on_wish(const fleet::wish& what, bool in_force) override {
-    next_->on_wish(what, in_force);
+  void on_wish(const fleet::wish& what, bool in_force) {
     std::vector<token> own;
     for (auto& [id, x] : what.units)
       if (what.kind == fleet::wish_kind::trigger
@@ -58,33 +55,7 @@ public:
     on_change_();
   }
 
-  void on_view(const fleet::view& all) override {
-    next_->on_view(all);
-  }
-
-  void on_share(std::uint32_t members, std::uint32_t share) override {
-    next_->on_share(members, share);
-  }
-
-  void on_elsewhere(std::string_view work_id) override {
-    next_->on_elsewhere(work_id);
-  }
-
-  void on_interrupt(std::string_view work_id, release_reason reason,
-                    std::string_view detail) override {
-    next_->on_interrupt(work_id, reason, detail);
-  }
-
-  void on_warning(ec code, std::string_view detail) override {
-    next_->on_warning(code, detail);
-  }
-
-  void on_waiting(std::string_view work_id, bool is_quarantined) override {
-    next_->on_waiting(work_id, is_quarantined);
-  }
-
 private:
-  const fleet::observer_ptr next_;
   const std::string type_;
   const std::function<void()> on_change_;
   std::mutex mtx_;

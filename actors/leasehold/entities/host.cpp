@@ -223,9 +223,15 @@ void entity_host::start_pool() {
   shards.timing.rerun = 1ms;
   shards.observer = options.observer;
   shards.random = options.random;
-  shards.fleet.observer = parts_->triggers = std::make_shared<alarm_triggers>(
-    std::dynamic_pointer_cast<fleet::observer>(options.observer), options.type,
-    [to = address()] { tell_host(to, wake{}); });
+  parts_->triggers = std::make_shared<alarm_triggers>(
+    options.type, [to = address()] { tell_host(to, wake{}); });
+  shards.fleet.observer
+    = stream_events_to({[next = options.observer,
+                         triggers = parts_->triggers](const event_view& x) {
+        next->on_event(x);
+        if (x.kind == event_kind::fleet_wish)
+          triggers->on_wish(*x.wish, x.in_force);
+      }});
   shards.fleet.name = options.type;
   shards.fleet.share = fleet::share_mode::move;
   shards.fleet.weight = options.weight;
@@ -385,9 +391,12 @@ void entity_host::handle(entity_down& x) {
 void entity_host::handle(entity_released& x) {
   auto& work_id = x.report.tok.work_id();
   if (x.of_state)
-    parts_->host.options.observer->on_entity_failed(
-      work_id, lease_code(x.of_state),
-      "its final state was not stored: " + describe_error(x.of_state));
+    parts_->host.options.observer->on_event(
+      {.kind = event_kind::entity_failed,
+       .work_id = work_id,
+       .result = {.code = lease_code(x.of_state),
+                  .detail = "its final state was not stored: "
+                            + describe_error(x.of_state)}});
   if (x.report.recorded != exit_mode::none)
     parts_->lapsed.remove(std::string{fleet::entity_id_in(work_id)});
   parts_->entities.visit(x.serial, clock().now(),

@@ -34,7 +34,7 @@ private:
   fleet::port& io_;
   std::string type_;
   std::string holder_id_;
-  pool_observer_ptr observer_;
+  event_stream_ptr observer_;
   std::map<std::uint32_t, open_report> all_;
 };
 

@@ -3,6 +3,7 @@
 // How a pool works with the pools of other processes.
 #pragma once
 
+#include "leasehold/event_stream.hpp"
 #include "leasehold/fleet/view.hpp"
 #include "leasehold/schedule.hpp"
 
@@ -36,51 +37,6 @@ enum class missed_mode : std::uint8_t {
 
 inline constexpr std::uint32_t max_weight = 1000;
 inline constexpr std::uint32_t max_places = 1000;
-
-/// Observes one pool's share of the units, and the operators' requests
-/// (wishes), such as pauses. The rules of lease_observer apply to it too.
-class observer {
-public:
-  virtual ~observer() = default;
-
-  /// Called after each poll, and after each change of the wishes. The view
-  /// includes the members of other pools.
-  virtual void on_view(const view& /*all*/) {
-  }
-
-  /// The number of members that share the units, or our share, has changed.
-  virtual void on_share(std::uint32_t /*members*/, std::uint32_t /*share*/) {
-  }
-
-  /// A wish (an operator's request) has come into force, or has ended. It may
-  /// concern other pools.
-  virtual void on_wish(const wish& /*what*/, bool /*in_force*/) {
-  }
-
-  /// Another holder has a unit, which the pool therefore does not try.
-  virtual void on_elsewhere(std::string_view /*work_id*/) {
-  }
-
-  /// A run is asked to stop, for a handover or a pause.
-  virtual void on_interrupt(std::string_view /*work_id*/,
-                            release_reason /*reason*/,
-                            std::string_view /*detail*/) {
-  }
-
-  /// Reports a problem, once for each. With the code config_invalid, another
-  /// member has a different schedule. With any other code, the store lacks a
-  /// fleet feature, and the pool goes on without it.
-  virtual void on_warning(ec /*code*/, std::string_view /*detail*/) {
-  }
-
-  /// The pool holds a unit back: it is not due, backs off, or is quarantined.
-  /// Called when a wait begins, and when its planned end changes.
-  virtual void on_waiting(std::string_view /*work_id*/,
-                          bool /*is_quarantined*/) {
-  }
-};
-
-using observer_ptr = std::shared_ptr<observer>;
 
 /// The settings that decide when the units of a pool run. `rerun` and `backoff`
 /// are as in slot_timing, and the other fields as in `options`.
@@ -117,7 +73,7 @@ struct options {
   duration poll = std::chrono::seconds{1};
 
   /// May be null.
-  observer_ptr observer{};
+  event_stream_ptr observer{};
 
   /// If false, the pool is not a member of the fleet, ignores operators'
   /// requests such as pauses, and applies `rerun` to its own runs only.

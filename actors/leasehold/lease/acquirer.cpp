@@ -256,8 +256,11 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
   auto pos = acquisitions_.find(id);
   if (got.code == ec::not_due && pos != acquisitions_.end())
     got.detail = describe_due(work_id, pos->second.request.due, got);
-  options_.observer->on_acquire(work_id, tok, got.previous,
-                                outbox_.info_of(got, sent));
+  options_.observer->on_event({.kind = event_kind::acquire,
+                               .tok = tok,
+                               .work_id = work_id,
+                               .found = got.previous,
+                               .result = outbox_.info_of(got, sent)});
   if (debts_.contains(id))
     attempted.debt = id;
   if (got.ok() ? pos != acquisitions_.end()
@@ -401,8 +404,10 @@ void acquirer::give_back(backend::operation op, const unanswered& attempted,
      op = std::move(op)](backend::outcome& got, const repeater::attempt& how) {
       if (how.was_sent) {
         auto tok = token_access::make(op.work_id, op.holder_id, op.number, 0);
-        options_.observer->on_release(tok, op.exit,
-                                      outbox_.info_of(got, how.sent));
+        options_.observer->on_event({.kind = event_kind::release,
+                                     .tok = tok,
+                                     .result = outbox_.info_of(got, how.sent),
+                                     .exit = op.exit});
         if (is_released(got.code))
           on_free(op.work_id);
       }

@@ -56,7 +56,8 @@ grant readers::add(const share_ptr& own) {
   x->at_work.emplace(key_of(tok), its_hold);
   ++x->members;
   readers_.emplace(key_of(tok), x);
-  options_.observer->on_acquire(lock.work_id(), tok, {}, {});
+  options_.observer->on_event(
+    {.kind = event_kind::acquire, .tok = tok, .work_id = lock.work_id()});
   return {tok, {}, its_hold, own->window};
 }
 
@@ -141,17 +142,19 @@ caf::result<confirmation> readers::release(const token& tok, exit_mode exit,
   auto debt
     = std::make_shared<lease_window>(*options_.clock, x->own->window->end());
   auto promise = self_->make_response_promise<confirmation>();
-  auto conclude
-    = [this, tok, exit, debt, promise](const caf::error& why) mutable {
-        auto detail = detail_of(why);
-        options_.observer->on_release(tok, exit,
-                                      {code_of(why), also_of(why), detail});
-        releases_.remove(debt);
-        if (why)
-          promise.deliver(why);
-        else
-          promise.deliver(confirmation{});
-      };
+  auto conclude = [this, tok, exit, debt,
+                   promise](const caf::error& why) mutable {
+    auto detail = detail_of(why);
+    options_.observer->on_event({.kind = event_kind::release,
+                                 .tok = tok,
+                                 .result = {code_of(why), also_of(why), detail},
+                                 .exit = exit});
+    releases_.remove(debt);
+    if (why)
+      promise.deliver(why);
+    else
+      promise.deliver(confirmation{});
+  };
   auto patience = await(debt, tok.work_id(), repeats);
   if (x->members == 1) {
     withdraw(x, conclude, patience);

@@ -122,8 +122,11 @@ caf::result<confirmation> lease::checkpoint(checkpoint_request& request) {
            if (digest != 0 && got.ok())
              record_checkpoint(tok, digest);
            if (how.was_sent)
-             options_.observer->on_checkpoint(tok, size,
-                                              outbox_.info_of(got, how.sent));
+             options_.observer->on_event(
+               {.kind = event_kind::checkpoint,
+                .tok = tok,
+                .result = outbox_.info_of(got, how.sent),
+                .state_bytes = size});
            settle(tok, "Checkpoint", got, how, promise);
          });
   return *promise;
@@ -151,18 +154,22 @@ caf::result<confirmation> lease::renew(renew_request& request) {
       return refuse(request.tok, std::move(why));
   auto ttl = known != nullptr ? known->terms->ttl : options_.ttl;
   auto promise = make_promise(known);
-  submit(
-    known, backend::operation::renew(request.tok, ttl),
-    std::move(request.repeats),
-    [this, promise, tok = request.tok,
-     window = known != nullptr ? known->window : nullptr](backend::outcome& got,
-                                                          const attempt& how) {
-      auto margin = window ? window->left() : std::chrono::nanoseconds::zero();
-      if (how.was_sent)
-        options_.observer->on_renew(tok, 1, duration_cast<duration>(margin),
-                                    outbox_.info_of(got, how.sent));
-      settle(tok, "Renew", got, how, promise);
-    });
+  submit(known, backend::operation::renew(request.tok, ttl),
+         std::move(request.repeats),
+         [this, promise, tok = request.tok,
+          window = known != nullptr ? known->window : nullptr](
+           backend::outcome& got, const attempt& how) {
+           auto margin
+             = window ? window->left() : std::chrono::nanoseconds::zero();
+           if (how.was_sent)
+             options_.observer->on_event(
+               {.kind = event_kind::renew,
+                .tok = tok,
+                .result = outbox_.info_of(got, how.sent),
+                .attempt = 1,
+                .window_left = duration_cast<duration>(margin)});
+           settle(tok, "Renew", got, how, promise);
+         });
   return *promise;
 }
 
@@ -196,8 +203,10 @@ caf::result<confirmation> lease::release(release_request& request) {
     [this, promise, tok = request.tok, mode = request.exit, note = op_note,
      is_bare = !request.repeats](backend::outcome& got, const attempt& how) {
       if (how.was_sent)
-        options_.observer->on_release(tok, mode,
-                                      outbox_.info_of(got, how.sent));
+        options_.observer->on_event({.kind = event_kind::release,
+                                     .tok = tok,
+                                     .result = outbox_.info_of(got, how.sent),
+                                     .exit = mode});
       if (how.is_last)
         note_release(tok, got.code, note);
       if (auto* entry = find(tok)) {
@@ -235,18 +244,20 @@ caf::result<confirmation> lease::forget(forget_request& request) {
   if (entry != nullptr)
     stop(*entry);
   auto promise = make_promise(nullptr);
-  submit(entry, backend::operation::forget(request.tok),
-         std::move(request.repeats),
-         [this, promise, tok = request.tok](backend::outcome& got,
-                                            const attempt& how) {
-           if (how.was_sent)
-             options_.observer->on_forget(tok, outbox_.info_of(got, how.sent));
-           if (find(tok) != nullptr && (got.ok() || got.code == ec::fenced))
-             erase(tok.work_id());
-           settle(tok, "Forget", got, how, promise);
-           if (got.ok())
-             on_released(tok.work_id());
-         });
+  submit(
+    entry, backend::operation::forget(request.tok), std::move(request.repeats),
+    [this, promise, tok = request.tok](backend::outcome& got,
+                                       const attempt& how) {
+      if (how.was_sent)
+        options_.observer->on_event({.kind = event_kind::forget,
+                                     .tok = tok,
+                                     .result = outbox_.info_of(got, how.sent)});
+      if (find(tok) != nullptr && (got.ok() || got.code == ec::fenced))
+        erase(tok.work_id());
+      settle(tok, "Forget", got, how, promise);
+      if (got.ok())
+        on_released(tok.work_id());
+    });
   acquirer_.on_release(request.tok.work_id());
   return *promise;
 }
@@ -279,8 +290,10 @@ caf::result<prior> lease::read(read_request& request) {
   auto conclude = [this, promise, tok = request.tok](
                     backend::outcome& got, const attempt& how) mutable {
     if (how.was_sent)
-      options_.observer->on_read_checkpoint(tok, got.previous,
-                                            outbox_.info_of(got, how.sent));
+      options_.observer->on_event({.kind = event_kind::read_checkpoint,
+                                   .tok = tok,
+                                   .found = got.previous,
+                                   .result = outbox_.info_of(got, how.sent)});
     if (!how.is_last)
       return;
     if (got.ok())
@@ -339,7 +352,10 @@ void lease::settle(const token& tok, std::string_view operation,
   if (!how.is_last)
     return;
   if (got.code == ec::fenced)
-    options_.observer->on_fenced(tok, operation);
+    options_.observer->on_event({.kind = event_kind::fenced,
+                                 .tok = tok,
+                                 .result = {.code = ec::fenced},
+                                 .operation = operation});
   auto* entry = find(tok);
   // If a loss has ended the retries of this call, keep the promise in
   // `pending`. report_loss then fails it with the loss instead of the outage.

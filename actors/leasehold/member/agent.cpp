@@ -55,7 +55,7 @@ agent::settings with_defaults(agent::settings how) {
   if (x.weight != 0 && x.share == share_mode::greedy)
     x.share = share_mode::even;
   if (!x.observer)
-    x.observer = std::make_shared<observer>();
+    x.observer = stream_events_to({});
   return how;
 }
 
@@ -337,10 +337,12 @@ void agent::interrupt(unit& x, veto why) {
   if (permits_.step(x, unit_events::interrupt{why.code})
       == internal::unit_effect::none)
     return;
-  how_.wanted.observer->on_interrupt(
-    *x.id,
-    why.code == ec::paused ? release_reason::pause : release_reason::handover,
-    why.detail);
+  how_.wanted.observer->on_event({.kind = event_kind::fleet_interrupt,
+                                  .work_id = *x.id,
+                                  .result = {.detail = why.detail},
+                                  .reason = why.code == ec::paused
+                                              ? release_reason::pause
+                                              : release_reason::handover});
   orders_.emplace_back(
     orders::interrupt{x.index, {x.number, why.code, std::move(why.detail)}});
 }
@@ -382,7 +384,8 @@ void agent::on_read(const view_poller::news& what) {
     replan();
   }
   if (what.is_poll || what.former != nullptr)
-    how_.wanted.observer->on_view(view_poller_.seen());
+    how_.wanted.observer->on_event(
+      {.kind = event_kind::fleet_view, .view = &view_poller_.seen()});
   tick();
 }
 
@@ -417,7 +420,9 @@ void agent::on_membership(const backend::outcome& got) {
 
 void agent::warn(const std::string& part, ec code, const std::string& detail) {
   if (warned_.insert(part).second)
-    how_.wanted.observer->on_warning(code, part + ": " + detail);
+    how_.wanted.observer->on_event(
+      {.kind = event_kind::fleet_warning,
+       .result = {.code = code, .detail = part + ": " + detail}});
 }
 
 void agent::announce(const std::vector<wish>& former) {
@@ -427,7 +432,8 @@ void agent::announce(const std::vector<wish>& former) {
       known.emplace(x.kind, x.subject, x.since_us);
     for (auto& x : these)
       if (!known.contains({x.kind, x.subject, x.since_us})) {
-        how_.wanted.observer->on_wish(x, in_force);
+        how_.wanted.observer->on_event(
+          {.kind = event_kind::fleet_wish, .wish = &x, .in_force = in_force});
         if (in_force && x.kind == wish_kind::trigger && how_.failures)
           for (auto& each : x.units)
             follow_trigger(each.first);
@@ -508,7 +514,9 @@ void agent::replan() {
   if (plan_.epoch != before.epoch || gathering_)
     epoch_began_ = now;
   if (plan_.members != before.members || plan_.share != before.share)
-    how_.wanted.observer->on_share(plan_.members, plan_.share);
+    how_.wanted.observer->on_event({.kind = event_kind::fleet_share,
+                                    .members = plan_.members,
+                                    .share = plan_.share});
   if (refused_ && !plan_.drained)
     set_limit(std::nullopt);
   else if (!gathering_ || plan_.drained)
@@ -524,7 +532,8 @@ void agent::replan() {
         && (x.seen == availability::elsewhere
             || waiting <= plan_.held_by_others)
         && !std::exchange(x.told_elsewhere, true))
-      how_.wanted.observer->on_elsewhere(*x.id);
+      how_.wanted.observer->on_event(
+        {.kind = event_kind::fleet_elsewhere, .work_id = *x.id});
 }
 
 std::set<std::string> agent::offering_peers() const {

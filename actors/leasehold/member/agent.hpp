@@ -33,7 +33,7 @@ public:
     duration backoff;
     /// Null if failures are not counted.
     std::function<failure_policy()> failures;
-    pool_observer_ptr observer;
+    event_stream_ptr observer;
     bool skips_retired = false;
   };
 

@@ -52,7 +52,9 @@ void agent::describe_work() {
   }
   auto conflict = schedule_conflict(all, self_);
   if (!std::exchange(has_conflict_, !conflict.empty()) && has_conflict_)
-    how_.wanted.observer->on_warning(ec::config_invalid, conflict);
+    how_.wanted.observer->on_event(
+      {.kind = event_kind::fleet_warning,
+       .result = {.code = ec::config_invalid, .detail = conflict}});
   auto oldest = std::ranges::find_if(all.members, [this](auto& x) {
     return x.pool == self_.pool && x.digest == self_.digest
            && (x.id == self_.id || !x.roster.empty());

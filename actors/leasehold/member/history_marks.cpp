@@ -157,7 +157,11 @@ void planner::write_history_mark(const token& tok, const prior& found) {
               && (is_written || outcomes.front().code == ec::unknown_outcome)) {
             if (standing->is_quarantined)
               note.ending = run_ending::quarantined;
-            how_.observer->on_slot_gave_up(tok, note);
+            how_.observer->on_event(
+              {.kind = event_kind::slot_gave_up,
+               .tok = tok,
+               .result = {.code = ec::work_failed, .detail = note.detail},
+               .note = &note});
           }
           end_history_mark(tok.work_id(), is_written);
           tick();

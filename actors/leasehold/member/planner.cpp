@@ -366,7 +366,9 @@ void planner::take(unit& x, const backend::row* record) {
   auto is_taken = record != nullptr && is_held(*record, facts.now_us);
   if (plan.act == action::wait) {
     if (std::exchange(known.told_us, plan.until_us) != plan.until_us)
-      how_.pool.observer->on_waiting(id, plan.is_quarantined);
+      how_.pool.observer->on_event({.kind = event_kind::fleet_waiting,
+                                    .work_id = id,
+                                    .in_force = plan.is_quarantined});
     if (!plan.is_quarantined || !facts.has_history || record == nullptr
         || !has_unsaved_quarantine(*record, facts.now_us))
       return wait(id, plan.until_us, plan.is_watched);

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/event_stream.hpp"
 #include "leasehold/fleet/view_poller.hpp"
 #include "leasehold/member/next_run.hpp"
 #include "leasehold/member/orders.hpp"
 #include "leasehold/member/plan_state.hpp"
 #include "leasehold/member/track_record.hpp"
-#include "leasehold/observer.hpp"
 #include "leasehold/random.hpp"
 #include "leasehold/slot/dispatcher.hpp"
 
@@ -30,7 +30,7 @@ public:
     const view_poller& fleet;
     std::string holder_id;
     duration ttl;
-    pool_observer_ptr observer;
+    event_stream_ptr observer;
     random_source_ptr random;
     const duration& rerun;
     const duration& backoff;

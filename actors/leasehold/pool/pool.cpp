@@ -343,8 +343,11 @@ void pool::request_place() {
         if (stopping_ || (err == ec::cancelled && !lease_is_gone_))
           return on_place(nullptr);
         auto pause = shared_->timing.idle;
-        shared_->observer->on_slot_backoff(place_request_.work_id, {},
-                                           code_of(err), detail_of(err), pause);
+        shared_->observer->on_event(
+          {.kind = event_kind::slot_backoff,
+           .work_id = place_request_.work_id,
+           .result = {.code = code_of(err), .detail = detail_of(err)},
+           .span = pause});
         is_place_delayed_ = true;
         alarms_.set(place_alarm, clock().now() + pause);
         alarms_.arm(this, pool_impl{this});

@@ -158,7 +158,8 @@ void pool::on_scan(std::vector<fleet::retired_scan::finding>& found) {
     --alive_;
     slots_[pos->second].was_retired = true;
     fleet::dispatcher::retire(permits_.units[pos->second]);
-    shared_->observer->on_slot_retired(retired_with);
+    shared_->observer->on_event(
+      {.kind = event_kind::slot_retired, .tok = retired_with});
   }
   end_enlisting();
 }

@@ -71,7 +71,7 @@ lease_options completed(lease_options options) {
     if (auto contact = options.peers->contact(options.contact))
       options.contact = std::move(*contact);
   if (!options.observer)
-    options.observer = std::make_shared<lease_observer>();
+    options.observer = stream_events_to({});
   if (!options.random)
     options.random = system_random();
   return options;

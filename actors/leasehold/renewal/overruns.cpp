@@ -21,7 +21,8 @@ void report_overrun(const keep& lost, const lease_options& options) {
            + (options.abort_on_overrun
                 ? "aborting, as abort_on_overrun asks"
                 : "make it end as soon as it is asked to stop"));
-  options.observer->on_overrun(lost.tok, cause);
+  options.observer->on_event(
+    {.kind = event_kind::overrun, .tok = lost.tok, .result = {.code = cause}});
   if (options.abort_on_overrun)
     std::abort();
 }

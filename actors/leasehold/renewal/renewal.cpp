@@ -142,8 +142,11 @@ void renewal::warn_if_low(entry& x) {
   if (!x.bad)
     x.bad = std::make_unique<trouble>();
   x.bad->warned = true;
-  options_.observer->on_window_low(x.held.tok, left, x.attempt - 1,
-                                   x.bad->last_error);
+  options_.observer->on_event({.kind = event_kind::window_low,
+                               .tok = x.held.tok,
+                               .result = {.detail = x.bad->last_error},
+                               .attempt = x.attempt - 1,
+                               .window_left = left});
 }
 
 duration renewal::pulse() const {
@@ -274,7 +277,11 @@ void renewal::settle(lease_id id, window_time sent, time_point began,
                    duration_cast<duration>(now - began)};
   auto left = duration_cast<duration>(x.held.window->left());
   if (x.held.managed)
-    options_.observer->on_renew(x.held.tok, x.attempt, left, info);
+    options_.observer->on_event({.kind = event_kind::renew,
+                                 .tok = x.held.tok,
+                                 .result = info,
+                                 .attempt = x.attempt,
+                                 .window_left = left});
   if (got.ok()) {
     auto until = sent + x.held.terms->window();
     if (!x.held.window->extend(until)) {
@@ -284,22 +291,27 @@ void renewal::settle(lease_id id, window_time sent, time_point began,
     x.attempt = 1;
     x.due = began + x.held.terms->renew;
     if (auto bad = std::exchange(x.bad, nullptr); bad && bad->warned)
-      options_.observer->on_window_safe(
-        x.held.tok, duration_cast<duration>(x.held.window->left()));
+      options_.observer->on_event(
+        {.kind = event_kind::window_safe,
+         .tok = x.held.tok,
+         .window_left = duration_cast<duration>(x.held.window->left())});
   } else if (!x.held.managed && !is_outage(got.code)) {
     // The call that waits gets the same refusal, and reports it.
     x.has_waiting_state = false;
   } else if (got.code == ec::fenced) {
-    options_.observer->on_fenced(x.held.tok, "Renew");
-    note_failure(x, got.code, got.detail);
+    options_.observer->on_event({.kind = event_kind::fenced,
+                                 .tok = x.held.tok,
+                                 .result = {.code = ec::fenced},
+                                 .operation = "Renew"});
+    note_failure(x, got.detail);
     end(id, ec::fenced);
     return;
   } else if (got.code == ec::lease_expired) {
-    note_failure(x, got.code, got.detail);
+    note_failure(x, got.detail);
     end(id, ec::lease_window_exhausted, ec::lease_expired);
     return;
   } else {
-    note_failure(x, got.code, to_string(got.code) + ": " + got.detail);
+    note_failure(x, to_string(got.code) + ": " + got.detail);
     auto wait
       = retry_wait(options_.retry, x.attempt, options_.random->fraction());
     // Never sleep through what is left of the window: a store that comes back
@@ -347,18 +359,11 @@ void renewal::check_alarms() {
     give_up(id, "an alarm watches each window");
 }
 
-void renewal::note_failure(entry& x, ec code, std::string detail) {
-  constexpr std::size_t most = 16;
+void renewal::note_failure(entry& x, std::string detail) {
   if (!x.bad)
     x.bad = std::make_unique<trouble>();
-  auto& bad = *x.bad;
-  if (bad.attempts.size() == most) {
-    bad.attempts.erase(bad.attempts.begin());
-    bad.answered.erase(bad.answered.begin());
-  }
-  bad.attempts.push_back({code, duration::zero()});
-  bad.answered.push_back(clock().now());
-  bad.last_error = std::move(detail);
+  ++x.bad->failures;
+  x.bad->last_error = std::move(detail);
 }
 
 void renewal::end(lease_id id, ec cause, ec also) {
@@ -372,31 +377,23 @@ void renewal::end(lease_id id, ec cause, ec also) {
   x.held.window->lose(cause);
   // Another party may have found out first; its cause stands.
   cause = x.held.window->why_lost();
-  auto now = clock().now();
   // The window knows of checkpoints, too, which confirm as renewals do.
   auto confirmed = x.held.window->end() - window_time{x.held.terms->window()};
-  loss_report report{cause,
-                     also,
-                     {},
-                     duration_cast<duration>(options_.clock->now() - confirmed),
-                     {}};
-  if (x.bad) {
-    for (std::size_t i = 0; i < x.bad->attempts.size(); ++i)
-      x.bad->attempts[i].ago
-        = duration_cast<duration>(now - x.bad->answered[i]);
-    report.last_error = x.bad->last_error;
-    report.attempts = x.bad->attempts;
-  }
-  send_exit(x.held.hold, fail(cause, std::string{report.last_error}, also));
+  auto silence = duration_cast<duration>(options_.clock->now() - confirmed);
+  auto bad = x.bad ? std::move(*x.bad) : trouble{};
+  send_exit(x.held.hold, fail(cause, bad.last_error, also));
   overruns_.watch(this, renewal_impl{this}, x.held);
   if (x.held.managed)
-    options_.observer->on_lost(x.held.tok, report);
+    options_.observer->on_event({.kind = event_kind::lost,
+                                 .tok = x.held.tok,
+                                 .result = {cause, also, bad.last_error},
+                                 .attempt = bad.failures,
+                                 .span = silence});
 }
 
 bool renewal::is_abandoned() const {
-  // Work may rely on on_lost alone. The base class is the silent default.
-  auto& observer = *options_.observer;
-  if (typeid(observer) != typeid(lease_observer))
+  // Work may rely on the event of its loss alone.
+  if (options_.observer->has_readers())
     return false;
   // Our own references: one here, one in the LEASE.
   constexpr int ours = 2;

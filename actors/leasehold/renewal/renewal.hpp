@@ -53,9 +53,7 @@ private:
   /// What went wrong since the last confirmation.
   struct trouble {
     std::string last_error;
-    std::vector<failed_attempt> attempts;
-    /// When the answer to each of them came.
-    std::vector<time_point> answered;
+    int failures = 0;
     bool warned = false;
   };
 
@@ -117,7 +115,7 @@ private:
               const backend::outcome& got);
 
   /// Keeps a failed attempt for the report of a loss.
-  void note_failure(entry& x, ec code, std::string detail);
+  void note_failure(entry& x, std::string detail);
 
   /// Stops renewing; with a cause, the LEASE met a refusal that says so.
   void forget(lease_id id, const drop& what);

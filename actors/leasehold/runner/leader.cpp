@@ -22,26 +22,15 @@ namespace internal {
 
 namespace {
 
-/// Passes the events of a LEADER's SLOTs on to its leader_observer, as events
-/// of the election.
-class elected_event : public pool_observer {
-public:
-  explicit elected_event(leader_observer_ptr to) : to_(std::move(to)) {
-    // nop
-  }
-
-  void on_slot_acquired(const token& tok, const prior& found) override {
-    to_->on_elected(tok, found);
-  }
-
-  void on_slot_backoff(std::string_view name, const token&, ec cause,
-                       std::string_view detail, duration) override {
-    to_->on_election_failed(name, cause, detail);
-  }
-
-private:
-  leader_observer_ptr to_;
-};
+/// Passes the events of a LEADER's SLOTs on, as events of the election.
+void tell_as_election(const event_stream_ptr& to, const event_view& x) {
+  if (x.kind == event_kind::slot_acquired)
+    to->on_event({.kind = event_kind::elected, .tok = x.tok, .found = x.found});
+  else if (x.kind == event_kind::slot_backoff)
+    to->on_event({.kind = event_kind::election_failed,
+                  .work_id = x.work_id,
+                  .result = x.result});
+}
 
 } // namespace
 
@@ -73,12 +62,20 @@ namespace {
 struct term_end {
   duration operator()(const run_report& got, bool is_stopped) const {
     if (got.lost != ec::none)
-      options_.observer->on_lost(got.tok, got.lost, got.detail);
+      options_.observer->on_event(
+        {.kind = event_kind::leader_lost,
+         .tok = got.tok,
+         .result = {.code = got.lost, .detail = got.detail}});
     else if (is_relinquished(got))
-      options_.observer->on_relinquished(got.tok, got.recorded);
+      options_.observer->on_event({.kind = event_kind::relinquished,
+                                   .tok = got.tok,
+                                   .exit = got.recorded});
     else if (!got.tok.empty() && !is_stopped && got.code != ec::none
              && got.code != ec::handover && got.code != ec::paused)
-      options_.observer->on_term_failed(got.tok, got.code, got.detail);
+      options_.observer->on_event(
+        {.kind = event_kind::term_failed,
+         .tok = got.tok,
+         .result = {.code = got.code, .detail = got.detail}});
     return pause_before(got, options_.idle, options_.backoff,
                         options_.random->fraction());
   }
@@ -100,7 +97,7 @@ spawned<leader_actor> spawn_leader(caf::actor_system& sys,
                                                  {"grace", &options.grace}}))
     return err;
   if (!options.observer)
-    options.observer = std::make_shared<leader_observer>();
+    options.observer = stream_events_to({});
   if (!options.random)
     options.random = system_random();
   runner_options terms{options.lease, options.work,   options.cleanup,
@@ -110,7 +107,8 @@ spawned<leader_actor> spawn_leader(caf::actor_system& sys,
   terms.progress_within = options.progress_within;
   return leader_actor{internal::spawn_runner_impl(
     sys, std::move(terms),
-    std::make_shared<internal::elected_event>(options.observer),
+    stream_events_to(
+      {std::bind_front(internal::tell_as_election, options.observer)}),
     internal::term_end{options})};
 }
 

@@ -389,8 +389,10 @@ private:
     // deadline is not such a failure, but only the end of the wait.
     if ((is_outage(code) || code == ec::store_failed) && !x.is_stopped
         && (code != ec::deadline_exceeded || clock().now() < x.deadline))
-      options_->observer->on_slot_backoff(x.request.work_id, {}, code,
-                                          got.detail, {});
+      options_->observer->on_event(
+        {.kind = event_kind::slot_backoff,
+         .work_id = x.request.work_id,
+         .result = {.code = code, .detail = got.detail}});
     if (poller_ && (code == ec::paused || code == ec::handover))
       decide(x);
     else if (code == ec::lease_held && is_probe(x) && waits_after(x, got))
@@ -610,7 +612,7 @@ private:
 };
 
 runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
-                              pool_observer_ptr observer, term_handler on_term,
+                              event_stream_ptr observer, term_handler on_term,
                               std::optional<foreign_work> foreign,
                               bool is_reader) {
   slot_timing timing{.cleanup = options.cleanup, .grace = options.grace};

@@ -23,7 +23,7 @@ using term_handler
   = std::function<duration(const run_report&, bool is_stopped)>;
 
 runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
-                              pool_observer_ptr observer = nullptr,
+                              event_stream_ptr observer = nullptr,
                               term_handler on_term = nullptr,
                               std::optional<foreign_work> foreign = {},
                               bool is_reader = false);

@@ -251,7 +251,11 @@ slot::failure_count slot::count_failure(std::uint32_t state) const {
 void slot::keep_failure(const token& tok, const failure_count& count) {
   has_given_up_ = has_given_up_ || count.gives_up;
   if (count.gives_up)
-    options_->observer->on_slot_gave_up(tok, count.note);
+    options_->observer->on_event(
+      {.kind = event_kind::slot_gave_up,
+       .tok = tok,
+       .result = {.code = ec::work_failed, .detail = count.note.detail},
+       .note = &count.note});
   failed_ = std::make_unique<unit_standing>(*count.note.standing);
   auto pace = options_->pace();
   if (failed_->is_quarantined)

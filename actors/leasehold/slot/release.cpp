@@ -154,7 +154,8 @@ void slot::on_release(const run_facts& answered, std::string detail) {
     = state_.phase == unit_phase::returning && state_.veto != ec::none;
   if (auto recorded = verdict_on(x.facts).recorded;
       recorded != exit_mode::none && !is_vetoed && x.lost == ec::none)
-    options_->observer->on_slot_released(x.held.tok, recorded);
+    options_->observer->on_event(
+      {.kind = event_kind::slot_released, .tok = x.held.tok, .exit = recorded});
   if (!detail.empty())
     x.detail = std::move(detail);
   settle();
@@ -173,7 +174,10 @@ void slot::settle() {
   if (ended->count && verdict.result != ec::fenced)
     keep_failure(tok, *ended->count);
   if (verdict.result == ec::fenced && !single_)
-    options_->observer->on_slot_lost(tok, verdict.result, detail);
+    options_->observer->on_event(
+      {.kind = event_kind::slot_lost,
+       .tok = tok,
+       .result = {.code = verdict.result, .detail = detail}});
   tally_ = verdict.is_permanent && ended->count && !has_given_up_
                && !options_->pace().has_schedule
                && verdict.tally == run_tally::failed

@@ -34,7 +34,7 @@ std::shared_ptr<const slot_options> share(slot_options options) {
   timing.grace = std::clamp(timing.grace, duration::zero(), max_duration);
   timing.finish = std::clamp(timing.finish, duration::zero(), max_duration);
   if (!options.observer)
-    options.observer = std::make_shared<pool_observer>();
+    options.observer = stream_events_to({});
   if (!options.random)
     options.random = system_random();
   return std::make_shared<slot_options>(std::move(options));
@@ -358,9 +358,13 @@ void slot::perform(unit_effect effect, const run_report& cause,
     case unit_effect::back_off:
       return back_off(cause);
     case unit_effect::announce_retired:
-      return observer.on_slot_retired(cause.tok);
+      return observer.on_event(
+        {.kind = event_kind::slot_retired, .tok = cause.tok});
     case unit_effect::announce_dead:
-      return observer.on_slot_dead(work_id_, cause.code, cause.detail);
+      return observer.on_event(
+        {.kind = event_kind::slot_dead,
+         .work_id = work_id_,
+         .result = {.code = cause.code, .detail = cause.detail}});
   }
 }
 
@@ -428,8 +432,12 @@ void slot::back_off(const run_report& cause) {
   if (!is_counted && is_outage(cause.code) && pace.has_schedule)
     pause = std::min(pause, slot_timing{}.backoff);
   if (!is_counted || (failed_->attempts != 0 && !failed_->is_quarantined))
-    options_->observer->on_slot_backoff(work_id_, cause.tok, cause.code,
-                                        cause.detail, pause);
+    options_->observer->on_event(
+      {.kind = event_kind::slot_backoff,
+       .tok = cause.tok,
+       .work_id = work_id_,
+       .result = {.code = cause.code, .detail = cause.detail},
+       .span = pause});
   // A zero backoff means that the pool has given up this scheduled run.
   if (pause == 0s)
     return sleep(pause, ec::not_due);

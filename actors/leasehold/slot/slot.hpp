@@ -34,7 +34,7 @@ struct slot_options {
   lease_actor lease;
   worker_factory work;
   slot_timing timing;
-  pool_observer_ptr observer;
+  event_stream_ptr observer;
   random_source_ptr random;
 
   bool obeys_wishes = true;

@@ -25,7 +25,8 @@ void slot::start_worker() {
   auto& held = run_->held;
   watches_.add(this, held.hold,
                [this](const caf::error& reason) { on_hold_down(reason); });
-  options_->observer->on_slot_acquired(held.tok, held.found);
+  options_->observer->on_event(
+    {.kind = event_kind::slot_acquired, .tok = held.tok, .found = held.found});
   assignment job{held.tok,     held.found,      held.hold,
                  held.window,  options_->lease, slot_actor{slot_impl{this}},
                  run_->control};
@@ -158,9 +159,11 @@ void slot::abandon_worker() {
   if (!options_->foreign)
     note_stuck_work(system(), work_id_, run_->control, run_->worker);
   auto& observer = *options_->observer;
-  observer.on_slot_stuck(run_->held.tok, options_->timing.grace);
+  observer.on_event({.kind = event_kind::slot_stuck,
+                     .tok = run_->held.tok,
+                     .span = options_->timing.grace});
   // Log the problem here if no observer of the user reports it.
-  if (single_ || typeid(observer) == typeid(pool_observer))
+  if (single_ || !observer.has_readers())
     log_line("the work on " + printable(work_id_)
              + " has not stopped within its grace period, so its lease "
                "will lapse; make it end when it is asked to stop");

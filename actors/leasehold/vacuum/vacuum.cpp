@@ -50,7 +50,7 @@ public:
   vacuum(caf::actor_config& cfg, vacuum_options options)
     : vacuum_impl::base(cfg), options_(std::move(options)) {
     if (!options_.observer)
-      options_.observer = std::make_shared<vacuum_observer>();
+      options_.observer = stream_events_to({});
   }
 
   const char* name() const override {
@@ -98,8 +98,11 @@ private:
                    then = std::move(then)](const backend::sweep_result& got) {
       result_info info{got.code, got.also, got.detail,
                        duration_cast<duration>(clock().now() - began)};
-      options_.observer->on_sweep(options_.retention, options_.include_expired,
-                                  got.deleted, info);
+      options_.observer->on_event({.kind = event_kind::sweep,
+                                   .result = info,
+                                   .span = options_.retention,
+                                   .include_expired = options_.include_expired,
+                                   .deleted = got.deleted});
       then(got);
     };
     backend::sweep_query query{options_.retention, options_.include_expired};

@@ -296,7 +296,7 @@ void running_pools::end_waits() {
 }
 
 lease_actor running_pools::add_lease(const config::pool& x,
-                                     lease_observer_ptr observer) {
+                                     event_stream_ptr observer) {
   auto options = options_of(settings_, x, context_.watch.holder_id());
   options.max_state_bytes
     = std::min(options.max_state_bytes, context_.max_state_bytes);

@@ -8,9 +8,9 @@
 #include "leasehold/daemon/listed_work.hpp"
 #include "leasehold/daemon/live_settings.hpp"
 #include "leasehold/daemon/part.hpp"
+#include "leasehold/event_stream.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/metrics/status.hpp"
-#include "leasehold/observer.hpp"
 
 #include <atomic>
 #include <cstddef>
@@ -102,7 +102,7 @@ private:
 
   void begin_sweeps(const config::sweep_options& x);
 
-  lease_actor add_lease(const config::pool& x, lease_observer_ptr observer);
+  lease_actor add_lease(const config::pool& x, event_stream_ptr observer);
 
   void add_pool(const config::pool& x);
 
