@@ -19,6 +19,7 @@ from readme_code import FENCED
 LIST = "tests/lint/public_names.txt"
 PAGE = "docs/reference/core.md"
 MAX_CORE = 65
+MAX_NAMES = 400
 SKIPPED = 77
 
 #: The advanced areas that a page, or an example's file or folder, may use.
@@ -53,7 +54,7 @@ OPENED = re.compile(r"using namespace (?:leasehold::)?(\w+);")
 
 
 def read_list(root):
-    """Maps each name to its mark: core, earlier, or advanced with an area."""
+    """Maps each name to its mark: core, or advanced with an area."""
     lines = (root / LIST).read_text("utf-8").splitlines()
     rows = [x.split() for x in lines if x.strip() and not x.startswith("#")]
     return {name: " ".join(mark) for name, *mark in rows}
@@ -69,8 +70,11 @@ def check_headers(marks, declared):
                f"{name}; move it into the namespace internal, or add the line "
                f'"{name} advanced AREA" to {LIST}')
     for name in sorted(marks.keys() - declared.keys()):
-        yield (f"no public header declares {name}; restore it if it was "
-               f"released, and otherwise remove it from {LIST}")
+        yield (f"no public header declares {name}; remove it from {LIST}, "
+               "and name its successor in CHANGELOG.md if it was released")
+    if len(declared) > MAX_NAMES:
+        yield (f"{len(declared)} names are public, and {MAX_NAMES} may be; "
+               "move those that the manual does not need into internal")
 
 
 def check_page(page, marks, declared):
@@ -92,14 +96,10 @@ def check_page(page, marks, declared):
                "mark those that the guides can do without as advanced")
     # The first two rows of a table are its head.
     areas = FIRST_CELL.findall(section(page, "Advanced"))[2:]
-    valid = {"core", "earlier", *(f"advanced {x}" for x in areas)}
+    valid = {"core", *(f"advanced {x}" for x in areas)}
     for name in (x for x in marks if marks[x] not in valid):
-        yield (f'{LIST}: mark {name} as "core", "earlier" or "advanced AREA", '
+        yield (f'{LIST}: mark {name} as "core" or "advanced AREA", '
                f"where AREA is one of {', '.join(areas)}")
-    forms = " ".join(FIRST_CELL.findall(section(page, "Earlier forms")))
-    for name in filter(NAME.fullmatch, CODE.findall(forms)):
-        if marks.get(name) != "earlier":
-            yield f"{PAGE} calls {name} an earlier form; mark it so in {LIST}"
 
 
 def code_of_page(text):
@@ -145,11 +145,9 @@ def check_file(root, file, code, marks, context):
     allowed = {"core", *(f"advanced {x}" for x in areas)}
     for position, name in misuses(code, marks, allowed, context):
         line = code.count("\n", 0, position) + 1
-        advice = f"use the core's way, which {PAGE} shows"
-        if marks[name] != "earlier":
-            advice += (", or add the area to SUBJECTS in "
-                       "tests/lint/public_names.py if it is this file's topic")
-        yield f'{path}:{line}: {name} is marked "{marks[name]}"; {advice}'
+        yield (f'{path}:{line}: {name} is marked "{marks[name]}"; use the '
+               f"core's way, which {PAGE} shows, or add the area to SUBJECTS "
+               "in tests/lint/public_names.py if it is this file's topic")
 
 
 def check_manual(root, marks):
@@ -173,7 +171,7 @@ def check_manual(root, marks):
 
 
 def finds_mistakes():
-    marks = {"old": "earlier", "b::old": "core", "b::rare": "advanced b"}
+    marks = {"old": "advanced a", "b::old": "core", "b::rare": "advanced b"}
     cases = {"return old(1);": 1, "auto x = *leasehold::old<T>();": 1,
              "class x : public old {};": 1, "void f(const old& x);": 1,
              "x = b::rare::value;": 1, "using namespace b; rare(); old();": 1,
