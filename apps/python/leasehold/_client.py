@@ -16,13 +16,17 @@ from ._errors import Error, error
 from ._log import WARNING, follow_library, log
 
 
+def split_url(url: str) -> tuple[str, str]:
+    """The scheme in lower case and what follows it, without the blanks around
+    the URL that the C library ignores."""
+    scheme, _, rest = url.strip(" \t\r\n\xa0\u200b\ufeff").partition(":")
+    return scheme.lower(), rest
+
+
 def sqlite_path(url: str) -> str:
     """What follows the scheme in a URL of SQLite; empty for other stores."""
-    at = url.lower().find("sqlite")
-    scheme, _, path = url[at:].partition(":")
-    is_sqlite = scheme.lower() in ("sqlite", "sqlite3") and not (
-        "/" in url[:at] or "soci:" in url[:at])
-    return path if is_sqlite else ""
+    scheme, rest = split_url(url)
+    return rest if scheme in ("sqlite", "sqlite3") else ""
 
 
 def sqlite_url(file: "str | os.PathLike[str]") -> str:
@@ -95,7 +99,7 @@ class Clients:
 
     def __init__(self, url: str, options: c.Options) -> None:
         self.url, self._options = url, options
-        self.is_in_memory = url.lower().strip("'\" \n").startswith("memory:")
+        self.is_in_memory = split_url(url)[0] == "memory"
         self.is_stopped = self.is_closed = False
         self._folder = working_directory()
         self._by_process: dict[int, Client] = {}
@@ -208,4 +212,4 @@ class Clients:
             return self.url
         from urllib.parse import quote
         folder = quote(os.fsencode(self._folder))
-        return f"{self.url.removesuffix(path)}//{folder}/{path}"
+        return f"sqlite://{folder}/{path}"

@@ -45,7 +45,7 @@ def refusal(file: str) -> Error:
 
 def file_in(url_path: str) -> str:
     from urllib.parse import unquote
-    path = unquote(url_path.partition("?")[0].strip("'\" \r\n"))
+    path = unquote(url_path.partition("?")[0])
     return os.path.realpath(os.path.expanduser(path))
 
 

@@ -66,7 +66,7 @@ class Forks(HolderTest):
 
     def test_a_child_is_refused_the_memory_of_its_parent(self):
         self.assertIn("that processes can share", self.output_of("""
-            leases = leasehold.open("memory:")
+            leases = leasehold.open("\\tMemory:")
             if os.fork() == 0:
                 leases.holder("w")
             os.wait()
