@@ -1,6 +1,7 @@
 # The core needs no database client.
 file(GLOB core_sources CONFIGURE_DEPENDS RELATIVE "${CMAKE_CURRENT_SOURCE_DIR}"
-  leasehold/*.cpp leasehold/backend/*.cpp leasehold/support/*.cpp)
+  leasehold/*.cpp leasehold/backend/*.cpp leasehold/input/*.cpp
+  leasehold/support/*.cpp)
 leasehold_add_component(backends
   ABOUT "The types and rules of leases, and the memory store"
   HEADERS
@@ -24,6 +25,9 @@ leasehold_add_component(backends
     leasehold/backend/fleet_mirror.hpp
   SOURCES ${core_sources}
   PRIVATE Threads::Threads)
+# Only the build needs these headers, so they are no dependency of the component.
+target_include_directories(leasehold_backends SYSTEM PRIVATE
+  "$<TARGET_PROPERTY:Boost::headers,INTERFACE_INCLUDE_DIRECTORIES>")
 set_source_files_properties(${core_sources} PROPERTIES UNITY_GROUP core_all)
 leasehold_unit_flags(leasehold_backends "${LEASEHOLD_HOT_FLAGS}" core)
 

@@ -1,7 +1,7 @@
 # Decides which stores are built, and finds the required dependencies.
 # One error message names all that are missing or unusable.
 
-set(required CAF::core Cctz::cctz SOCI::core Threads::Threads)
+set(required Boost::headers CAF::core Cctz::cctz SOCI::core Threads::Threads)
 set(advice "")
 set(missing)
 
@@ -54,10 +54,6 @@ if(LEASEHOLD_BUILD_TESTS OR LEASEHOLD_BUILD_EXAMPLES)
   list(APPEND required Boost::unit_test_framework)
 endif()
 leasehold_find(missing ${required})
-if(SOCI_LACKS_BOOST)
-  leasehold_note_lack(Boost::headers "Boost's headers, which SOCI includes" "")
-  list(APPEND missing Boost::headers)
-endif()
 if(missing)
   leasehold_explain(missing ${missing})
   message(FATAL_ERROR "leasehold needs these libraries:${missing}${advice}\n")

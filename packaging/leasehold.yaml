@@ -93,9 +93,9 @@ pools:
       # The units of work, as a pattern with one numeric range. Leading zeros
       # are kept.
       # range: shard-{0..15}
-      # A file with one work ID per line, read at startup and on HUP.
-      # Surrounding spaces are ignored, IDs may be quoted as in CSV, and lines
-      # that start with # are comments.
+      # A UTF-8 file with one work ID per line, read at startup and on HUP.
+      # Surrounding spaces are ignored, and lines that start with # are
+      # comments. IDs may be quoted as in CSV.
       # file: /etc/leasehold/tenants
       # A command that prints work IDs in the format of work.file. It runs at
       # startup, on HUP and at the interval work.every. If it fails, the pool

@@ -10,6 +10,7 @@ leasehold_add_test(backends
     nearest_test.cpp
     rules_test.cpp
     run_note_test.cpp
+    text_file_test.cpp
     text_test.cpp
     token_test.cpp
   LINK leasehold::backends leasehold::json

@@ -107,11 +107,11 @@ BOOST_AUTO_TEST_CASE(a_read_that_hangs_holds_up_no_other_session) {
 }
 
 BOOST_AUTO_TEST_CASE(a_password_loses_its_line_ends_and_nothing_else) {
-  for (const auto& text : {"pw"s, "pw\n"s, "\npw\r\n \r\n"s, "\ufeffpw\r"s,
-                           "\xff\xfep\0w\0\r\0\n\0"s})
+  for (const auto& text : {"pw"s, "pw\n"s, "\npw\r\n \r\n"s, "\ufeffpw\r"s})
     BOOST_TEST(password_in("it", text) == "pw");
   BOOST_TEST(password_in("it", "# 'a%20' \n") == "# 'a%20' ");
-  for (const auto& text : {" \n"s, "a\nb"s, "abc\0d"s})
+  for (const auto& text :
+       {" \n"s, "a\nb"s, "abc\0d"s, "\xff\xfep\0w\0"s, "p\xe4"s})
     BOOST_CHECK_THROW(password_in("it", text), std::runtime_error);
   file = "pw-1 \r\n";
   BOOST_TEST(log_in().ends_with("count as a part of it"));

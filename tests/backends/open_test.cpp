@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/open.hpp"
-#include "leasehold/url/url.hpp"
+#include "leasehold/url/url_login.hpp"
 
 #include "support/temporary_folder.hpp"
 
@@ -106,17 +106,48 @@ BOOST_AUTO_TEST_CASE(names_the_known_schemes_when_it_knows_no_other) {
   BOOST_TEST(has(problem("leases"), "scheme"));
 }
 
-BOOST_AUTO_TEST_CASE(understands_urls_as_files_and_shells_leave_them) {
-  for (auto given :
-       {"\"sqlite:x.db\"", "'sqlite:x.db'", " sqlite:x.db \t",
-        "sqlite:x.db\r\n", "\"sqlite:x.db\"\r", "\u201Csqlite:x.db\u201D",
-        "\uFEFFsqlite:x.db", "\"sqlite:x.db", "LEASEHOLD_STORE='sqlite:x.db'",
-        "SQLite:x.db", "sqlite3:x.db"})
+BOOST_AUTO_TEST_CASE(a_url_may_have_blanks_around_it_and_an_alias) {
+  for (auto given : {" sqlite:x.db \t", "sqlite:x.db\r\n", "\uFEFFsqlite:x.db",
+                     "sqlite:x.db\u00A0", "SQLite:x.db", "sqlite3:x.db"})
     BOOST_TEST(source(given).display() == "sqlite:x.db", given);
   for (auto given : {"POSTGRES://h/d", "postgresql://h/d/", "pgsql://h/d",
-                     "jdbc:postgresql://h/d", "postgresql+asyncpg://h/d"})
+                     "postgresql+asyncpg://h/d"})
     BOOST_TEST(source(given).display() == "postgresql://h/d", given);
   BOOST_TEST(source("valkey://h/2/").display() == "redis://h/2");
+}
+
+BOOST_AUTO_TEST_CASE(no_url_is_looked_for_in_other_text) {
+  for (auto given :
+       {"# LEASEHOLD_STORE=sqlite:x.db", "# sqlite:x.db", "\"sqlite:x.db\"",
+        "'sqlite:x.db'", "\u201Csqlite:x.db\u201D", "url: sqlite:x.db",
+        "LEASEHOLD_STORE=sqlite:x.db", "--store=sqlite:x.db",
+        "jdbc:sqlite:x.db", "jdbc:postgresql://h:5432/d",
+        "# postgresql://u:hunter@h:5432/d", "host=h:5432 password=hunter"}) {
+    BOOST_TEST(has(problem(given), "give the URL alone"), problem(given));
+    BOOST_TEST(!has(problem(given), "hunter"));
+  }
+  for (auto given : {"postgresql: postgresql://h/d", "redis: redis://h",
+                     "mysql: sqlite:x.db", "etcd: sqlite:x.db",
+                     "memory: sqlite:x.db", "soci: sqlite:x.db"})
+    problem(given);
+}
+
+BOOST_AUTO_TEST_CASE(a_url_that_is_formatted_again_keeps_its_parts) {
+  for (auto given :
+       {"postgresql://a%40b:p%2Fw@h:1,[::1]/d%3F?password-file=/a%26b&x=",
+        "redis://:p@h", "sqlite:///a/n%3B", "sqlite:n;", "kubernetes:ns",
+        "soci:mysql://db=a password='b c' password-file=/a%20b"})
+    BOOST_TEST(format_url(internal::parts_of(given)) == given);
+}
+
+BOOST_AUTO_TEST_CASE(the_parts_of_a_url_tell_whether_it_may_be_shown) {
+  for (auto given :
+       {"postgresql://u:p@h/d", "postgresql://h/d?pass%77ord=p", "valkey://p@h",
+        "redis://h?sentinel-password=p", "soci:odbc://DSN=a;PWD=p", "u p"})
+    BOOST_TEST(may_have_secret(internal::parts_of(given)), given);
+  for (auto given : {"postgresql://u@h:5432/d?password-file=f",
+                     "sqlite:///a:b@c/password=.db", "soci:sqlite3://db=/a"})
+    BOOST_TEST(!may_have_secret(internal::parts_of(given)), given);
 }
 
 BOOST_AUTO_TEST_CASE(a_tilde_is_the_home_folder) {
@@ -155,34 +186,22 @@ BOOST_AUTO_TEST_CASE(a_slip_in_a_url_does_not_make_a_second_file) {
   const auto before = std::filesystem::current_path();
   std::filesystem::current_path(folder.path());
   for (auto given :
-       {"sqlite: n.db", "sqlite:'n.db'", "sqlite:\"n.db\"", "sqlite:n.db?",
-        "sqlite:n.db ?", "store=sqlite:n.db", "url: sqlite:n.db",
-        "url: 'sqlite:n.db'", "\"url\": \"sqlite:n.db\"",
-        "export LEASEHOLD_STORE=sqlite:n.db", "--store=sqlite:n.db",
-        "-s sqlite:n.db"})
-    BOOST_TEST(source(given).display() == "sqlite:n.db", given);
-  for (auto given : {"sqlite: /a/n.db", "sqlite:'/a/n.db'", "sqlite:/a/ n.db",
-                     "sqlite:file:/a/n.db"})
-    BOOST_TEST(source(given).display() == "sqlite:/a/n.db", given);
-  BOOST_TEST(source("url: postgresql://h/d").display() == "postgresql://h/d");
-  for (auto given :
-       {"sqlite:n.db;", "sqlite:n.db,", "sqlite:n.db)", "sqlite:n.db\\n",
-        "sqlite:n.db\\r\\n", "sqlite:n.db;\\n", "sqlite:n.db'", "sqlite:n.db\"",
-        "sqlite:n.db/", "sqlite:n.db # the leases", "sqlite:file:n.db",
-        "sqlite:sqlite:n.db", "{url: sqlite:n.db}", "store: {url: sqlite:n.db}",
-        "sqlite:n.db:", "sqlite:n.db.", "sqlite:n.db%0A",
-        "sqlite:n.db --wait 5m"})
-    BOOST_TEST(has(problem(given), "write sqlite:n.db ("), problem(given));
-  for (auto [given, right] :
-       {std::pair{"sqlite:n.db&table=x", "sqlite:n.db?table=x"},
-        std::pair{"sqlite:n.db;?table=x", "sqlite:n.db?table=x"},
-        std::pair{"sqlite:n.db;table=x", "sqlite:n.db?table=x"},
-        std::pair{"sqlite:C:\\n.db", "sqlite:///n.db"},
-        std::pair{"sqlite:a\\n.db", "sqlite:a/n.db"},
-        std::pair{"sqlite:my\\ n.db", "sqlite:my%20n.db"},
-        std::pair{"sqlite:///a/n.db;", "sqlite:///a/n.db"}})
-    BOOST_TEST(has(problem(given), "write " + std::string{right} + " ("),
-               problem(given));
+       {"sqlite: n.db",         "sqlite:'n.db'",      "sqlite:\"n.db\"",
+        "sqlite:“n.db”",        "sqlite:n.db ?",      "sqlite:/a/ n.db",
+        "sqlite:/a/'n.db",      "sqlite:n.db;",       "sqlite:n.db,",
+        "sqlite:n.db)",         "sqlite:n.db\\n",     "sqlite:n.db'",
+        "sqlite:file:n.db",     "sqlite:sqlite:n.db", "sqlite:n.db:",
+        "sqlite:n.db.",         "sqlite:n.db%0A",     "sqlite:n.db --wait 5m",
+        "sqlite:n.db;?table=x", "sqlite:C:\\n.db",    "sqlite:///a/n.db;",
+        "sqlite:n.db\u2003"})
+    BOOST_TEST(has(problem(given), "likely typo"), problem(given));
+  for (auto given : {"sqlite: /a/n.db", "sqlite:'/a/n.db'", "sqlite:'a/n.db",
+                     "sqlite:file:/a/n.db", "sqlite:sqlite:///a/n.db"})
+    BOOST_TEST(has(problem(given), "before its path"), problem(given));
+  for (auto given : {"sqlite:n.db&table=x", "sqlite:n.db;layout=locks"})
+    BOOST_TEST(has(problem(given), "put a ? before it"), problem(given));
+  for (auto given : {"sqlite:n.db/", "sqlite:n.db # the leases"})
+    problem(given);
   for (auto [given, right] : {std::pair{"file:/x.db", "sqlite:///x.db"},
                               std::pair{"file:///x.db", "sqlite:///x.db"},
                               std::pair{"file:x", "sqlite:x"}})
@@ -194,9 +213,10 @@ BOOST_AUTO_TEST_CASE(a_slip_in_a_url_does_not_make_a_second_file) {
     BOOST_TEST(has(problem(given), "variable"), problem(given));
   for (auto given :
        {"sqlite:%24DB", "sqlite:a$b", "sqlite:a;b=c", "sqlite:/a -- b/n.db",
-        "sqlite:n%3B", "sqlite:n (1)", "sqlite:a & b", "sqlite:a b"})
+        "sqlite:n%3B", "sqlite:n (1)", "sqlite:a & b", "sqlite:a b",
+        "sqlite:ann's.db", "sqlite:timetable=2.db"})
     source(given);
-  // What an earlier version has made goes on.
+  // A file that exists is meant.
   for (std::string name :
        {"n.db;", " n.db", "'n.db'", "n.db&table=x", "C:\\n.db", "n.db\\n"}) {
     std::ofstream{name};

@@ -1,5 +1,6 @@
 leasehold_add_test(config
   SOURCES
+    as_written_test.cpp
     load_test.cpp
     options_test.cpp
   LINK leasehold_config

@@ -269,11 +269,11 @@ BOOST_AUTO_TEST_CASE(work_may_come_from_a_file_beside_the_configuration) {
 }
 
 BOOST_AUTO_TEST_CASE(mistakes_in_a_file_of_work_are_named_with_their_line) {
-  write("units", "# comment\na\n\na\nb\xff\n");
+  write("units", "# comment\na\n\na\n\"\"\n");
   auto place = "f:5:18: error: \"" + folder + "/units\" line ";
   check_problems(load_pool("", "{file: units}"),
                  {place + "4: work \"a\" is listed twice in pool \"p\"",
-                  place + "5: work \"b\\xff\" is not valid UTF-8"});
+                  place + "5: work \"\" is empty"});
 }
 
 BOOST_AUTO_TEST_CASE(a_command_may_list_the_work) {
@@ -321,8 +321,6 @@ BOOST_AUTO_TEST_CASE(units_are_read_as_commands_print_them) {
              boost::test_tools::per_element());
   BOOST_TEST(read("").problem == "");
   BOOST_TEST(read("a\na\n").problem == "line 2: work \"a\" is listed twice");
-  BOOST_TEST(read("b\xff\n").problem
-             == "line 1: work \"b\\xff\" is not valid UTF-8");
   BOOST_TEST(read_units(folder + "/none").problem
              == "\"" + folder + "/none\": No such file or directory");
 }
@@ -378,7 +376,7 @@ BOOST_AUTO_TEST_CASE(variables_expand_in_values_only) {
   auto here = "sqlite://" + folder + "/";
   BOOST_TEST(load(text("sqlite:${NO:-x.db}")).value.store.url == here + "x.db");
   BOOST_TEST(load(text("sqlite:a$$b$c")).value.store.url == here + "a$b$c");
-  BOOST_TEST(load(text("'sqlite:x.db' ")).value.store.url == here + "x.db");
+  BOOST_TEST(load(text("sqlite:x.db ")).value.store.url == here + "x.db");
   check_problems(load(text("sqlite:${NO}")),
                  {"f:2:14: error: variable \"NO\" is not set; set it, or give "
                   "a default as in ${NO:-value}"});
@@ -609,29 +607,17 @@ BOOST_AUTO_TEST_CASE(what_is_no_configuration_is_said_clearly) {
                             "least `version: 1`"});
   check_problems(load("~"), {"f:1:1: error: the file is empty; it needs at "
                              "least `version: 1`"});
-  check_problems(load("\xff\xfe v "), {"f:1:1: error: the file is UTF-16; "
-                                       "save it as UTF-8"});
-  check_problems(load("version: 1\nstore:\n\turl: x\n"),
-                 {"f:3:1: error: found a tab; indent with spaces (convert with "
-                  "expand -i -t 2 FILE)"});
-  check_problems(load(std::string("a: b\0c", 6)),
-                 {"f:1:5: error: found a NUL byte; is this a text file?"});
-  check_problems(load(std::string(100'000, '[')),
-                 {"f:1:101: error: brackets are nested too deeply"});
   std::string deep = "version: 1\nx:\n";
   for (auto i = 1; i < 1000; ++i)
     deep += std::string(static_cast<std::size_t>(i), ' ') + "x:\n";
   std::string lists;
   for (auto i = 0; i < 1000; ++i)
     lists += "- ";
-  for (auto& text : {deep, lists + "x"}) {
+  for (auto& text : {deep, lists + "x", std::string(100'000, '[')}) {
     auto got = load(text);
     BOOST_TEST_REQUIRE(got.problems.size() == 1u);
     BOOST_TEST(got.problems.at(0).text == "values are nested too deeply");
   }
-  check_problems(load("version: 1\nx: \xff\n"),
-                 {"f:2:1: error: this line is not UTF-8; is this a text "
-                  "file?"});
   for (auto text : {"just a word", "- a\n- b\n", "a: [1, 2", "a: b: c",
                     "version: 1\n--- \nversion: 1\n", "<<: {a: b}\n", "&a [*a]",
                     "{{a: b}: c}"}) {
@@ -641,19 +627,6 @@ BOOST_AUTO_TEST_CASE(what_is_no_configuration_is_said_clearly) {
       BOOST_TEST(got.problems.at(0).line > 0);
     }
   }
-}
-
-BOOST_AUTO_TEST_CASE(byte_order_marks_and_line_ends_do_not_matter) {
-  std::string plain = "version: 1\n"
-                      "store: {url: \"sqlite:///x.db\"}\n"
-                      "pools: [{name: p, work: {list: [a]}, run: {command: "
-                      "[true]}}]";
-  std::string crlf;
-  for (auto c : plain)
-    crlf += c == '\n' ? std::string{"\r\n"} : std::string(1, c);
-  check_problems(load(plain), {});
-  check_problems(load("\xef\xbb\xbf" + plain), {});
-  check_problems(load(crlf), {});
 }
 
 BOOST_AUTO_TEST_CASE(files_that_cannot_be_read_say_why) {
@@ -731,7 +704,7 @@ BOOST_AUTO_TEST_CASE(what_can_mean_one_thing_only_is_taken) {
 BOOST_AUTO_TEST_CASE(keys_may_be_written_as_the_manual_calls_them) {
   std::string text = "version: 1\n"
                      "store.url: sqlite:///x.db\n"
-                     "defaults.ttl: 20s,\n"
+                     "defaults.ttl: 20s\n"
                      "pools:\n"
                      "  name: p\n"
                      "  work.list: [a]\n"
@@ -758,28 +731,6 @@ BOOST_AUTO_TEST_CASE(switches_are_taken_in_any_spelling) {
   BOOST_TEST(!load_pool("http: {page: No}\n").value.http.page);
 }
 
-BOOST_AUTO_TEST_CASE(a_file_that_was_pasted_can_be_read) {
-  std::string plain = "version: 1\n"
-                      "store: {url: \"sqlite:///x.db\"}\n"
-                      "pools:\n"
-                      "  - name: p\n"
-                      "    work: {list: [a]}\n"
-                      "    run: {command: [/bin/true]}\n";
-  std::string indented;
-  std::string wide{"\xff\xfe"};
-  for (auto c : plain) {
-    indented += (indented.empty() || indented.back() == '\n' ? "  " : "")
-                + std::string(1, c);
-    wide += {c, '\0'};
-  }
-  for (auto& text : {"```yaml\n" + plain + "```\n", "\n~~~\n" + plain, indented,
-                     wide, wide.substr(2), "\t# a comment\n" + plain}) {
-    auto got = load(text);
-    check_problems(got, {});
-    BOOST_TEST(got.value.pools.size() == 1u);
-  }
-}
-
 BOOST_AUTO_TEST_CASE(quotes_end_wherever_letters_have_several_bytes) {
   for (auto letters : {"é", "éé", "ü€", "日本語"}) {
     auto got = load("# " + std::string{letters}
@@ -791,125 +742,12 @@ BOOST_AUTO_TEST_CASE(quotes_end_wherever_letters_have_several_bytes) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(curly_quotes_are_straight_ones_around_values) {
-  auto got = load_pool("    run: {command: [sh, -c, “echo a, {work}”]}\n"
-                       "    idle: “5s”\n",
-                       "[“eu”, \"“us”\"]");
-  BOOST_TEST(got.problems.size() == 2u);
-  got = load("version: 1\nstore: {url: “sqlite:///x.db”}\n"
-             "pools:\n"
-             "  - name: p\n"
-             "    work: [“eu”, \"us\", ‘it’s’]\n"
-             "    run:\n"
-             "      command:\n"
-             "        - sh\n"
-             "        - -c\n"
-             "        - |\n"
-             "          echo, “{work}”\n"
-             "    backoff: “5s”\n");
-  check_problems(got,
-                 {"f:2:1: warning: curly quotes are read as straight quotes"});
-  auto& pool = got.value.pools.at(0);
-  std::vector<std::string> want{"eu", "us", "it’s"};
-  BOOST_TEST(pool.work == want, boost::test_tools::per_element());
-  BOOST_TEST(pool.run.argv.at(2) == "echo, “{work}”\n");
-  BOOST_TEST((pool.backoff == 5s));
-}
-
-BOOST_AUTO_TEST_CASE(
-  a_mistake_in_yaml_is_named_in_its_line_with_the_right_one) {
-  auto check_line = [&](const std::string& text, const std::string& want) {
-    BOOST_TEST_CONTEXT(text) {
-      auto got = load(text);
-      BOOST_TEST_REQUIRE(!got.problems.empty());
-      auto shown = to_string(got.problems[0], "f");
-      BOOST_TEST(shown == want);
-    }
-  };
-  std::string head = "version: 1\nstore: {url: \"sqlite:///x.db\"}\n";
-  std::string tail = "pools:\n"
-                     "  - name: p\n"
-                     "    work: {list: [a]}\n"
-                     "    run: {command: [/bin/true]}\n";
-  check_line("version: 1\nstore:\n  url: \"sqlite:x.db\n" + tail,
-             "f:3:3: error: a closing quote is missing; write: url: "
-             "\"sqlite:x.db\"");
-  check_line(head + "defaults\n  ttl: 5s\n" + tail,
-             "f:3:1: error: a colon is missing; write: defaults:");
-  check_line(head + tail + "    ttl 20s\n    idle: 1s\n",
-             "f:7:5: error: a colon is missing; write: ttl: 20s");
-  check_line(head + tail + "    idle: 1s\n    ttl 20s\n",
-             "f:8:5: error: unknown key \"ttl 20s\" in pools[]; write: ttl: "
-             "20s");
-  check_line(head + "pools:\n  -name: p\n    work: [a]\n    run: [true]\n",
-             "f:4:5: error: a space is missing after the dash; write: - name: "
-             "p");
-  check_line(head + tail + "    ttl:20s\n",
-             "f:7:5: error: unknown key \"ttl:20s\" in pools[]; write: ttl: "
-             "20s");
-  check_line(
-    head + tail + "     ttl: 20s\n",
-    "f:7:5: error: the line starts in column 6 instead of 5; write: ttl: "
-    "20s");
-  check_line(
-    head + "pools:\n  - name: p\n  work: [a]\n  run: [/bin/true]\n",
-    "f:5:5: error: the line starts in column 3 instead of 5; write: work: "
-    "[a]");
-  std::string long_tail = tail;
-  for (auto i = 0; i < 100; ++i)
-    long_tail += "  - name: p" + std::to_string(i)
-                 + "\n    work: {list: [a], range: b}\n    ttl: 20s\n";
-  check_line(
-    head + long_tail + "     idle: 5s\n",
-    "f:307:5: error: the line starts in column 6 instead of 5; write: idle: "
-    "5s");
-  check_line(head + tail + "    stop: {command: [/bin/echo, --unit={work}]}\n",
-             "f:7:5: error: braces need quotes; write: stop: {command: "
-             "[/bin/echo, \"--unit={work}\"]}");
-  check_line(head + tail + "    stop: {command: [/bin/ls, *.txt]}\n",
-             "f:7:5: error: this value needs quotes; write: stop: {command: "
-             "[/bin/ls, \"*.txt\"]}");
-  check_line(head + tail + "    stop: {command: [/bin/ls, a}\n",
-             "f:7:5: error: a bracket is missing; write: stop: {command: "
-             "[/bin/ls, a]}");
-  check_line("version: 1\nstore:\n  url: \"postgresql://u:hunter2@h/d\n" + tail,
-             "f:3:3: error: a closing quote is missing; write: url: ...");
-  check_line("version: 1\nstore:\n  url: \"hunter2@h\n" + tail,
-             "f:3:3: error: a closing quote is missing; write: url: ...");
-  auto check_stop = [&](const std::string& typed, const std::string& why,
-                        const std::string& better) {
-    check_line(head + tail + "    stop: " + typed + "\n",
-               "f:7:5: error: " + why + "; write: stop: " + better);
-  };
-  check_stop("{command: ./x {work}, signal: INT}", "this value needs quotes",
-             "{command: \"./x {work}\", signal: INT}");
-  check_stop("{command: [echo, @x, *.txt, a@b.c]}", "this value needs quotes",
-             "{command: [echo, \"@x\", \"*.txt\", a@b.c]}");
-  check_stop("{command: [echo, 'it's done', 'x']}",
-             "an apostrophe in single quotes must be doubled",
-             "{command: [echo, 'it''s done', 'x']}");
-  check_stop(R"({command: [grep, "a\n", "\"\d+\b"]})",
-             "a backslash in double quotes must be doubled",
-             R"({command: [grep, "a\n", "\"\\d+\\b"]})");
-  check_stop("{command: [\"echo\" \"a\" \"b\"]}", "a comma is missing",
-             "{command: [\"echo\", \"a\", \"b\"]}");
-  check_stop(R"({command: ["tr" " " "b"]})", "a comma is missing",
-             R"({command: ["tr", " ", "b"]})");
-  check_stop("{command: [echo, hi]},", "the line must not end with \",\"",
-             "{command: [echo, hi]}");
-  check_stop("{command: [echo, hi]} // note", "a comment begins with #",
-             "{command: [echo, hi]} # note");
-}
-
 BOOST_AUTO_TEST_CASE(a_value_that_is_wrong_is_followed_by_the_right_one) {
   auto check_last = [&](const std::string& more, const std::string& want) {
     auto got = load_pool(more);
     BOOST_TEST_REQUIRE(got.problems.size() == 1u, more);
     BOOST_TEST(got.problems[0].text == want);
   };
-  check_last("    ttl: 5m // note\n",
-             "pools[].ttl \"5m // note\": a comment begins with #; write: ttl: "
-             "5m # note");
   check_last("sweep: 30d\n", "sweep must be a map, not a single value; "
                              "write: sweep: {older: 30d}");
   check_last("    checkpoint: big\n",
@@ -964,36 +802,6 @@ BOOST_AUTO_TEST_CASE(variables_of_the_command_are_left_to_its_shell) {
                .problems.at(0)
                .text.find("write {work}")
              != std::string::npos);
-}
-
-BOOST_AUTO_TEST_CASE(lists_of_work_are_read_however_they_were_saved) {
-  auto units = [this](const std::string& text) {
-    write("units", text);
-    auto got = read_units(folder + "/units");
-    BOOST_TEST(got.problem == "");
-    return got.units;
-  };
-  std::vector<std::string> want{"eu", "us"};
-  std::string wide{"\xff\xfe"};
-  for (auto c : std::string{"eu\r\nus\r\n"})
-    wide += {c, '\0'};
-  for (auto& text :
-       {std::string{"\xef\xbb\xbf"
-                    "eu\r\nus\r\n"},
-        std::string{"eu \nus\t\n"}, std::string{"eu\xc2\xa0\n  us\n  # no\n"},
-        std::string{"eu\n\xe2\x80\x8b\nus\xe2\x80\x8b\n"},
-        std::string{"eu\rus\r"}, std::string{"\"eu\"\r\n\"us\"\r\n"},
-        std::string{"eu\neu \nus\n"}, std::string{"\"eu\",\n\"us\"\n"},
-        std::string{"eu;\nus;\n"}, wide, wide.substr(2)})
-    BOOST_TEST(units(text) == want, boost::test_tools::per_element());
-  // Names that are meant so stay.
-  want = {"a b", "say \"hi\"", "\"x\" y", "c#d", "quoted", "e,f"};
-  BOOST_TEST(units("a b\nsay \"hi\"\n\"x\" y\nc#d\n\"quoted\"\n\"e,f\"\n")
-               == want,
-             boost::test_tools::per_element());
-  want = {" a ", "say \"hi\""};
-  BOOST_TEST(units("\" a \"\n\"say \"\"hi\"\"\"\n") == want,
-             boost::test_tools::per_element());
 }
 
 BOOST_AUTO_TEST_CASE(no_name_becomes_a_part_of_a_script) {

@@ -291,7 +291,7 @@ class Guides(Reader):
                 ("--store=redis://:secret@x", 1, "is no option"),
                 ("memory: --leasehold.ttl=5s", 1, "put it before"),
                 ("--leasehold.listen=127.0.0.1:0", 1, "call open_peers"),
-                ("--config-file=.", 1, "Is a directory"),
+                ("--config-file=.", 1, "is a directory"),
                 ("--config-file=none.conf", 1, "none.conf")):
             with self.subTest(arguments):
                 folder = self.empty_folder()

@@ -3,7 +3,7 @@
 // What people and other programs write.
 #include "leasehold/backend/open.hpp"
 #include "leasehold/backend/rules.hpp"
-#include "leasehold/config/load.hpp"
+#include "leasehold/config/load_part.hpp"
 #include "leasehold/etcd/cluster_clock.hpp"
 #include "leasehold/etcd/entry.hpp"
 #include "leasehold/fleet/entity_records.hpp"
@@ -47,8 +47,16 @@ void configuration(std::string_view text) {
     HOLDS(!shows_secret(config::to_string(x, "fuzz.yaml")));
 }
 
+void unit_list(std::string_view text) {
+  for (auto& id : config::parse_units(std::string{text}).units)
+    HOLDS(identifier_problem(id).empty()
+          && id.find_first_of("\r\n") == id.npos);
+}
+
 void store_url(std::string_view text) {
   backend::store_source::parse(text);
+  if (auto parts = internal::parts_of(text); !parts.scheme.empty())
+    HOLDS(internal::parts_of(format_url(parts)).scheme == parts.scheme);
   // Schemes are shown in lower case.
   std::string lower{text};
   for (auto& c : lower)
@@ -115,7 +123,11 @@ void etcd_reply(std::string_view text) try {
 
 void secret_file(std::string_view text) {
   auto whole = std::string{text}.append(secret);
-  credentials_of(internal::parts_of(internal::url_in(whole)));
+  try {
+    credentials_of(internal::parts_of(internal::url_in("it", whole)));
+  } catch (const std::runtime_error& e) {
+    HOLDS(!shows_secret(e.what()));
+  }
   try {
     auto password = internal::password_in("it", whole);
     HOLDS(!password.empty() && password.find_first_of("\r\n") == text.npos);
@@ -202,19 +214,13 @@ void error_output(std::string_view text) {
 }
 
 constexpr target all[] = {
-  {"stored_runs", stored_runs},
-  {"configuration", configuration},
-  {"durations", durations},
-  {"history", history_lines},
-  {"redis_text", redis_text},
-  {"socket", socket_line},
-  {"store_url", store_url},
-  {"work_id", work_id},
-  {"secret_file", secret_file},
-  {"etcd_reply", etcd_reply},
-  {"due_time", due_time},
-  {"error_output", error_output},
-  {"kubernetes_reply", kubernetes_reply},
+  {"stored_runs", stored_runs},   {"configuration", configuration},
+  {"durations", durations},       {"history", history_lines},
+  {"redis_text", redis_text},     {"socket", socket_line},
+  {"unit_list", unit_list},       {"store_url", store_url},
+  {"work_id", work_id},           {"secret_file", secret_file},
+  {"etcd_reply", etcd_reply},     {"due_time", due_time},
+  {"error_output", error_output}, {"kubernetes_reply", kubernetes_reply},
 };
 
 } // namespace

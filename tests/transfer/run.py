@@ -221,6 +221,8 @@ class Files(unittest.TestCase):
     def test_the_marks_of_editors_do_no_harm(self):
         text = b"\xef\xbb\xbf" + self.whole.replace(b"\n", b" \r\n\r\n")
         call(new_url("sqlite"), "import", given=text.rstrip(), says="2 rec")
+        call(new_url("sqlite"), "import", says="2 rec",
+             given=self.whole.replace(b"\n", b"\r"))
 
     def test_a_damaged_file_overwrites_nothing(self):
         Path(FOLDER.name, "cut").write_bytes(self.whole[:-9])

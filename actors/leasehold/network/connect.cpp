@@ -55,8 +55,9 @@ connect_options take_parameters(internal::url_reader& in) {
 
 internal::source_parts read_node_url(const std::string& text,
                                      const backend::store_options& options) {
-  internal::url_reader in{internal::replace_all(text, ",leasehold://", ","),
-                          options, true};
+  internal::url_reader in{text, options, true};
+  if ((in.hosts + in.path).find("://") != std::string::npos)
+    in.refuse("repeats its scheme; write leasehold://node-a:4800,node-b:4800");
   auto path = in.database("leasehold://node-a:4800,node-b:4800");
   if (in.user || in.has("password"))
     in.refuse("has a user or password, but nodes accept only certificates; use "

@@ -1,15 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/compat/options.hpp"
+#include "leasehold/input/text_file.hpp"
 #include "leasehold/lease_config.hpp"
 #include "leasehold/nearest.hpp"
 #include "leasehold/settings/overrides.hpp"
 #include "leasehold/support/text.hpp"
 
-#include <cerrno>
 #include <cstdio>
 #include <cstdlib>
-#include <cstring>
-#include <fstream>
 #include <sstream>
 
 namespace leasehold {
@@ -18,7 +16,7 @@ namespace {
 
 constexpr std::string_view our_option = "--leasehold.";
 constexpr std::string_view file_option = "--config-file=";
-constexpr std::streamsize max_config_bytes = 1 << 20;
+constexpr std::size_t max_config_bytes = 1 << 20;
 
 [[noreturn]] void exit_with(const std::string& problem) {
   std::fprintf(stderr, "%s\n", problem.c_str());
@@ -41,24 +39,20 @@ std::string parse_problem(const caf::error& why) {
                + " is no option, or has a wrong value; see --long-help";
 }
 
-/// Reads a configuration file, and removes what some version of CAF refuses: a
-/// byte order mark, carriage returns, and comment lines (`#` or `;`).
+/// Reads a configuration file without its comment lines, since each version of
+/// CAF refuses either `#` or `;`.
 std::string read_config_file(const std::string& path) {
-  std::string text(max_config_bytes + 1, '\0');
-  std::ifstream in{path};
-  in.read(text.data(), max_config_bytes + 1);
-  if (!in.eof())
-    exit_with("cannot read " + printable(path) + ": "
-              + (in ? "it is larger than 1MiB" : std::strerror(errno))
+  std::string text;
+  if (auto why = internal::read_text(path, max_config_bytes, text);
+      !why.empty())
+    exit_with("the configuration cannot be read: " + why
               + "; give --config-file a configuration of CAF");
-  text.resize(static_cast<std::size_t>(in.gcount()));
-  if (text.find('\0') != text.npos)
-    exit_with(printable(path) + " has NUL bytes; save it as UTF-8");
-  if (text.starts_with("\xEF\xBB\xBF"))
-    text.erase(0, 3);
-  using internal::replace_all;
-  auto lines = internal::split(
-    replace_all(replace_all(text, "\r\n", "\n"), "\r", "\n"), '\n');
+  std::vector<std::string> lines;
+  try {
+    lines = internal::lines_in(printable(path), std::move(text));
+  } catch (const std::runtime_error& x) {
+    exit_with(x.what());
+  }
   for (auto& x : lines)
     if (x.find_first_of("#;") == x.find_first_not_of(" \t"))
       x.clear();

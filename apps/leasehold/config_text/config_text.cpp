@@ -74,7 +74,7 @@ contains every option.
   command's program, unless the command has a `directory`. Paths in a command's
   arguments are passed unchanged.
 - Unambiguous variants are accepted: `work: eu, us`, `ttl: 5 min`, `max_held`,
-  `True`. Anything else is an error that shows the corrected line.
+  `True`. Nothing is repaired.
 - On HUP a pool reloads its file. Options marked *restart: yes* keep their old
   value until the process restarts, and the log says so. All others apply to
   runs that start after the reload.

@@ -50,23 +50,16 @@ backend::store_source parse_store(const config::store_options& store,
 
 /// Returns a display name that is the same for different spellings of one URL.
 std::string display_of(std::string url) {
-  constexpr std::string_view file = "sqlite:";
-  std::error_code ignored;
-  if (url.starts_with(file) && url[file.size()] != '/')
-    url.insert(file.size(),
-               "//" + std::filesystem::current_path(ignored).string() + "/");
+  if (auto parts = internal::parts_of(url); parts.scheme == "sqlite") {
+    std::error_code ignored;
+    parts.has_authority = true;
+    parts.encoded_path = internal::percent_encode(
+      std::filesystem::absolute(parts.path, ignored).string(), "/");
+    url = format_url(parts);
+  }
   auto parsed = backend::store_source::parse(url);
   auto* source = std::get_if<backend::store_source>(&parsed);
   return source != nullptr ? source->display() : url;
-}
-
-bool has_password(std::string_view url) {
-  auto begin = url.find("://");
-  auto end = url.rfind('@');
-  return url.find("password=") != url.npos
-         || (url.starts_with("redis") && end != url.npos)
-         || (begin != url.npos && end != url.npos
-             && url.find(':', begin + 3) < end);
 }
 
 } // namespace
@@ -170,12 +163,14 @@ std::string store_flags(const globals& flags) {
     return result;
   // The suggested command needs --store as well as --config, because the file
   // may name another store.
-  return has_password(flags.store) ? ""
-                                   : result + " -s " + shell_word(flags.store);
+  return may_have_secret(internal::parts_of(flags.store))
+           ? ""
+           : result + " -s " + shell_word(flags.store);
 }
 
 bool has_clock_tokens(const backend::store_source& source) {
-  return source.display().find("tokens=clock") != std::string::npos;
+  return parameter_of(internal::parts_of(source.display()), "tokens")
+         == "clock";
 }
 
 bool has_fencing_tokens(const backend::store_source& source) {

@@ -62,9 +62,9 @@ backend::credentials read_login_again(const std::string& path,
                                       const internal::url& running) {
   auto renewed = renewed_credential(path);
   const auto& used = renewed.empty() ? path : renewed;
-  auto fresh = internal::parts_of(
-    internal::url_in(internal::read_again("store.url-file", used)));
   auto name = "store.url-file " + printable(used);
+  auto fresh = internal::parts_of(
+    internal::url_in(name, internal::read_again("store.url-file", used)));
   if (fresh.scheme.empty())
     throw std::runtime_error{name
                              + " has no valid URL; run leasehold config check"};

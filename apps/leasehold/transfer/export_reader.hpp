@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/input/text_file.hpp"
 #include "leasehold/transfer/export_line.hpp"
 
 namespace leasehold::app {
@@ -9,7 +10,7 @@ namespace leasehold::app {
 /// `bad_line`, or std::system_error.
 class export_reader {
 public:
-  explicit export_reader(int fd) : fd_(fd) {
+  explicit export_reader(int fd) : lines_(fd) {
     // nop
   }
 
@@ -28,7 +29,7 @@ public:
 
   /// The number of the line that was read last, or is missing.
   std::int64_t line() const noexcept {
-    return line_;
+    return std::max<std::int64_t>(lines_.number(), 1);
   }
 
   /// The size of all lines so far.
@@ -40,14 +41,8 @@ private:
   /// The next line that is not blank; empty at the end.
   std::string_view next_line(std::size_t longest);
 
-  /// Reads more input into the buffer. Returns false at the end of the input.
-  bool read_more();
-
-  const int fd_;
-  std::string buffer_;
-  std::size_t start_ = 0;
-  bool has_ended_ = false;
-  std::int64_t line_ = 0;
+  internal::line_reader lines_;
+  std::string line_;
   std::uint64_t bytes_ = 0;
   std::string last_id_;
   export_end end_;

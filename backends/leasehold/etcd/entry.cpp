@@ -3,7 +3,7 @@
 
 #include "leasehold/backend/run_lines.hpp"
 #include "leasehold/etcd/errors.hpp"
-#include "leasehold/session/text_file.hpp"
+#include "leasehold/input/text_file.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>

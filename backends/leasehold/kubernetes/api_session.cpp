@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/kubernetes/api_session.hpp"
 
+#include "leasehold/input/text_file.hpp"
 #include "leasehold/session/password.hpp"
 #include "leasehold/session/server_io.hpp"
-#include "leasehold/session/text_file.hpp"
 
 #include <netdb.h>
 #include <poll.h>

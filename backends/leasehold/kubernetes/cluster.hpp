@@ -60,7 +60,7 @@ struct cluster {
   }
 };
 
-/// Parses a URL that `tidy_url` has normalized. Throws `invalid_url`.
+/// Parses a kubernetes: URL. Throws `invalid_url`.
 std::shared_ptr<cluster> cluster_of(const std::string& url,
                                     const backend::store_options& options);
 

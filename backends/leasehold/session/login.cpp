@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/session/login.hpp"
 
-#include "leasehold/session/text_file.hpp"
+#include "leasehold/input/text_file.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>

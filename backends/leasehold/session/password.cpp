@@ -2,8 +2,7 @@
 #include "leasehold/session/password.hpp"
 
 #include "leasehold/identifier.hpp"
-#include "leasehold/session/text_file.hpp"
-#include "leasehold/support/text.hpp"
+#include "leasehold/input/text_file.hpp"
 
 #include <filesystem>
 #include <stdexcept>
@@ -23,13 +22,12 @@ std::string read_secret(const std::string& origin, const std::string& path) {
 } // namespace
 
 std::string password_in(const std::string& origin, std::string text) {
-  auto lines = split(replace_all(to_utf8(std::move(text)), "\r", "\n"), '\n');
+  auto lines = lines_in(origin, std::move(text));
   std::erase_if(lines, [](auto& line) { return trimmed(line).empty(); });
-  if (lines.size() == 1 && lines.front().find('\0') == std::string::npos)
+  if (lines.size() == 1)
     return lines.front();
-  auto problem = lines.empty() ? " is empty"
-                 : lines.size() == 1
-                   ? " has a NUL byte"
+  auto problem = lines.empty()
+                   ? " is empty"
                    : " has " + std::to_string(lines.size()) + " lines";
   throw std::runtime_error{origin + problem
                            + "; it must be the password alone, on one line"};

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/soci/soci_errors.hpp"
 
-#include "leasehold/session/text_file.hpp"
+#include "leasehold/input/text_file.hpp"
 #include "leasehold/sql/server_errors.hpp"
 #include "leasehold/support/full_store.hpp"
 #include "leasehold/support/text.hpp"

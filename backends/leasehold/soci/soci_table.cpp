@@ -5,8 +5,8 @@
 // the rows with part 1, 2, ..., and a long state in those with part -1, -2, ...
 #include "leasehold/soci/soci_table.hpp"
 
+#include "leasehold/input/text_file.hpp"
 #include "leasehold/random.hpp"
-#include "leasehold/session/text_file.hpp"
 
 namespace leasehold::internal {
 

@@ -130,6 +130,13 @@ std::string connection_string(url x, const backend::credentials& who) {
   return joined_words(x);
 }
 
+std::string format_connection_string(url x) {
+  for (auto& [key, value] : x.query)
+    if (key == "password-file")
+      value = percent_encode(value, "/");
+  return "soci:" + x.hosts + "://" + joined_words(x);
+}
+
 std::string shown_connection_string(url x) {
   for (auto& [key, value] : x.query)
     if (value.find_first_of(key == "user" ? "=@;:" : "=@;") != value.npos

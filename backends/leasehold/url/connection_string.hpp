@@ -14,6 +14,9 @@ namespace leasehold::internal {
 std::optional<url> parse_connection_string(std::string_view text,
                                            std::string& problem);
 
+/// The reverse of `parse_connection_string`, with "soci:".
+std::string format_connection_string(url x);
+
 /// The connection string to pass to the backend, with `who` instead of the
 /// URL's own login.
 std::string connection_string(url x, const backend::credentials& who);

@@ -16,7 +16,7 @@ namespace leasehold::internal {
 /// The entry points of a store. A program has them only if it links that
 /// store's library.
 struct store_client {
-  /// Reads a URL that has been through `tidy_url`. Connects to nothing. Throws
+  /// Reads a URL of this store. Connects to nothing. Throws
   /// `invalid_url`.
   source_parts (*configure)(const std::string&, const backend::store_options&);
 

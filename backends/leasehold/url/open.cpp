@@ -68,10 +68,7 @@ std::variant<store_source, failure> store_source::parse(std::string_view text,
     return invalid("the size limit for checkpoints is over 512MiB");
   if (!options.clock)
     return invalid("a store needs a clock");
-  auto url = internal::tidy_url(text);
-  if (url.empty())
-    return invalid("the store URL is empty; for example "
-                   "sqlite:///var/lib/leasehold/leases.db");
+  std::string url{text};
   auto* driver = internal::find_driver(internal::url_scheme(url));
   if (driver == nullptr)
     return invalid(internal::explain_scheme(url));

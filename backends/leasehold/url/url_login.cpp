@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/url/url_login.hpp"
 
-#include "leasehold/session/text_file.hpp"
+#include "leasehold/input/text_file.hpp"
+#include "leasehold/url/connection_string.hpp"
+#include "leasehold/url/url_reader.hpp"
 
 #include <algorithm>
 #include <array>
@@ -10,7 +12,7 @@ namespace leasehold::internal {
 
 url parts_of(std::string_view text) {
   std::string ignored;
-  return parse_url(tidy_url(text), ignored).value_or(url{});
+  return parse_url(text, ignored).value_or(url{});
 }
 
 std::optional<std::string> parameter_of(const url& x, std::string_view key) {
@@ -35,6 +37,18 @@ bool names_password(const url& x) {
          || parameter_of(x, "password-file");
 }
 
+bool may_have_secret(const url& x) {
+  if (x.scheme == "soci")
+    return shown_connection_string(x) != format_url(x);
+  // A user of Redis is usually a password whose colon is missing.
+  return x.scheme.empty() || x.password
+         || (x.user && x.scheme.starts_with("redis"))
+         || std::ranges::any_of(x.query, [](auto& item) {
+              return is_secret_parameter(item.first)
+                     || item.first.ends_with("password");
+            });
+}
+
 bool is_same_server(const url& x, const url& y) {
   constexpr std::array keys{"host",    "hostaddr", "port",
                             "service", "socket",   "sentinel"};
@@ -53,13 +67,16 @@ bool is_same_but_for_login(url x, url y) {
          && x.query == y.query;
 }
 
-std::string url_in(std::string text) {
-  auto lines = split(to_utf8(std::move(text)), '\n');
+std::string url_in(const std::string& origin, std::string text) {
+  auto lines = lines_in(origin, std::move(text));
   std::erase_if(lines, [](auto& line) {
-    auto rest = trimmed(line);
-    return rest.empty() || rest.starts_with('#') || rest.starts_with("```");
+    return trimmed(line).empty() || trimmed(line).starts_with('#');
   });
-  return std::string{trimmed(join(lines, "\n"))};
+  if (lines.size() != 1)
+    throw std::runtime_error{
+      origin + (lines.empty() ? " is empty" : " has several lines")
+      + "; it must have one URL, and comments must begin with #"};
+  return std::string{trimmed(lines.front())};
 }
 
 } // namespace leasehold::internal

@@ -8,7 +8,7 @@
 
 namespace leasehold::internal {
 
-/// Tidies and parses a URL. All parts are empty if it is malformed.
+/// Parses a URL. All parts are empty if it is malformed.
 url parts_of(std::string_view text);
 
 /// The last value of a parameter.
@@ -24,6 +24,9 @@ bool takes_password(const url& x);
 /// Whether the URL has a password, or a file for one.
 bool names_password(const url& x);
 
+/// Whether the URL must not be shown. That includes a malformed one.
+bool may_have_secret(const url& x);
+
 /// Whether two URLs name the same server, so that a password for one may be
 /// sent to the other.
 bool is_same_server(const url& x, const url& y);
@@ -31,8 +34,8 @@ bool is_same_server(const url& x, const url& y);
 /// Whether two URLs differ in nothing but the user and the password.
 bool is_same_but_for_login(url x, url y);
 
-/// Extracts the URL from the text of a file, by dropping comment lines and
-/// blank lines.
-std::string url_in(std::string text);
+/// Returns the only line of a file that is neither blank nor a comment.
+/// @throws std::runtime_error that starts with `origin`.
+std::string url_in(const std::string& origin, std::string text);
 
 } // namespace leasehold::internal

@@ -137,12 +137,8 @@ unit_list parse_units(const std::string& text) {
   try {
     result.is_blank = internal::trimmed(text).empty();
     auto found = internal::units_in(text);
-    if (!found) {
-      result.problem = "more than a million units of work";
-      return result;
-    }
     std::set<std::string_view> known;
-    for (auto& [number, work_id, untrimmed] : *found) {
+    for (auto& [number, work_id, untrimmed] : found) {
       auto why = known.insert(work_id).second
                    ? std::string{work_id_problem(work_id)}
                    : "is listed twice";
@@ -152,8 +148,10 @@ unit_list parse_units(const std::string& text) {
         return result;
       }
     }
-    for (auto& each : *found)
+    for (auto& each : found)
       result.units.push_back(std::move(each.work_id));
+  } catch (const internal::bad_text& x) {
+    result.problem = x.sentence();
   } catch (const std::exception& x) {
     result.problem = x.what();
   }

@@ -194,9 +194,9 @@ constexpr std::array options{
     "kept.",
     "shard-{0..15}", reloadable},
   option{"pools[].work.file", text, "", "",
-    "A file with one work ID per line, read at startup and on HUP. Surrounding "
-    "spaces are ignored, IDs may be quoted as in CSV, and lines that start "
-    "with # are comments.",
+    "A UTF-8 file with one work ID per line, read at startup and on HUP. "
+    "Surrounding spaces are ignored, and lines that start with # are comments. "
+    "IDs may be quoted as in CSV.",
     "/etc/leasehold/tenants", reloadable},
   option{"pools[].work.command", words, "", "",
     "A command that prints work IDs in the format of work.file. It runs at "

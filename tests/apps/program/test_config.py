@@ -50,7 +50,7 @@ pools:
         self.assertRegex(got.out, r"\A[ -~\n]+\Z")
 
     def test_a_header_in_a_list_of_work_gets_a_warning(self):
-        for header in "sep=,", "Tenant_ID":
+        for header in "sep=|", "Tenant_ID":
             units = self.world.write("units", header + "\neu\n")
             got = self.world.run("config", "check", self.world.config(
                 command=["true"], pool={"work": {"file": units}}))

@@ -22,65 +22,43 @@ void read_url_file(const scope& root, store_options& store) {
   std::string text;
   if (auto why = read_text(store.url_file, max_file_bytes, text); !why.empty())
     return root.error(key, key, " cannot be read: ", why);
-  store.url = leasehold::internal::url_in(std::move(text));
-  if (store.url.empty())
-    root.error(key, key, " is empty");
-  if (contains(store.url, '\n')) {
-    root.error(key, key,
-               " has several lines; keep one URL, and begin comments with #");
-    store.url.clear();
+  try {
+    store.url = leasehold::internal::url_in(std::string{key}, std::move(text));
+  } catch (const std::runtime_error& e) {
+    root.error(key, e.what());
   }
 }
 
-/// Returns `directory` as an absolute path with a final slash, with the
-/// `reserved` characters percent-encoded for use in a URL.
-std::string url_folder(const std::string& directory,
-                       std::string_view reserved) {
-  std::string result;
-  auto path = std::filesystem::absolute(directory + "/").lexically_normal();
-  for (auto c : path.string())
-    result += contains(reserved, c) ? leasehold::internal::percent_escape(c)
-                                    : std::string{c};
-  return result;
-}
-
-/// In each URL parameter whose name ends with `key`, turns a relative path into
-/// an absolute one by putting `directory` before it.
-void resolve_parameters(std::string& url, std::string_view key,
-                        const std::string& directory) {
-  for (auto at = url.find(key, url.find('?')); at != npos;
-       at = url.find(key, url.find('&', at))) {
-    auto value = url.substr(at + key.size(), 3);
-    if (!value.empty() && !contains("/&", value[0]) && value != "%2F"
-        && value != "%2f")
-      url.insert(at + key.size(), url_folder(directory, "%?#&=@+"));
-  }
+/// Whether a parameter of a URL names a file that leasehold reads itself. The
+/// client libraries of PostgreSQL and MySQL read their TLS files.
+bool is_our_file(std::string_view scheme, std::string_view key) {
+  return key.ends_with("password-file")
+         || (!is_one_of(scheme, {"mysql", "soci"})
+             && is_one_of(key, {"ssl-ca", "ssl-cert", "ssl-key"}));
 }
 
 /// Makes the relative paths in a store URL start at `directory`, as all other
-/// paths in the file do. The TLS files of PostgreSQL and MySQL are left as they
-/// are.
+/// paths in the file do. A malformed URL stays as it is.
 std::string resolve_url(const std::string& given,
                         const std::string& directory) {
-  auto url = leasehold::internal::tidy_url(given);
-  if (url.starts_with("soci:")) {
-    constexpr std::string_view key = " password-file=";
-    if (auto at = url.find(key); at != url.npos && url[at + key.size()] != '/')
-      url.insert(at + key.size(), url_folder(directory, "% '\"\\"));
-    return url;
+  auto url = leasehold::internal::parts_of(given);
+  auto is_changed = false;
+  auto folder = [&] {
+    is_changed = true;
+    return std::filesystem::absolute(directory + "/")
+      .lexically_normal()
+      .string();
+  };
+  for (auto& [key, value] : url.query)
+    if (is_our_file(url.scheme, key) && !value.empty() && value[0] != '/')
+      value.insert(0, folder());
+  if (url.scheme == "sqlite" && !url.path.empty()
+      && !contains("/:", url.encoded_path[0])) {
+    url.has_authority = true;
+    url.encoded_path.insert(0,
+                            leasehold::internal::percent_encode(folder(), "/"));
   }
-  constexpr std::string_view scheme = "sqlite:";
-  if (!url.starts_with(scheme)) {
-    auto resolved = url;
-    resolve_parameters(resolved, "password-file=", directory);
-    if (!url.starts_with("mysql:"))
-      for (const auto* key : {"ssl-ca=", "ssl-cert=", "ssl-key="})
-        resolve_parameters(resolved, key, directory);
-    return resolved == url && !url.starts_with("leasehold:") ? given : resolved;
-  }
-  if (url == scheme || contains("/:?#", url[scheme.size()]))
-    return url;
-  return "sqlite://" + url_folder(directory, "%?#") + url.substr(scheme.size());
+  return is_changed || url.scheme == "sqlite" ? format_url(url) : given;
 }
 
 std::string_view url_key_of(const scope& root) {
@@ -91,7 +69,7 @@ std::string_view url_key_of(const scope& root) {
 /// that an error points at the option that causes it.
 void check_url_and_table(const scope& root, const store_options& store) {
   auto url_key = url_key_of(root);
-  if (store.url.starts_with("memory:"))
+  if (leasehold::internal::url_scheme(store.url) == "memory")
     root.warning(
       url_key,
       "a memory: store ends with the process; no other process can take over");

@@ -117,15 +117,17 @@ void add_file(const scope& options, pool& x) {
   std::string text;
   if (auto why = read_text(path, max_work_file_bytes, text); !why.empty())
     return options.error(key, key, " cannot be read: ", why);
-  auto units = units_in(text);
-  if (!units)
-    return options.error(key, key, " ", printable(path),
-                         " has more than a million units of work");
-  if (units->empty())
+  std::vector<unit_line> units;
+  try {
+    units = units_in(std::move(text));
+  } catch (const bad_text& bad) {
+    return options.error(key, printable(path), " ", bad.sentence());
+  }
+  if (units.empty())
     return options.error(key, options.title, " has no units of work");
-  warn_about_format(options, x, *units);
+  warn_about_format(options, x, units);
   auto where = options.where(key);
-  for (auto& unit : *units)
+  for (auto& unit : units)
     add_unit(options, x, std::move(unit.work_id), where, unit.number);
 }
 

@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Reads lists of work IDs in the forms in which editors, spreadsheets and other
-// systems save them.
+// Reads lists of work IDs from files and commands.
 #pragma once
 
-#include "leasehold/session/text_file.hpp"
+#include "leasehold/input/text_file.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -15,9 +14,10 @@
 
 namespace leasehold::config::internal {
 
+using leasehold::internal::bad_text;
 using leasehold::internal::is_directory;
+using leasehold::internal::line_reader;
 using leasehold::internal::read_text;
-using leasehold::internal::to_utf8;
 using leasehold::internal::trimmed;
 
 /// The most units that a range or a list may have. More than that are taken for
@@ -35,9 +35,9 @@ struct unit_line {
   std::string untrimmed;
 };
 
-/// The units in a work file or in the output of `work.command`; nothing if
-/// there are more than `max_units`. A work ID may be quoted as in CSV. Lines
-/// that differ only in surrounding whitespace count once.
-std::optional<std::vector<unit_line>> units_in(const std::string& text);
+/// The units in a work file or in the output of `work.command`. A work ID may
+/// be quoted as in CSV.
+/// @throws bad_text
+std::vector<unit_line> units_in(std::string text);
 
 } // namespace leasehold::config::internal

@@ -2,6 +2,8 @@
 #include "leasehold/config/internal/reader.hpp"
 
 #include "leasehold/config/effective.hpp"
+#include "leasehold/config/internal/lines.hpp"
+#include "leasehold/config/internal/lookalikes.hpp"
 #include "leasehold/config/internal/syntax.hpp"
 #include "leasehold/config/internal/values.hpp"
 #include "leasehold/identifier.hpp"
@@ -84,6 +86,11 @@ struct tree_reader {
                      " must be a string");
         continue;
       }
+      // Also outside of `wanted`, since it may be meant as a part of that.
+      if (auto why = lookalike_problem(typed, true); !why.empty()) {
+        report.error(where, "this key ", why);
+        continue;
+      }
       // A dotted path, as the reference writes it.
       if (auto* decl = find_option(path_of(group, typed));
           decl != nullptr && contains(typed, '.')) {
@@ -136,7 +143,9 @@ private:
       return;
     }
     auto advice = advise_on_key(group, typed);
-    report.error(where, "unknown key ", printable(typed), " in ",
+    // A key that lacks the space after its colon includes its value.
+    auto end = redacted(typed) == typed ? npos : typed.find_first_of(": =");
+    report.error(where, "unknown key ", printable(typed.substr(0, end)), " in ",
                  group_name(group), "; ", advice.text);
     if (!advice.intended.empty())
       mark_invalid(into, advice.intended, where);
@@ -246,10 +255,12 @@ private:
 document read_document(std::string_view text, const environment& env,
                        const key_filter& wanted, diagnostics& report) {
   document doc;
-  const auto root = parse_yaml(clean_pasted_text(text, report), report);
+  const auto root = parse_yaml(text, report);
   if (!root)
     return doc;
-  if (!root->IsMap()) {
+  if (auto why = lookalike_problem(root->Scalar(), true); !why.empty()) {
+    report.error(position_of(*root), "the file ", why);
+  } else if (!root->IsMap()) {
     report.error(position_of(*root), "the file must be a map, not ",
                  describe(*root));
   } else if ((*root)["apiVersion"]) {

@@ -84,11 +84,9 @@ value to_count(const option& decl, std::string_view text) {
     + (parse_decimal(digits) ? "; write " + digits : "")};
 }
 
-/// Returns "0.20" for "20%" and for "0,20". It moves the decimal point in the
-/// text, because a division would round.
+/// Returns "0.20" for "20%". It moves the decimal point in the text, because a
+/// division would round.
 std::string plain_ratio(std::string text) {
-  if (auto comma = text.find(','); comma != npos && !contains(text, '.'))
-    text[comma] = '.';
   if (!text.ends_with('%'))
     return text;
   text = trimmed(std::string_view{text}.substr(0, text.size() - 1));
@@ -126,7 +124,11 @@ value parse_scalar(const option& decl, std::string text) {
     case option_kind::count:
       return to_count(decl, text);
     case option_kind::size:
-      std::erase(text, ' ');
+      text = std::string{trimmed(text)};
+      // As in a duration, a space may precede the unit.
+      if (auto end = skip(text, "0123456789");
+          text[end] == ' ' && leasehold::internal::is_letter(text[end + 1]))
+        text.erase(end, 1);
       return to_bounded(decl, text, parse_size);
     case option_kind::ratio:
       return to_ratio(plain_ratio(std::move(text)));

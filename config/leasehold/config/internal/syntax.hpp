@@ -21,13 +21,9 @@ inline position position_of(const YAML::Node& node) {
   return position_of(node.Mark());
 }
 
-/// Undoes what copying from a web page or a chat does to a file: Markdown
-/// fences, no-break spaces, curly quotes. Line numbers do not change.
-std::string clean_pasted_text(std::string_view text, diagnostics& report);
-
-/// Parses the text. If it is empty or not YAML, reports an error and returns
-/// nothing. The error shows the corrected line, if one can be found.
-std::optional<YAML::Node> parse_yaml(const std::string& text,
+/// Parses the bytes of a file. If it is empty or not YAML, reports an error and
+/// returns nothing.
+std::optional<YAML::Node> parse_yaml(std::string_view bytes,
                                      diagnostics& report);
 
 } // namespace leasehold::config::internal

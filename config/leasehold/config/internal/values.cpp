@@ -4,6 +4,7 @@
 #include "leasehold/config/effective.hpp"
 #include "leasehold/config/internal/keys.hpp"
 #include "leasehold/config/internal/lines.hpp"
+#include "leasehold/config/internal/lookalikes.hpp"
 #include "leasehold/config/internal/plain_text.hpp"
 #include "leasehold/config/internal/syntax.hpp"
 #include "leasehold/identifier.hpp"
@@ -108,6 +109,12 @@ private:
     return decl.path.ends_with("command");
   }
 
+  /// Whether the value is only passed on to a command, and names nothing.
+  bool is_passed_on() const {
+    return decl.kind == option_kind::variables
+           || (is_command() && !decl.path.ends_with("work.command"));
+  }
+
   std::string suggest(const std::string& text) const {
     return suggest_line(concat(last_key(decl.path), ": ", text));
   }
@@ -117,21 +124,9 @@ private:
     if (!text)
       return invalid{};
     auto is_secret = decl.kind == option_kind::secret;
-    auto typed = node.Scalar();
+    const auto& typed = node.Scalar();
     // Messages show the text before expansion: a variable may hold a secret.
     auto subject = concat(decl.path, " ", is_secret ? "***" : printable(typed));
-    // Handle habits from other languages: reject a // comment, and drop a final
-    // comma or semicolon.
-    if (is_unquoted(node) && decl.kind != option_kind::text && !is_secret) {
-      if (auto at = typed.find(" //");
-          at != npos && decl.kind != option_kind::output) {
-        fail(node, subject, ": a comment begins with #; ",
-             suggest(typed.replace(at, 3, " #")));
-        return invalid{};
-      }
-      if (text->ends_with(',') || text->ends_with(';'))
-        text->pop_back();
-    }
     auto result = parse_scalar(decl, std::move(*text));
     if (auto* bad = std::get_if<invalid>(&result))
       fail(node, subject, ": ", bad->reason);
@@ -215,7 +210,9 @@ private:
     auto add = [&](const YAML::Node& at, const std::string& name,
                    const YAML::Node& given) {
       auto subject = "variable " + printable(name);
-      if (name.empty() || contains(name, '='))
+      if (auto why = lookalike_problem(name, true); !why.empty())
+        fail(at, "this variable ", why);
+      else if (name.empty() || contains(name, '='))
         fail(at, "a variable name must be a string without =");
       else if (name.starts_with("LEASEHOLD_"))
         fail(at, subject,
@@ -256,6 +253,11 @@ private:
 
   /// Replaces `${NAME}`, `${NAME:-default}` and `$$` in a string.
   std::optional<std::string> expand(const YAML::Node& node) {
+    if (auto why = lookalike_problem(node.Scalar(), is_unquoted(node));
+        !why.empty() && !is_passed_on()) {
+      fail(node, decl.path, " ", why);
+      return std::nullopt;
+    }
     auto text = string_of(node);
     std::string result;
     for (std::string_view rest = text; !rest.empty();) {

@@ -1,6 +1,5 @@
-```yaml
 Version: "1"
-store: “sqlite:x.db”
+store: sqlite:x.db
 defaults: {ttl: 5 min, retry: {jitter: 5%}, stop: sigint}
 pools:
   - name: p
@@ -10,4 +9,3 @@ pools:
     work: shard-{0..3}
     run: {command: [/bin/echo, {work}], environment: [A=b, {name: C, value: d}], exit_codes: {retired: 10}}
 http: localhost:9470
-```

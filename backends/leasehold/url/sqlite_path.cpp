@@ -1,0 +1,84 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/url/sqlite_path.hpp"
+
+#include "leasehold/input/text_file.hpp"
+#include "leasehold/support/text.hpp"
+
+#include <algorithm>
+#include <array>
+
+namespace leasehold::internal {
+
+namespace {
+
+constexpr std::array<std::string_view, 8> quote_marks{"\"", "'", "`", "“",
+                                                      "”",  "„", "‘", "’"};
+
+bool has_stray_start(std::string_view text) {
+  return trimmed(text).data() != text.data()
+         || std::ranges::any_of(
+           quote_marks, [&](auto quote) { return text.starts_with(quote); });
+}
+
+bool has_stray_end(std::string_view name) {
+  auto ends_with = [&](std::string_view end) { return name.ends_with(end); };
+  auto is_unopened = [&](std::string_view pair) {
+    return name.ends_with(pair[1]) && name.find(pair[0]) == name.npos;
+  };
+  return trimmed(name) != name || std::ranges::any_of(quote_marks, ends_with)
+         || std::ranges::any_of(
+           std::array{";", ",", ".", ":", ">", "%0A", "%0a", "%0D", "%0d"},
+           ends_with)
+         || std::ranges::any_of(std::array{"()", "[]", "{}"}, is_unopened);
+}
+
+} // namespace
+
+std::string sqlite_start_problem(std::string_view path) {
+  if ((has_stray_start(path) && path.find('/') != path.npos)
+      || path.starts_with("file:/") || path.starts_with("sqlite:/"))
+    return "has a blank, a quote or a second scheme before its path; remove it";
+  if (path.starts_with("~/") && with_home_folder(path) == path)
+    return "starts with ~, but HOME is not set to a directory; write the whole "
+           "path, as in sqlite:///home/ann/leases.db";
+  if (!path.starts_with("//") || path.starts_with("///") || path.size() == 2)
+    return {};
+  std::string shown{path.substr(2)};
+  // Anything but a plain path may be the URL of a server, with a password.
+  if (percent_encode(shown, "/") != shown)
+    shown = "leases.db";
+  if (shown.starts_with("~/"))
+    return "has two slashes before ~; write sqlite:" + shown;
+  return "has two slashes before its path; an absolute path needs three "
+         "slashes, as in sqlite:///"
+         + shown + ", and a relative one none, as in sqlite:" + shown;
+}
+
+std::string with_home_folder(std::string_view path) {
+  auto home = environment_value("HOME");
+  if ((!path.starts_with("~/") && !path.starts_with("///~/"))
+      || !home.starts_with('/'))
+    return std::string{path};
+  return "//"
+         + percent_encode(home, "/").append(path.substr(path.find('~') + 1));
+}
+
+std::string_view sqlite_name_problem(std::string_view path) {
+  using namespace std::string_literals;
+  auto name = path.substr(path.rfind('/') + 1);
+  auto has = [&](std::string_view x) { return name.find(x) != name.npos; };
+  if (name.starts_with('$') || has(":$") || has("${"))
+    return "has an unexpanded variable as its file name; write the path itself "
+           "(or %24 for a literal $)";
+  for (auto before : {'&', ';', ',', ' '})
+    if (has(before + "table="s) || has(before + "layout="s))
+      return "has a parameter in its file name; put a ? before it";
+  if (has_stray_start(name) || has_stray_end(name) || has("\\") || has(" --")
+      || name.starts_with("file:") || name.starts_with("sqlite:"))
+    return "has a likely typo in its file name; remove quotes, blanks and "
+           "stray "
+           "punctuation, or percent-encode those that are part of the name";
+  return {};
+}
+
+} // namespace leasehold::internal

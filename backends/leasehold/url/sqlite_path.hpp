@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// The paths of sqlite: URLs, still percent-encoded. A typo in a path would
+// create a second file, and with it a second holder of every lease, so likely
+// typos are refused.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+namespace leasehold::internal {
+
+/// What is wrong with the start of the text between "sqlite:" and any "?";
+/// empty if nothing is.
+std::string sqlite_start_problem(std::string_view path);
+
+/// Replaces the ~ of a leading `~/` or `///~/`.
+std::string with_home_folder(std::string_view path);
+
+/// Why no new file should get the name at the end of `path`; empty if it may.
+std::string_view sqlite_name_problem(std::string_view path);
+
+} // namespace leasehold::internal

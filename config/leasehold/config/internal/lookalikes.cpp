@@ -1,0 +1,45 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/config/internal/lookalikes.hpp"
+
+#include "leasehold/config/internal/strings.hpp"
+
+#include <cstddef>
+#include <string>
+
+namespace leasehold::config::internal {
+
+namespace {
+
+/// Whether a curly quote stands where a value would start. In straight quotes,
+/// another one must also stand where that value would end.
+bool has_curly_quotes(std::string_view text, bool is_plain) {
+  constexpr std::size_t size = std::string_view{"“"}.size();
+  auto is_open = false;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (!is_one_of(text.substr(at, size), {"“", "”", "„", "‟", "‘", "’", "‚"}))
+      continue;
+    auto after = skip(text, " ", at + size);
+    if (is_open && after < text.size() && contains("]},:#", text[after]))
+      return true;
+    auto before = text.substr(0, at).find_last_not_of(' ');
+    is_open |= before == npos
+                 ? is_plain
+                 : contains(before + 1 == at ? "[{" : "[{,:-", text[before]);
+  }
+  return is_open && is_plain;
+}
+
+} // namespace
+
+std::string_view lookalike_problem(std::string_view scalar, bool is_plain) {
+  auto text = concat(" ", scalar);
+  if (has_curly_quotes(text, is_plain))
+    return "has curly quotes, which are no quotes in YAML; use straight ones";
+  if (is_plain && (contains(text, " \u00a0") || contains(text, ":\u00a0")))
+    return "has a no-break space, which is no space in YAML; use a plain one";
+  if (is_plain && (contains(text, " ```") || contains(text, " ~~~")))
+    return "has a Markdown fence; remove it";
+  return {};
+}
+
+} // namespace leasehold::config::internal
