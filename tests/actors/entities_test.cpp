@@ -22,9 +22,7 @@ BOOST_AUTO_TEST_CASE(an_entity_starts_on_demand_and_ends_when_idle) {
   BOOST_TEST(record("x").exit == exit_mode::finished);
   script->seen.clear();
   BOOST_TEST(call(home, "x", 1).value.value_or(0) == 6);
-  // One acquire is for the entity, and one for the record that lists the
-  // shard's active entities.
-  BOOST_TEST(script->count(backend::op_kind::acquire) == 2u);
+  BOOST_TEST(script->count(backend::op_kind::acquire) == 1u);
   BOOST_TEST(failed->all.empty());
 }
 
@@ -229,7 +227,7 @@ BOOST_AUTO_TEST_CASE(a_rolling_restart_fails_no_request) {
 }
 
 // contract 357, 361
-BOOST_AUTO_TEST_CASE(after_a_crash_the_new_holder_releases_lapsed_entities) {
+BOOST_AUTO_TEST_CASE(after_a_crash_an_entity_stays_lapsed_until_it_is_asked) {
   options.timeout = 1min;
   auto home = serve("a");
   auto gone = watch(home);
@@ -243,8 +241,9 @@ BOOST_AUTO_TEST_CASE(after_a_crash_the_new_holder_releases_lapsed_entities) {
   BOOST_TEST((late.took <= 30s + 500ms));
   BOOST_TEST(code_of(gone->reason.value()) == ec::cancelled);
   advance(5s);
-  BOOST_TEST(record("y").exit == exit_mode::abandoned);
-  BOOST_TEST(record("y").state.value() == "1");
+  BOOST_TEST(record("y").exit == exit_mode::none);
+  data.sweep({1s, true});
+  BOOST_TEST(value(b, "y", 1) == 2);
 }
 
 BOOST_AUTO_TEST_CASE(a_pause_holds_requests_back_until_it_ends) {

@@ -256,7 +256,8 @@ BOOST_AUTO_TEST_CASE(a_trigger_has_failing_alarms_tried_now) {
   on_alarm = [](auto*, auto&) { return fail(ec::work_failed, "declined"); };
   for (const auto* id : {"x", "y"})
     value(home, id, 1);
-  advance(70s);
+  // Whatever the jitter, no retry is due between 77 s and 128 s.
+  advance(90s);
   auto entity = options.type + ':';
   BOOST_TEST(fleet::trigger(data, {entity + "later"}, resting)
                .matches(ec::invalid_argument));

@@ -226,7 +226,7 @@ BOOST_AUTO_TEST_CASE(the_entity_that_has_been_idle_longest_makes_room) {
 }
 
 // contract 361
-BOOST_AUTO_TEST_CASE(a_crash_costs_reads_only_for_what_was_active) {
+BOOST_AUTO_TEST_CASE(a_crash_costs_no_reads_of_entities) {
   using backend::operation;
   auto put = [&](const std::string& work_id) {
     data.execute(std::vector{operation::acquire(work_id, "earlier", 1s)});
@@ -237,14 +237,9 @@ BOOST_AUTO_TEST_CASE(a_crash_costs_reads_only_for_what_was_active) {
     data.execute(std::vector{operation::release(
       put(fleet::entity_work_id("n", "idle" + std::to_string(i))),
       exit_mode::finished)});
-  // The two records below imitate a crash of an earlier version of leasehold,
-  // which kept no list of active entities.
   options.shards = 1;
-  put("n#0");
-  put(fleet::entity_work_id("n", "old"));
   auto home = serve("a");
   advance(10s);
-  BOOST_TEST(record("old").exit == exit_mode::abandoned);
   for (int i = 0; i < 600; ++i)
     post_anon(entity(home, std::to_string(i)), 1);
   advance(100ms);
@@ -253,8 +248,7 @@ BOOST_AUTO_TEST_CASE(a_crash_costs_reads_only_for_what_was_active) {
   serve("b");
   advance(40s);
   BOOST_TEST(script->rows_listed < idle / 5);
-  for (int i = 0; i < 600; ++i)
-    BOOST_TEST_REQUIRE(record(std::to_string(i)).exit == exit_mode::abandoned);
+  BOOST_TEST(row_of("n#0").value().holder_id == "b");
   BOOST_TEST(rows("#") == 0u);
 }
 

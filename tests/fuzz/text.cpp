@@ -190,7 +190,6 @@ void stored_runs(std::string_view text) {
   auto alarm = fleet::decode_alarm(record.state);
   HOLDS(fleet::decode_alarm(encode(alarm)) == alarm);
   HOLDS(fleet::marker_in(text).at_us >= 0
-        && fleet::decode_roster(text).size() <= text.size()
         && fleet::decode_trouble_report(text).number >= 0);
   if (auto times = fleet::schedule::from_text(text))
     HOLDS(times->next(now_us) > now_us);

@@ -23,10 +23,6 @@ GOOD_ENDINGS = {"succeeded", "stopped", "handed_over"}
 
 ENTITIES = "leasehold.entity/"
 
-#: Marks the records that list a shard's active entities. These records guard
-#: no work, so the judge ignores them.
-ROSTER = "#active/"
-
 #: The outcome that the run without an event must have.
 FLAWLESS = {"confirmed steps": ["1", "2"], "finished runs": 1,
             "runs after the success": 0, "failed calls": [], "alerts": [],
@@ -38,8 +34,7 @@ def by_unit(rows):
     result = collections.defaultdict(list)
     for row in rows:
         name = row["work_id"].removeprefix(ENTITIES)
-        if ROSTER not in name:
-            result[re.split("[#:]", name)[0]].append(row)
+        result[re.split("[#:]", name)[0]].append(row)
     return result
 
 

@@ -20,7 +20,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 
-from judge import ENTITIES, GOOD_ENDINGS, ROSTER  # noqa: E402
+from judge import ENTITIES, GOOD_ENDINGS  # noqa: E402
 from stage import (STORES, TTL, Stage, await_none, sleep_until,  # noqa: E402
                    use, worlds)
 
@@ -146,7 +146,7 @@ def fleet(stage, how):
     failures = [float(at) - float(sent) for own in
                 notes(stage, "unanswered").values() for sent, at in own]
     bad = [x for x in stage.history() + stage.history("--prefix", ENTITIES)
-           if x["ending"] not in GOOD_ENDINGS and ROSTER not in x["work_id"]]
+           if x["ending"] not in GOOD_ENDINGS]
     troubles = [x for x in stage.journal() if x.what == "alert"]
     recorded = {(x["work_id"], str(x["token"])) for x in stage.history()
                 if x["ending"] == "succeeded"}

@@ -37,7 +37,7 @@ inline constexpr day_limit day_limits[] = {
    "its acquire, and the lease actor returns that grant"},
   {"record", "", true,
    "a process that stops in an outage leaves its record as a member or a "
-   "waiter, and its roster, to lapse, since those guard no work"},
+   "waiter to lapse, since that guards no work"},
 };
 
 } // namespace leasehold::proof

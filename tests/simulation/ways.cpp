@@ -642,7 +642,6 @@ std::span<const way> all_ways() {
 
 bool is_bookkeeping(std::string_view work_id) {
   return work_id.starts_with(reserved_prefix)
-         || work_id.find("#active/") != std::string_view::npos
          || work_id.find("#wait-") != std::string_view::npos;
 }
 

@@ -246,11 +246,6 @@ void activation::acquire() {
   what.ticket = shared_.first_ticket + serial;
   what.repeats = acquire_repeats::in_doubt;
   due_ = host_time::max();
-  // A sender that runs an older version may not have validated the ID. An
-  // invalid ID must stay out of the roster, the stored list of the entities
-  // that are active here.
-  if (identifier_problem(what.work_id).empty())
-    rostered_ = shared_.roster.add(id);
   shared_.requests.ask<grant>(host.options.lease, next_key(), std::move(what),
                               host.self->context());
 }
@@ -264,9 +259,6 @@ void activation::on_acquired(caf::message& got, host_time now) {
   step(entity_events::refused{});
   auto why = error_in(got);
   auto code = lease_code(why);
-  if (code == ec::unknown_outcome || is_loss(code))
-    leave_to_lapse();
-  shared_.roster.remove(std::exchange(rostered_, {}));
   // Do not report `cancelled` as a problem. It means that this actor has
   // cancelled the acquire itself, or that the LEASE has ended.
   if (code != ec::cancelled)

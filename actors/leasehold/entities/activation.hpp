@@ -23,8 +23,6 @@ struct activation_context {
   shard_table& shards;
   relay& requests;
   store_calls& store;
-  entity_roster& roster;
-  lapsed_scan& lapsed;
   std::span<marker_scan> scans;
 
   /// An entity's acquire has a ticket, the ID by which it can be cancelled.
@@ -257,10 +255,6 @@ private:
   /// run has ended well.
   void finish_last_call();
 
-  /// Hands a lease that may still be held to the lapsed_scan, which releases it
-  /// once it has lapsed.
-  void leave_to_lapse();
-
   activation_context& shared_;
   entity_state state_;
   std::uint16_t calls_ = 0;
@@ -274,7 +268,6 @@ private:
   /// The time at which the lease on the alarm's record is released, if the
   /// entity is idle and has not used its alarm again by then.
   host_time quiet_at_ = host_time::max();
-  entity_roster::entry rostered_;
   /// Set from the grant until the worker starts and takes the assignment.
   std::unique_ptr<assignment> job_;
   token tok_;

@@ -285,10 +285,6 @@ void activation::on_released(const run_report& got) {
 }
 
 void activation::rest() {
-  auto& x = end();
-  if (x.recorded == exit_mode::none && x.release_code != ec::fenced)
-    leave_to_lapse();
-  shared_.roster.remove(std::exchange(rostered_, {}));
   finish_last_call();
   if (control_->link->has_asked_alarm)
     control_->link->refuse(fail(ec::lease_expired, "the entity has ended"));
@@ -316,7 +312,7 @@ void activation::rest() {
 }
 
 void activation::finish_last_call() {
-  auto& x = *end_;
+  auto& x = end();
   auto call = std::move(x.last_call).value_or(answered_call{});
   auto is_gone = x.recorded == exit_mode::retired
                  || (x.forgets && x.recorded != exit_mode::none);
@@ -332,13 +328,6 @@ void activation::finish_last_call() {
       call.content = any_message(call.failure);
   }
   finish_call(std::move(call));
-}
-
-void activation::leave_to_lapse() {
-  shared_.lapsed.add(
-    id, [&roster = shared_.roster, entry = std::exchange(rostered_, {})] {
-      roster.remove(entry);
-    });
 }
 
 } // namespace leasehold::internal

@@ -95,17 +95,16 @@ struct entity_host::parts {
   trouble_reporter reporter;
   host_clients clients;
   relay requests;
-  entity_roster roster{store};
-  lapsed_scan lapsed{store, roster, host.options.shards,
-                     [this](const std::string& id) {
-                       return shards.of_entity(id).entities.contains(id);
-                     }};
-  shard_table shards{host, lapsed};
+  shard_table shards{host};
   std::array<marker_scan, 2> scans{scan_of(fleet::marker_list::wake),
                                    scan_of(fleet::marker_list::retry)};
-  activation_context runs{host,     clients, shards,
-                          requests, store,   roster,
-                          lapsed,   scans,   host.options.random->next() >> 1};
+  activation_context runs{host,
+                          clients,
+                          shards,
+                          requests,
+                          store,
+                          scans,
+                          host.options.random->next() >> 1};
   entity_table entities{runs, reporter};
   /// Null for a singleton.
   std::shared_ptr<alarm_triggers> triggers;
@@ -180,12 +179,9 @@ void entity_host::handle(wake&) {
   if (parts_->io.on_wake()) {
     parts_->store.tick();
     parts_->shards.tick();
-    parts_->roster.tick();
-    if (!is_ending_) {
-      parts_->lapsed.tick();
+    if (!is_ending_)
       for (auto& x : parts_->scans)
         x.tick();
-    }
   }
   parts_->entities.on_wake();
 }
@@ -389,16 +385,13 @@ void entity_host::handle(entity_down& x) {
 }
 
 void entity_host::handle(entity_released& x) {
-  auto& work_id = x.report.tok.work_id();
   if (x.of_state)
     parts_->host.options.observer->on_event(
       {.kind = event_kind::entity_failed,
-       .work_id = work_id,
+       .work_id = x.report.tok.work_id(),
        .result = {.code = lease_code(x.of_state),
                   .detail = "its final state was not stored: "
                             + describe_error(x.of_state)}});
-  if (x.report.recorded != exit_mode::none)
-    parts_->lapsed.remove(std::string{fleet::entity_id_in(work_id)});
   parts_->entities.visit(x.serial, clock().now(),
                          [&](activation& own) { own.on_released(x.report); });
 }
@@ -435,7 +428,6 @@ void entity_host::end_if_done() {
     else
       after_releases(this, host.options.lease, own_releases(), [this] {
         released_at_ = parts_->io.now();
-        parts_->roster.close();
         for (auto& x : parts_->scans)
           x.close();
         end_turn();

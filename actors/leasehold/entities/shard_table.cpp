@@ -16,8 +16,8 @@ constexpr duration report_interval = 2s;
 
 } // namespace
 
-shard_table::shard_table(host_context& host, lapsed_scan& lapsed)
-  : host_(host), lapsed_(lapsed), all_(std::max(host.options.shards, 1u)) {
+shard_table::shard_table(host_context& host)
+  : host_(host), all_(std::max(host.options.shards, 1u)) {
   for (std::uint32_t i = 0; i < all_.size(); ++i)
     all_[i].index = i;
 }
@@ -60,11 +60,9 @@ void shard_table::open(hosted_shard& x, shard_offer& offer) {
       if (why)
         tell_host(host, shard_stopped{id, why});
     });
-  lapsed_.add_shard(x.index, now.job.found);
   now.counts.number = now.job.tok.number();
-  // Store the shard's report at once. It says that this holder keeps a roster
-  // (a stored list of its active entities), which the next holder must learn
-  // even if this one crashes.
+  // Store the shard's report at once, since only that tells viewers that the
+  // record is a shard.
   report(x, 0s);
 }
 
@@ -94,11 +92,6 @@ void shard_table::end_if_drained(hosted_shard& x) {
     return host_.io.wake_at(x.session->ends_at);
   work_result result;
   result.reason = x.session->job.control->stop_reason();
-  // If entities may be left with unreleased leases, release the shard as
-  // `abandoned`. That makes the next holder look for lapsed entities.
-  if ((lapsed_.remove_shard(x.index) || !x.entities.empty())
-      && x.session->job.window->held())
-    result.exit = exit_mode::abandoned;
   end_session(x, std::move(result));
 }
 
@@ -114,10 +107,6 @@ void shard_table::report(hosted_shard& x, duration period) {
   counts.entities = x.entities.size();
   counts.recent = now.requests - std::exchange(counts.requests, now.requests);
   counts.period = counts.recent == 0 ? 0s : period;
-  if (lapsed_.is_rostered(x.index))
-    counts.rostered_by = now.job.tok.holder_id();
-  else
-    plan_report();
   if (std::exchange(now.is_reported, true) && counts == before)
     return;
   plan_report();

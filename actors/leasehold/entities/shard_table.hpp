@@ -2,7 +2,6 @@
 #pragma once
 
 #include "leasehold/entities/host_context.hpp"
-#include "leasehold/entities/lapsed_scan.hpp"
 #include "leasehold/fleet/shards.hpp"
 
 #include <cstdint>
@@ -64,7 +63,7 @@ struct hosted_shard {
 /// entities and requests in the record of each.
 class shard_table {
 public:
-  shard_table(host_context& host, lapsed_scan& lapsed);
+  explicit shard_table(host_context& host);
 
   /// Ends the stand-in workers (SHARDs) of all shards that are still held,
   /// which happens only if the HOST has failed.
@@ -105,7 +104,6 @@ private:
   void report(hosted_shard& x, duration period);
 
   host_context& host_;
-  lapsed_scan& lapsed_;
   std::vector<hosted_shard> all_;
   std::unordered_map<std::uint64_t, hosted_shard*> sessions_;
   /// The number of sessions that are closed but have not ended.

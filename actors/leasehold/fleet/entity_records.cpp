@@ -62,15 +62,6 @@ alarm_record decode_alarm(const std::optional<std::string>& state) {
   return x;
 }
 
-std::vector<std::string> decode_roster(std::string_view state) {
-  std::vector<std::string> ids;
-  for (auto end = state.find('\0'); end != state.npos; end = state.find('\0')) {
-    ids.emplace_back(state.substr(0, end));
-    state.remove_prefix(end + 1);
-  }
-  return ids;
-}
-
 std::string encode(trouble_report x) {
   line_writer out;
   each_key(x, out);

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The extra records that are stored for a type of entities: alarms, markers
-// (which index the alarms by time), rosters (which list the active entities)
-// and reports of failing shards. backend/catalogue.hpp has their names.
+// (which index the alarms by time) and reports of failing shards.
+// backend/catalogue.hpp has their names.
 #pragma once
 
 #include "leasehold/backend/catalogue.hpp"
@@ -48,10 +48,6 @@ struct alarm_record {
 std::string encode(const alarm_record& x);
 
 alarm_record decode_alarm(const std::optional<std::string>& state);
-
-/// Decodes one page of a roster of active entities. The state of its record is
-/// a series of entity IDs, each followed by a zero byte.
-std::vector<std::string> decode_roster(std::string_view state);
 
 /// Why requests to one grant of a shard or a singleton have failed.
 struct trouble_report {

@@ -16,7 +16,6 @@ void each_key(shard_report& x, F&& f) {
   f("requests", x.requests);
   f("recent", x.recent);
   f("period", x.period);
-  f("rostered-by", x.rostered_by);
 }
 
 } // namespace

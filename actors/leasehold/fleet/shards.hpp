@@ -28,10 +28,6 @@ struct shard_report {
   std::uint64_t recent = 0;
   duration period{0};
 
-  /// The holder's ID if the rosters of active entities name all unreleased
-  /// entities of this shard; else empty. Earlier versions keep no rosters.
-  std::string rostered_by{};
-
   friend bool operator==(const shard_report&, const shard_report&) = default;
 };
 
