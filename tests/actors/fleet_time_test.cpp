@@ -288,30 +288,32 @@ BOOST_AUTO_TEST_CASE(members_with_different_schedules_say_so_once) {
   BOOST_TEST(heard->warnings == std::vector(2, ec::config_invalid));
 }
 
-BOOST_AUTO_TEST_CASE(a_member_that_tidies_up_does_not_hide_the_history) {
-  auto deleted = 0;
+BOOST_AUTO_TEST_CASE(a_member_without_a_schedule_differs_too) {
+  next.fleet.only_triggered = true;
+  join("a");
+  next.fleet.only_triggered = false;
+  every_ten_minutes();
+  join("b");
+  advance(1min);
+  BOOST_TEST(heard->warnings == std::vector(2, ec::config_invalid));
+}
+
+BOOST_AUTO_TEST_CASE(the_probe_of_the_history_is_never_left_over) {
   auto probes = 0;
   script->filter = [&](backend::operation& op) {
     if (op.kind == backend::op_kind::acquire
-        && op.work_id.starts_with(reserved_prefix))
-      for (auto& x : data.list({.prefix = op.work_id}).rows) {
-        // The record does not count as left over, so only an earlier version
-        // would delete it. The code below plays that version.
-        BOOST_TEST(fleet::leftovers(data.list(fleet::view_query())).empty());
-        if (++probes > 1)
-          continue;
-        auto forget = backend::operation::forget(
-          internal::token_access::make(x.work_id, x.holder_id, x.number, 0));
-        deleted += data.execute({&forget, 1}).front().ok() ? 1 : 0;
-      }
+        && op.work_id.starts_with(reserved_prefix)
+        && !data.list({.prefix = op.work_id}).rows.empty()) {
+      BOOST_TEST(fleet::leftovers(data.list(fleet::view_query())).empty());
+      ++probes;
+    }
     return backend::outcome{};
   };
   next.fleet.schedule.emplace("0 3 * * *");
   join("a");
   advance(15s);
   script->filter = nullptr;
-  BOOST_TEST(deleted == 1);
-  BOOST_TEST(probes == 2);
+  BOOST_TEST(probes == 1);
   BOOST_TEST(heard->warnings.empty());
 }
 

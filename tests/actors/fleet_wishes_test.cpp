@@ -283,12 +283,8 @@ BOOST_AUTO_TEST_CASE(a_pause_whose_writer_is_cut_off_outlives_sweeps) {
   script->filter = nullptr;
   advance(1h);
   BOOST_TEST(data.sweep({1s, true}).deleted == 0u);
-  // A member that joins marks the pause's record as finished. That protects the
-  // record, because no version of any store sweeps a finished one.
   join("a");
   advance(3s);
-  BOOST_TEST(
-    (data.list(fleet::view_query()).rows.back().exit == exit_mode::finished));
   BOOST_TEST(fleet::read_view(admin).value().wishes.size() == 1u);
 }
 

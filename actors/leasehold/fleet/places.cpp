@@ -25,12 +25,12 @@ std::string semaphore_problem(const std::string& name, std::uint32_t places) {
   return {};
 }
 
-semaphore_sizes semaphores_of(const view& all, std::uint32_t assumed) {
+semaphore_sizes semaphores_of(const view& all) {
   semaphore_sizes result;
   for (auto& x : all.members)
     if (!x.semaphore.empty()) {
       auto& size = result[x.semaphore];
-      size = std::max(size, x.places != 0 ? x.places : assumed);
+      size = std::max(size, x.places);
     }
   return result;
 }

@@ -15,10 +15,8 @@ namespace leasehold::fleet {
 /// Why `name` or `places` is invalid for a semaphore; empty if both are valid.
 std::string semaphore_problem(const std::string& name, std::uint32_t places);
 
-/// The semaphores that the members use, with their numbers of places. Members
-/// of earlier versions do not publish that number, and count as `assumed`.
-semaphore_sizes semaphores_of(const view& all,
-                              std::uint32_t assumed = UINT32_MAX);
+/// The semaphores that the members use, with their numbers of places.
+semaphore_sizes semaphores_of(const view& all);
 
 /// Whether a work ID is that of a place of a semaphore which some pool uses.
 bool is_place_of_pool(const view& all, std::string_view work_id);

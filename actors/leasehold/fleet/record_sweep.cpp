@@ -139,9 +139,7 @@ private:
     if (kind_of(x) == record_kind::shard || (lines.empty() && x.state_bytes))
       return false;
     auto status = list_status_of(lines);
-    auto is_off_list
-      = status.is_removed && !has_earlier_lister(members_, status.pool);
-    return (!status.is_of_pool || is_off_list) && !is_named(x);
+    return (!status.is_of_pool || status.is_removed) && !is_named(x);
   }
 
   bool should_delete(const backend::row& x, std::int64_t now_us) const {
@@ -166,8 +164,7 @@ private:
       if (is_under_prefix(x) && is_old(x, page.now_us) && !x.history)
         return then_({ec::store_failed, ec::schema_outdated, deleted_,
                       "the store shows no history, which alone tells the units "
-                      "of pools from other work; apply its schema, and upgrade "
-                      "any nodes"});
+                      "of pools from other work; apply its schema"});
       if (!should_delete(x, page.now_us))
         continue;
       if (plan_.dry_run) {

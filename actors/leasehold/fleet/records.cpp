@@ -16,8 +16,7 @@ namespace {
 
 constexpr std::string_view group_line_start = "\ngroup ";
 
-// The name under which a trigger for a named time is stored. Earlier versions
-// ignore it, so none of them takes it for a plain trigger.
+// The name under which a trigger for a named time is stored.
 constexpr const char* timed_trigger_name = "trigger-due";
 
 template <class F>
@@ -47,7 +46,6 @@ void each_key(member& x, F&& f) {
   f("places", x.places);
   f("list", x.list);
   f("removals", x.removals);
-  f("repairs", x.knows_repairs);
   f("offers", x.has_offers);
   f("roster", x.roster);
 }

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/removal.hpp"
 
-#include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/standing.hpp"
 
-#include <algorithm>
 #include <utility>
 
 namespace leasehold::fleet {
@@ -43,17 +41,6 @@ list_status list_status_of(std::span<const run_record> lines) {
     has_run = has_run || !(is_mark(x.ending) || x.note.is_lock);
   }
   return result;
-}
-
-bool has_earlier_lister(std::span<const member> members,
-                        std::string_view pool) {
-  return std::ranges::any_of(members, [&](const member& x) {
-    return x.pool == pool && x.list == 0 && x.units != 0
-           && std::ranges::none_of(members, [&x](const member& y) {
-                return y.pool == x.pool && y.digest == x.digest
-                       && !y.roster.empty() && is_whole_roster(y.roster);
-              });
-  });
 }
 
 bool list_status_needs_update(const backend::row& record, std::int64_t now_us,
@@ -95,8 +82,7 @@ backend::operation end_grant(const backend::row& record,
     return backend::operation::release(
       tok, is_declarable(found) ? found : exit_mode::abandoned,
       {.reason = release_reason::unused});
-  // The new history entry gets the ending `scheduled`, because earlier versions
-  // ignore such an entry unless it has a detail text.
+  // The new history entry gets the ending `scheduled`, which counts as no run.
   mark->ending = run_ending::scheduled;
   if (auto past = past_of(record, grant.now_us);
       past.standing != unit_standing{})

@@ -31,12 +31,6 @@ struct list_status {
 /// Evaluates a unit's history entries, given newest first as by `lines_of`.
 list_status list_status_of(std::span<const run_record> lines);
 
-/// Whether `pool` has a member that runs an earlier version, and whose units
-/// are not all named in a roster (a published list of work IDs). Such a member
-/// may still have a unit whose removal was recorded by mistake, and would not
-/// take that removal back.
-bool has_earlier_lister(std::span<const member> members, std::string_view pool);
-
 /// Whether a history entry must be added so that the unit counts as removed
 /// from its pool, or as not removed, as `is_removed` says. Always false for a
 /// retired unit, and for one without a history.

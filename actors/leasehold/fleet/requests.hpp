@@ -33,7 +33,7 @@ struct pause_request {
   duration timeout = std::chrono::seconds{30};
   /// First wait up to this long for running work to end by itself.
   duration finish{0};
-  /// `prefix` is a whole work ID. Earlier versions ignore such a pause.
+  /// `prefix` is a whole work ID.
   bool is_exact = false;
 };
 
@@ -42,9 +42,8 @@ struct running_unit {
   std::string work_id{};
   std::string holder_id{};
 
-  /// Whether the holder is a member of the fleet. If not, it is a single run, a
-  /// plain lease or lock, or a process of an older version. Of these, only a
-  /// single run obeys pauses.
+  /// Whether the holder is a member of the fleet. If not, it is a single run,
+  /// or a plain lease or lock. Of these, only a single run obeys pauses.
   bool is_member = false;
 };
 

@@ -207,8 +207,8 @@ backend::list_query past_query(std::string_view work_id) {
 
 backend::operation release_with_history_mark(const token& tok, exit_mode found,
                                              const run_note& note) {
-  // The release gets a reason, because all versions of leasehold then count it
-  // as neither a success nor a failure.
+  // The release gets a reason, so that it counts as neither a success nor a
+  // failure.
   return backend::operation::release(
     tok, is_declarable(found) ? found : exit_mode::abandoned,
     {.reason = release_reason::stop, .note = encode_note(note)});

@@ -264,8 +264,7 @@ std::optional<run_note> unit_judge::expectation(unit_report& x,
                                                 const list_status& listed,
                                                 const member* lister) const {
   auto end = x.runs.end();
-  if (listed.is_removed && lister == nullptr
-      && !has_earlier_lister(all_.members, listed.pool)) {
+  if (listed.is_removed && lister == nullptr) {
     x.is_removed = !listed.has_later_run;
     if (x.is_removed)
       return std::nullopt;
@@ -287,9 +286,9 @@ std::optional<run_note> unit_judge::expectation(unit_report& x,
   const auto* live = lister;
   if (auto pool = lister == nullptr ? pools_.find(result.pool) : pools_.end();
       pool != pools_.end() && !result.pool.empty()) {
-    // Members of earlier versions do not record that a unit was removed. So the
-    // unit counts as removed if their rosters (published lists of work IDs) are
-    // complete and do not name it.
+    // A history that names no list dates from before removals were recorded. So
+    // the unit counts as removed if the members' rosters (published lists of
+    // work IDs) are complete and do not name it.
     if (pool->second.second && listed.list == 0)
       return std::nullopt;
     x.is_unlisted = pool->second.second;
@@ -380,7 +379,8 @@ void unit_judge::decide(unit_report& x, const list_status& listed,
         ? lister == nullptr && has_lapsed(x, before_idle == exit_mode::expired)
         : !is_running
             && has_lapsed(x, x.record && x.record->exit == exit_mode::none);
-  // Earlier versions keep holding the lease of a quarantined unit.
+  // A quarantine also shows while the failed run's lease is left to lapse, and
+  // during a run outside the pool, which has no failure counts.
   if (is_running ? last != nullptr
                      && (last->ending == run_ending::quarantined
                          || (x.standing.is_quarantined && !last->note.standing))

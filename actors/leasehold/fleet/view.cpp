@@ -91,13 +91,9 @@ std::string schedule_conflict(const view& all, const member& who) {
     return printable(x.holder_id) + " has "
            + (x.schedule.empty() ? "none" : printable(x.schedule));
   };
-  // Members of earlier versions do not publish which schedule they use.
-  auto is_known = [](const member& x) {
-    return x.schedule_id != 0 || x.rerun.count() != 0;
-  };
   for (auto& x : all.members)
-    if (x.schedule_id != who.schedule_id && are_peers(x, who) && is_known(x)
-        && is_known(who) && !x.stopping && !who.stopping)
+    if (x.schedule_id != who.schedule_id && are_peers(x, who) && !x.stopping
+        && !who.stopping)
       return "the members of pool " + printable(who.pool)
              + " have different schedules: " + words(who) + ", " + words(x)
              + "; give them all the same";

@@ -73,7 +73,7 @@ struct member {
   /// The pool's work IDs in a compact encoding. Of the members with the same
   /// `digest`, only the oldest publishes it.
   std::string roster{};
-  /// See schedule::text and schedule::id. Empty and 0 for earlier versions.
+  /// See schedule::text and schedule::id. Empty and 0 without a schedule.
   std::string schedule{};
   std::int64_t schedule_id = 0;
   /// The name of the semaphore that limits its pool, if one does.
@@ -97,18 +97,15 @@ struct member {
 
   // The remaining fields are not sent to other processes in actor messages.
 
-  /// The size of its semaphore; 0 for earlier versions.
+  /// The size of its semaphore; 0 without one.
   std::uint32_t places = 0;
   /// Identifies the pool's list of units, and is equal for members that started
-  /// with the same units. Each run stores it in its history entry. It is 0 for
-  /// earlier versions, which do not record the removal of units.
+  /// with the same units. Each run stores it in its history entry. It is 0
+  /// until the pool has a unit.
   std::uint32_t list = 0;
   /// How many removals of units from its list the member has recorded.
   std::uint32_t removals = 0;
   std::vector<member_problem> problems{};
-  /// The member obeys triggers for a named time and for alarms, and recognises
-  /// a lease that an operator's command holds. Earlier versions do not.
-  bool knows_repairs = false;
   /// Some unit keeps failing on this member, and waits for another to take it.
   bool has_offers = false;
 

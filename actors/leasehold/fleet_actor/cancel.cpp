@@ -97,10 +97,6 @@ private:
              + " has no schedule, so nothing would keep it from starting "
                "again; stop it with: leasehold pause --exact --stop "
              + title_);
-    for (auto& x : all.members)
-      if (who != nullptr && are_peers(x, *who) && x.next_us != 0
-          && x.schedule_id == 0)
-        require_recent_members(all, x, "a due time that is given up");
   }
 
   cancel_report give_up() {

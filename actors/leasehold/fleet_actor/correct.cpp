@@ -25,13 +25,6 @@ correction_report replace_state(session steps,
       || record->exit == exit_mode::none)
     refuse_as_changed(request);
   auto now_us = steps.now_us();
-  // Refuse to correct a retired unit while its pool has members of an earlier
-  // version. If this call were killed midway, they would run the unit again.
-  if (record->exit == exit_mode::retired) {
-    auto all = to_view(steps.list(view_query()));
-    if (auto* who = member_for(all, unit_judge{all}, request.work_id, &*record))
-      require_recent_members(all, *who, "a correction of retired work");
-  }
   run_note note{.ending = run_ending::corrected,
                 .by = name_or_operator(request.by),
                 .reason = request.reason};

@@ -61,7 +61,6 @@ veto name_time(const trigger_request& request, const view& all,
                    ? due_text(std::get<0>(due))
                    : "with an exact time" + known_times(record, all.now_us))};
   }
-  require_recent_members(all, *who, "a run for a named time");
   if (record.number != 0 && !record.history)
     reject(
       "this store keeps no history, and so no due times; apply its schema");

@@ -242,16 +242,6 @@ const member* member_for(const view& all, const unit_judge& judge,
   return listed.is_of_pool && pos != all.members.end() ? &*pos : nullptr;
 }
 
-void require_recent_members(const view& all, const member& who,
-                            std::string_view what) {
-  for (auto& x : all.members)
-    if (!x.knows_repairs && are_peers(x, who))
-      reject("member " + printable(x.holder_id) + " of pool "
-             + printable(x.pool) + " is of an earlier version, which does not "
-             + "know " + std::string{what}
-             + "; nothing was changed, so upgrade it and try again");
-}
-
 bool is_member(const view& all, std::string_view holder_id) {
   return std::ranges::any_of(all.members,
                              [&](auto& x) { return x.holder_id == holder_id; });

@@ -162,11 +162,6 @@ const member* member_for(const view& all, const unit_judge& judge,
                          const std::string& work_id,
                          const backend::row* record);
 
-/// Rejects the request if `who` or one of its peers is of an earlier version,
-/// which would not understand the feature `what`.
-void require_recent_members(const view& all, const member& who,
-                            std::string_view what);
-
 /// Whether a trigger or a reset is for several units.
 template <class Request>
 bool is_for_several(const Request& x) {

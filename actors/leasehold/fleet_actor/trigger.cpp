@@ -142,12 +142,6 @@ private:
       return {id, ec::invalid_argument,
               "no running pool has the unit " + title
                 + "; check its name, or start its pool"};
-    if (auto runs = runs_of(record, all.now_us);
-        is_held(record, all.now_us) && !runs.empty()
-        && runs.front().ending == run_ending::quarantined)
-      return {id, ec::invalid_argument,
-              printable(record.holder_id) + " keeps the lease of " + title
-                + " in quarantine; break that lease first"};
     return {id};
   }
 
@@ -167,7 +161,7 @@ private:
                     "no member started " + printable(id) + " within "
                       + format_duration(request_.timeout)
                       + "; a single run or a lock may hold it, or its pool is "
-                        "down, full, drained or of an earlier version"};
+                        "down, full or drained"};
   }
 
   void write(duration period) {

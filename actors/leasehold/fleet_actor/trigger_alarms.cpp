@@ -102,7 +102,6 @@ private:
       } else if (server == all.members.end()) {
         report.detail = "no process serves " + printable(name) + "; start one";
       } else {
-        require_recent_members(all, *server, "a trigger for an alarm");
         report.code = ec::deadline_exceeded;
         report.detail = "no server tried the alarm of " + printable(name)
                         + " within " + format_duration(request_.timeout)

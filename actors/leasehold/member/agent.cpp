@@ -89,7 +89,6 @@ agent::agent(port& io, dispatcher& permits, settings how)
   self_.weight = std::max(how_.wanted.weight, 1u);
   self_.semaphore = how_.wanted.semaphore;
   self_.places = how_.wanted.places;
-  self_.knows_repairs = true;
 }
 
 // -- starting and stopping the pool -------------------------------------------
@@ -120,10 +119,6 @@ void agent::count_remaining() {
     permits_.units, [](auto& x) { return x.state.has_grant(); }));
   self_.room = 0;
   self_.has_offers = false;
-  // Members that run an earlier version of leasehold ignore this member's
-  // `stopping` flag. So also publish a low `max_held`, which makes them take
-  // over its share.
-  self_.max_held = std::max(self_.held, 1u);
 }
 
 bool agent::finish(bool is_hurried, bool has_unreleased) {
@@ -503,8 +498,7 @@ void agent::replan() {
   self_.is_succeeding = track_.is_succeeding();
   scan_.comes_last = track_.takes_work_last();
   // A member that keeps failing takes work last, and publishes a low
-  // `max_held`. That enlarges the shares of the others, even if they run an
-  // earlier version.
+  // `max_held`. That enlarges the shares of the others.
   self_.max_held = scan_.comes_last ? std::max(self_.held, 1u) : how_.max_held;
   auto before = std::exchange(
     plan_, plan_share(view_poller_.seen(), self_, how_.wanted.share, gave_us_));

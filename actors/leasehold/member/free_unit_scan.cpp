@@ -133,9 +133,9 @@ bool free_unit_scan::cannot_wait(const unit& x,
   if (offering.contains(record.holder_id)
       || offering.contains(record.previous_holder_id))
     return true;
-  // A member of an earlier version offers nothing, and nor does one without a
-  // history. Its retries must not keep the unit from all others, so count the
-  // takeover delay from when this member began to wait.
+  // A member without a history offers nothing. Its retries must not keep the
+  // unit from all others, so count the takeover delay from when this member
+  // began to wait.
   return record.exit == abandoned && record.previous_exit == abandoned
          && record.previous_holder_id == record.holder_id
          && io_.now() - std::max(x.wanted_since, takeovers_from_)

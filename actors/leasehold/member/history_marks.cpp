@@ -17,7 +17,6 @@ namespace {
 
 constexpr std::size_t marks_at_once = 200;
 constexpr duration mark_retry = 500ms;
-constexpr int most_probes = 5;
 
 } // namespace
 
@@ -30,16 +29,13 @@ void planner::probe_history() {
     auto tok = internal::token_access::make(id, how_.holder_id,
                                             outcomes.back().number, 0);
     // The probe acquires a scratch record twice, first with a lease that lapses
-    // at once. In between, a member of an earlier version may have deleted or
-    // taken that record. The probe then says nothing about the history.
+    // at once. If the second grant does not find the first, the probe says
+    // nothing about the history.
     auto has_past
       = code == ec::none && outcomes.back().previous.exit != exit_mode::none;
     io_.list(
       past_query(id), [this, tok, code, has_past](const backend::listing& got) {
-        auto is_spoiled
-          = code == ec::lease_held || (code == ec::none && !has_past);
-        has_probed_ = !is_outage(code) && !is_outage(got.code)
-                      && (!is_spoiled || ++spoiled_probes_ == most_probes);
+        has_probed_ = !is_outage(code) && !is_outage(got.code);
         // The scratch record has a member's work ID. A node hides the history
         // of such a record and returns "", which proves nothing.
         for (auto& x : got.rows)

@@ -51,7 +51,6 @@ void membership::update(const member& self, const snapshot& got, bool tidies) {
     report();
   if (tidies && left > duration::zero())
     tidy(got);
-  preserve(got.records);
 }
 
 void membership::report_now(const member& self) {
@@ -129,31 +128,6 @@ void membership::tidy(const snapshot& got) {
         == 0)
       tidy_at_ = long_ago;
   });
-}
-
-void membership::preserve(const backend::listing& records) {
-  if (io_.now() < preserve_at_)
-    return;
-  for (auto& x : records.rows) {
-    if (x.exit != exit_mode::none || is_held(x, records.now_us))
-      continue;
-    auto found = decode_wish(x);
-    if (!found || found->kind == wish_kind::handover
-        || !is_in_force(*found, records.now_us))
-      continue;
-    preserve_at_ = io_.now() + after_refusal;
-    auto op = operation::acquire(x.work_id, x.holder_id, writer_ttl);
-    io_.execute({op}, [this, op](auto& outcomes) {
-      if (!is_refusal(outcomes.front().code))
-        preserve_at_ = long_ago;
-      if (outcomes.front().ok())
-        io_.execute({operation::release(
-                      internal::token_access::make(op.work_id, op.holder_id,
-                                                   outcomes.front().number, 0),
-                      exit_mode::finished)},
-                    [](auto&) {});
-    });
-  }
 }
 
 void membership::leave() {

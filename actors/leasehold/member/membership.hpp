@@ -76,12 +76,6 @@ private:
 
   void tidy(const snapshot& got);
 
-  /// Finds the records of operators' requests, such as pauses, whose writer was
-  /// cut off before it released them, and releases them. The cleanup in older
-  /// versions and in users' own stores would otherwise delete them as lapsed
-  /// leases.
-  void preserve(const backend::listing& records);
-
   port& io_;
   duration ttl_;
   random_source_ptr random_;
@@ -93,7 +87,6 @@ private:
   moment join_at_ = long_ago;
   moment outage_at_ = long_ago;
   moment tidy_at_ = long_ago;
-  moment preserve_at_ = long_ago;
   int in_flight_ = 0;
   moment asked_at_{0};
   bool leaving_ = false;

@@ -56,9 +56,7 @@ bool is_own_first_place(const member& self, std::string_view work_id) {
 
 void add_unit_problems(std::vector<member_problem>& to, const view& all,
                        const member& self, const dispatcher& permits) {
-  // A member that runs an earlier version does not publish the size of its
-  // semaphore, so assume one place.
-  auto semaphores = semaphores_of(all, 1);
+  auto semaphores = semaphores_of(all);
   if (self.places != 0)
     semaphores[self.semaphore]
       = std::max(semaphores[self.semaphore], self.places);

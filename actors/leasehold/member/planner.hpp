@@ -234,7 +234,6 @@ private:
   std::size_t writing_ = 0;
   /// The store's clock minus ours; absent before the store's first answer.
   std::optional<std::int64_t> skew_us_;
-  int spoiled_probes_ = 0;
   bool has_probed_ = false;
   bool lacks_history_ = false;
   /// The store drops each run from the history when the next run begins.

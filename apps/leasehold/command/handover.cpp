@@ -72,8 +72,7 @@ std::string_view handover_problem(const fleet::handed_unit& x,
              "or check max-held and pauses with leasehold members";
     case handover_result::ignored:
       return "the holder is alive but has not let go; if the work is slow to "
-             "stop, use a longer --wait; an older version must be stopped "
-             "instead";
+             "stop, use a longer --wait";
     case handover_result::silent:
       return "the holder has neither released nor renewed the lease; if it is "
              "dead or its work hangs, wait for the lease to lapse or use "

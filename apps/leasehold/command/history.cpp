@@ -162,8 +162,7 @@ int show_history(const globals& flags, const history_options& options) {
   if (found.lacks_history)
     print_diagnostic(source,
                      "it keeps no history, so only the last run of a unit is "
-                     "known; run leasehold schema apply, and upgrade its node "
-                     "if it has one");
+                     "known; run leasehold schema apply");
   if (is_table && runs.empty())
     print_stderr("no runs");
   if (is_table && runs.size() < found.total)

@@ -104,8 +104,8 @@ void add_members(CLI::App& app, globals& flags, chosen& run) {
   leasehold members -c leasehold.yaml
 
 Each pool reports its counts once a second; a slow store delays them. A process
-that has crashed is listed until its membership lapses. Single runs, elections
-and older versions are not listed.)");
+that has crashed is listed until its membership lapses. Single runs and
+elections are not listed.)");
   set_action(*cmd, run, [&flags] { return list_members(flags); });
 }
 

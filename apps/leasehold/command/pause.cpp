@@ -92,9 +92,8 @@ void explain_pause(const globals& flags, const fleet::pause_report& got) {
     print_stderr("running work continues to its end; add --stop to stop it");
   if (!std::ranges::all_of(got.running, &fleet::running_unit::is_member))
     print_stderr(
-      "unknown: not a pool of this version. run, lead, lock, elections, "
-      "Python and C obey; older versions and plain C++ leases and locks do "
-      "not");
+      "unknown: not a pool. run, lead, lock, elections, Python and C obey; "
+      "plain C++ leases and locks do not");
   print_stderr("end the pause with: " + resume_command(flags, prefix));
 }
 

@@ -132,8 +132,7 @@ void print_status(const json& x, bool headers) {
                     span_at(x.at("store"), "latency_seconds", short_time)));
   for (auto& reason : x.at("not_ready_because"))
     print(fmt::format("  {}\n", on_one_line(reason.get<std::string>())));
-  // An older version has none.
-  for (auto& wish : x.value("wishes", json::array()))
+  for (auto& wish : x.at("wishes"))
     print(fmt::format("  {}\n", text_at(wish, "text")));
   for (auto& pool : x.at("pools")) {
     auto& states = pool.at("states");

@@ -158,8 +158,7 @@ overview_reading read_overview(const backend::store_source& source,
     caveat = "The store is a replica, and may be out of date.";
   else if (has_fencing_tokens(source) && !got.rows.empty()
            && !got.rows.front().history)
-    caveat = "No history is kept: run leasehold schema apply, and upgrade any "
-             "nodes.";
+    caveat = "No history is kept: run leasehold schema apply.";
   auto rest = fleet::overview_query(prefix);
   if (!is_complete)
     rest.after = got.rows.back().work_id;
