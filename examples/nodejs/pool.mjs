@@ -39,7 +39,7 @@ async function ask(request) {
   throw failure(code, reply.message);
 }
 
-/** Retries during an outage of the store, which pools before version 0.3.0 do not wait out. */
+/** Tries again if the pool is overloaded or gives no reply. */
 async function withRetries(call) {
   const end = performance.now() + RETRY_MS;
   for (let pause = 100; ; pause = Math.min(2 * pause, 1000)) {

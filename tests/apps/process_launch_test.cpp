@@ -157,17 +157,6 @@ BOOST_AUTO_TEST_CASE(a_guard_that_ends_before_the_start_is_named) {
   BOOST_TEST(result.detail.starts_with("not started: its guard has ended"));
 }
 
-// The shell starts the guard as an older leasehold does, with a control socket
-// that is already closed.
-BOOST_AUTO_TEST_CASE(the_guard_serves_an_older_leasehold) {
-  auto what = script("sleep 600 & exec env --block-signal \"$1\" $! $PPID 0 0 "
-                     "- - touch stopped 3<&0 4<&0");
-  what.argv.emplace_back(test_paths::guard);
-  what.directory = folder.path();
-  BOOST_TEST(run(what).code == 0);
-  BOOST_TEST(std::filesystem::exists(folder.file("stopped")));
-}
-
 BOOST_AUTO_TEST_CASE(a_guard_is_at_work_only_if_it_has_a_stop_command) {
   auto what = spec({"polite"});
   what.environment = {{"LEASEHOLD_WORK_ID", folder.path()},

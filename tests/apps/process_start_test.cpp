@@ -224,10 +224,10 @@ BOOST_AUTO_TEST_CASE(the_destructor_kills_and_reports) {
 BOOST_AUTO_TEST_CASE(folders_of_killed_owners_are_removed) {
   auto base = folder.file("base");
   fs::create_directories(base + "/leasehold-other");
-  // As version 0.1 left them.
   fs::create_directories(base + "/leasehold-stale1");
   fs::permissions(base + "/leasehold-stale1", fs::perms::owner_all);
-  BOOST_REQUIRE(write_private_file(base + "/leasehold-stale1/lock", "") == 0);
+  BOOST_REQUIRE(
+    write_private_file(base + "/leasehold-stale1/made-by-leasehold", "") == 0);
   BOOST_REQUIRE(write_private_file(base + "/leasehold-stale1/7.state", "x")
                 == 0);
   runtime_folder living{base};

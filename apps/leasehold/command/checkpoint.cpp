@@ -50,7 +50,7 @@ int window(const globals& flags, const checkpoint_client& runner) {
 }
 
 int show_stop_reason(const globals& flags, const checkpoint_client& runner) {
-  auto reason = in_run::ask_stop_reason(runner);
+  auto reason = in_run::ask_window(runner).stop_reason;
   if (!asks_for_document(flags))
     return in_run::print_stop_reason(reason);
   print_document(flags, {{"stop_reason", text_or_null(reason)}});

@@ -36,10 +36,6 @@ constexpr std::size_t random_letters = 6;
 // In each folder of ours.
 constexpr const char* marker_name = "made-by-leasehold";
 
-// What version 0.1 had in its place, which is empty, and locked while its owner
-// lives.
-constexpr const char* old_marker_name = "lock";
-
 // `BASE/leasehold-XXXXXX/18446744073709551615.sock` and a NUL.
 constexpr auto longest_base = sizeof(sockaddr_un::sun_path) - 1
                               - sizeof("/leasehold-XXXXXX") + 1
@@ -132,26 +128,15 @@ void remove_if_stale(const std::string& path) {
   if (!names)
     return;
   auto is_marked = false;
-  auto made = 0;
-  descriptor old_lock;
   for (auto& name : *names) {
     if (::fstatat(folder.get(), name.c_str(), &info, AT_SYMLINK_NOFOLLOW) != 0)
       return;
-    auto is_empty = S_ISREG(info.st_mode) && info.st_size == 0;
-    if (name == marker_name && is_empty)
+    if (name == marker_name && S_ISREG(info.st_mode) && info.st_size == 0)
       is_marked = true;
-    else if (name == old_marker_name && is_empty)
-      old_lock.reset(
-        ::openat(folder.get(), name.c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW));
-    else if (is_made_by_us(name, info.st_mode))
-      ++made;
-    else
+    else if (!is_made_by_us(name, info.st_mode))
       return;
   }
-  // An empty file named lock is nothing special, so there must be more.
-  if (!is_marked
-      && (made == 0 || !old_lock
-          || ::flock(old_lock.get(), LOCK_EX | LOCK_NB) != 0))
+  if (!is_marked)
     return;
   for (auto& name : *names)
     ::unlinkat(folder.get(), name.c_str(), 0);

@@ -75,11 +75,7 @@ int put(const checkpoint_client& runner, bool may_be_empty,
                      printable(progress_flag)));
   // Ask the runner before reading the input, so that endless input or a run
   // that is over fails early.
-  auto found = ask_window(runner);
-  // A runner of an older version, still running after an upgrade, does not
-  // report its limit.
-  auto limit
-    = found.max_state_bytes > 0 ? found.max_state_bytes : max_input_bytes;
+  auto limit = ask_window(runner).max_state_bytes;
   require_reply(
     runner.put_with_retry(read_input(limit, may_be_empty, &runner), progress));
   return exit_code::ok;
@@ -91,13 +87,6 @@ std::optional<std::string> ask_state(const checkpoint_client& runner) {
 
 checkpoint_result ask_window(const checkpoint_client& runner) {
   return require_reply(runner.window());
-}
-
-std::string ask_stop_reason(const checkpoint_client& runner) {
-  auto got = ask_window(runner);
-  // The runner of an older version gives no reason.
-  return got.stop_requested && got.stop_reason.empty() ? "stop"
-                                                       : got.stop_reason;
 }
 
 int print_state(const std::optional<std::string>& state) {

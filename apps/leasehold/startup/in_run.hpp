@@ -32,9 +32,6 @@ std::optional<std::string> ask_state(const checkpoint_client& runner);
 
 checkpoint_result ask_window(const checkpoint_client& runner);
 
-/// Returns why the command should stop; empty if it may go on.
-std::string ask_stop_reason(const checkpoint_client& runner);
-
 int print_state(const std::optional<std::string>& state);
 
 int print_window(const checkpoint_result& window);

@@ -54,7 +54,7 @@ std::optional<int> run_plain_checkpoint(std::span<char* const> words) {
   if (verb == "window")
     return print_window(ask_window(own_runner()));
   if (verb == "stop-reason")
-    return print_stop_reason(ask_stop_reason(own_runner()));
+    return print_stop_reason(ask_window(own_runner()).stop_reason);
   return {};
 }
 

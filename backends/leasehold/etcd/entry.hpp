@@ -68,8 +68,7 @@ struct entry {
   std::int64_t revision = 0;
 
   /// Whether the record is frozen: it was moved to another store, and
-  /// operations on it fail here. Earlier versions cannot read a frozen entry,
-  /// so they fail too.
+  /// operations on it fail here.
   bool is_frozen = false;
 
   friend bool operator==(const entry&, const entry&) = default;

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Export and import for etcd. The seal, a word that stops all grants, is in the
-// key `token-offset`. Version 0.2 reads that key only when it connects, so a
-// move to another store also freezes each record: it rewrites the record in a
-// form that 0.2 cannot read.
+// key `token-offset`. Running work may still write under a seal, and etcd has
+// no clock by which it could refuse a write that arrives late. So a move to
+// another store also freezes each record: it rewrites the record in a form that
+// refuses all operations.
 #include "leasehold/etcd/batch.hpp"
 #include "leasehold/etcd/store.hpp"
 

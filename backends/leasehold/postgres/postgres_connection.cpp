@@ -141,11 +141,6 @@ bool postgres_connection::await_notifications(limit_clock::time_point end,
 }
 
 std::vector<std::string> postgres_connection::take_notifications() {
-  // A release that is announced on two channels arrives twice.
-  std::sort(notifications_.begin(), notifications_.end());
-  notifications_.erase(
-    std::unique(notifications_.begin(), notifications_.end()),
-    notifications_.end());
   return std::exchange(notifications_, {});
 }
 

@@ -5,22 +5,11 @@
 #include "leasehold/support/text.hpp"
 
 #include <cstdint>
-#include <string_view>
 #include <utility>
 
 namespace leasehold::internal {
 
 namespace {
-
-/// The name of a NOTIFY channel. It is a hash, so that any table name fits. All
-/// versions of leasehold must agree on it: FNV-1a, lowest digit first.
-std::string channel_of(std::string_view name) {
-  auto hash = std::uint64_t{14695981039346656037u};
-  for (auto c : name)
-    hash = (hash ^ static_cast<unsigned char>(c)) * 1099511628211u;
-  auto digits = hex_digits(hash);
-  return "leasehold_" + std::string{digits.rbegin(), digits.rend()};
-}
 
 bool listen_on(postgres_connection& connection, const postgres_options& options,
                const backend::on_freed& tell, listener_stop stop) {
@@ -38,9 +27,7 @@ bool listen_on(postgres_connection& connection, const postgres_options& options,
     connection.drop();
     return stop.is_requested(-1);
   }
-  std::string sql;
-  for (auto& name : channels_of(options.table))
-    sql += "listen " + name + ";";
+  auto sql = "listen " + channel_of(options.table);
   if (stop.is_requested() || !connection.run_text(sql, end()).ok())
     return false;
   // Notifications before LISTEN were missed, so any lease may be free.
@@ -58,14 +45,16 @@ bool listen_on(postgres_connection& connection, const postgres_options& options,
 
 } // namespace
 
-// The first channel ignores the schema, because `t` and `public.t` may be one
-// table. A table of the same name in another schema only causes a needless
-// poll. Older versions use the second channel.
-std::vector<std::string> channels_of(const table_name& table) {
-  std::vector<std::string> result{channel_of(table.base)};
-  if (!table.schema.empty())
-    result.push_back(channel_of(table.plain()));
-  return result;
+// The name is a hash, so that any table name fits. All versions of leasehold
+// must agree on it: FNV-1a, lowest digit first. It ignores the schema, because
+// `t` and `public.t` may be one table. A table of the same name in another
+// schema only causes a needless poll.
+std::string channel_of(const table_name& table) {
+  auto hash = std::uint64_t{14695981039346656037u};
+  for (auto c : table.base)
+    hash = (hash ^ static_cast<unsigned char>(c)) * 1099511628211u;
+  auto digits = hex_digits(hash);
+  return "leasehold_" + std::string{digits.rbegin(), digits.rend()};
 }
 
 std::unique_ptr<backend::listener>

@@ -17,9 +17,7 @@ sql_text postgres_lease_sql(const postgres_options& options,
   sql.set("sequence", sequence);
   sql.set_flag("draws", options.clock_tokens || !sequence.empty());
   sql.set("modulus", std::to_string(digest::modulus));
-  auto channels = channels_of(options.table);
-  sql.set("channel", options.notify ? channels.front() : "");
-  sql.set("second_channel", channels.size() > 1 ? channels.back() : "");
+  sql.set("channel", options.notify ? channel_of(options.table) : "");
   return sql;
 }
 

@@ -32,8 +32,8 @@ make_postgres_listener(const postgres_options& options, backend::on_freed tell);
 std::unique_ptr<table_transfer>
 make_postgres_transfer(postgres_options options);
 
-/// The channels on which the releases of a table are announced.
-std::vector<std::string> channels_of(const table_name& table);
+/// The channel on which the releases of a table are announced.
+std::string channel_of(const table_name& table);
 
 std::vector<std::string>
 postgres_schema_statements(const postgres_options& options);

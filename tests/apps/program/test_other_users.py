@@ -21,6 +21,9 @@ IS_ROOT = os.geteuid() == 0
 # A shell function for the start of a script, which waits until a file exists.
 AWAIT = 'await() { until [ -e "$1" ]; do sleep 0.05; done; }\n'
 
+# The empty file that marks a runtime folder.
+MARKER = "made-by-leasehold"
+
 
 class RuntimeFolder(worlds.ProgramTest):
     def make(self, name, files, mode=0o700):
@@ -36,14 +39,14 @@ class RuntimeFolder(worlds.ProgramTest):
 
     def test_folders_of_others_stay(self):
         # The suffixes have six letters, as in the names that mkdtemp makes.
-        mine = {"leasehold-backup": {"lock": "", "notes": "dear"},
-                "leasehold-deploy": {"lock": ""},
-                "leasehold-AbCd12": {"lock": "", "1.state": "s", "notes": ""},
-                "leasehold-FgHi34": {"lock": "mine", "1.state": "s"},
-                "leasehold-backups": {"lock": "", "1.state": "s"}}
+        mine = {"leasehold-backup": {MARKER: "", "notes": "dear"},
+                "leasehold-deploy": {"lock": "", "1.state": "s"},
+                "leasehold-AbCd12": {MARKER: "", "1.state": "s", "notes": ""},
+                "leasehold-FgHi34": {MARKER: "mine", "1.state": "s"},
+                "leasehold-backups": {MARKER: "", "1.state": "s"}}
         for name, files in mine.items():
             self.make(name, files)
-        self.make("leasehold-JkLm56", {"lock": "", "1.state": "s"}, 0o755)
+        self.make("leasehold-JkLm56", {MARKER: "", "1.state": "s"}, 0o755)
         self.assertEqual(self.world.run("run", "w", "--", "true").code, 0)
         for name, files in mine.items():
             self.assertEqual(set(os.listdir(self.world.path(name))),
@@ -51,7 +54,7 @@ class RuntimeFolder(worlds.ProgramTest):
         self.assertTrue(self.exists("leasehold-JkLm56/1.state"))
 
     def test_folders_that_killed_processes_left_go(self):
-        self.make("leasehold-AbCd12", {"lock": "", "1.state": "old"})
+        self.make("leasehold-AbCd12", {MARKER: "", "1.state": "old"})
         pool = self.world.pool(self.world.config(command=[self.world.script(
             'echo "$LEASEHOLD_SOCKET" >$OUT/path.new\n'
             "mv $OUT/path.new $OUT/path; exec sleep 1000")]))

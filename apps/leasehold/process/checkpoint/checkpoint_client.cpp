@@ -173,14 +173,7 @@ checkpoint_client::from_environment(std::optional<duration> timeout) {
 checkpoint_result
 checkpoint_client::put(std::string state,
                        std::optional<run_progress> progress) const {
-  child_request request{checkpoint_op::put, std::move(state), progress};
-  auto got = ask(request);
-  // A runner of an older version, still running after an upgrade, refuses the
-  // field `progress`. Send the request again without it.
-  if (!progress || !got.message.starts_with("unknown member"))
-    return got;
-  request.progress.reset();
-  return ask(request);
+  return ask({checkpoint_op::put, std::move(state), progress});
 }
 
 checkpoint_result

@@ -29,8 +29,8 @@ public:
   checkpoint_result put(std::string state,
                         std::optional<run_progress> progress = {}) const;
 
-  /// As `put`, but also rides out an outage that the runner reports, as that of
-  /// an earlier version does, while the timeout and the lease window allow.
+  /// As `put`, but tries again if the runner is overloaded or gives no answer,
+  /// while the timeout and the lease window allow.
   checkpoint_result put_with_retry(const std::string& state,
                                    std::optional<run_progress> progress
                                    = {}) const;

@@ -107,7 +107,7 @@ struct checkpoint_result {
   std::string message;
   std::optional<std::string> state;
   duration window_left{0};
-  /// The runner's limit; 0 if it reports none.
+  /// The runner's limit, in the reply to `window`.
   std::size_t max_state_bytes = 0;
   bool stop_requested = false;
   std::string stop_reason = {};

@@ -7,12 +7,6 @@
 // may be thousands of guards, and it needs far less memory and time than a fork
 // of leasehold.
 //
-// lease-guard COMMAND OWNER KILL-AT RESERVE CGROUP USER [STOP-COMMAND...]
-//
-// This form serves an older leasehold that is still running after an upgrade.
-// That has started the command itself, and has put the control socket on
-// descriptor 0.
-//
 // lease-guard --end-service
 //
 // This form cleans up after a systemd service; see service_end.hpp.
@@ -22,7 +16,6 @@
 
 #include <elf.h>
 
-#include <cstdlib>
 #include <cstring>
 
 using namespace leasehold::process;
@@ -40,20 +33,6 @@ struct protocol_note {
 [[gnu::used, gnu::section(".note.leasehold"),
   gnu::aligned(4)]] constexpr protocol_note note;
 
-/// Erases the arguments from this process's visible command line, so that a
-/// search for them, as by pkill -f, does not match the guard.
-void hide_arguments(int argc, char** argv) {
-  for (auto i = 1; i < argc; ++i) {
-    auto size = std::strlen(argv[i]);
-    auto* copy = static_cast<char*>(std::malloc(size + 1));
-    if (copy == nullptr)
-      return;
-    std::memcpy(copy, argv[i], size + 1);
-    std::memset(argv[i], 0, size);
-    argv[i] = copy;
-  }
-}
-
 } // namespace
 
 int main(int argc, char** argv, char** environment) {
@@ -61,14 +40,5 @@ int main(int argc, char** argv, char** environment) {
     carry_out_order(environment);
   if (argc == 2 && std::strcmp(argv[1], "--end-service") == 0)
     return end_service();
-  constexpr auto fixed = 7;
-  if (argc < fixed)
-    return 64;
-  hide_arguments(argc, argv);
-  auto task = read_task(argv + 2);
-  task.command = std::atoi(argv[1]);
-  if (argc > fixed)
-    task.stop_command = argv + fixed;
-  task.environment = environment;
-  run_guard(task);
+  return 64;
 }

@@ -55,6 +55,20 @@ const numeric_identity* read_identity(const char* word) {
   return &result;
 }
 
+/// Parses five strings into the fields `owner`, `kill_at`, `reserve`, `cgroup`
+/// and `user`, in this order. Call it only once in a process, because `user`
+/// points to static storage.
+guard_task read_task(char* const* words) noexcept {
+  guard_task result;
+  result.owner = word_as<pid_t>(words[0]);
+  result.kill_at = word_as<std::int64_t>(words[1]);
+  result.reserve = word_as<std::int64_t>(words[2]);
+  result.cgroup = unless_dash(words[3]);
+  if (unless_dash(words[4]) != nullptr)
+    result.user = read_identity(words[4]);
+  return result;
+}
+
 /// Sorts the strings of a start order, which describes the command to run, into
 /// an array: the variable `7=WORD` becomes element 7. Returns null if the
 /// variables are not a start order. An emulator may have reordered the
@@ -290,17 +304,6 @@ void keep_own_descriptors(const start_order& x) {
 }
 
 } // namespace
-
-guard_task read_task(char* const* words) noexcept {
-  guard_task result;
-  result.owner = word_as<pid_t>(words[0]);
-  result.kill_at = word_as<std::int64_t>(words[1]);
-  result.reserve = word_as<std::int64_t>(words[2]);
-  result.cgroup = unless_dash(words[3]);
-  if (unless_dash(words[4]) != nullptr)
-    result.user = read_identity(words[4]);
-  return result;
-}
 
 void carry_out_order(char* const* variables) noexcept {
   auto** words = sort_words(variables);

@@ -8,11 +8,6 @@
 /// the program lease-guard and in a fork of leasehold.
 namespace leasehold::process {
 
-/// Parses five strings into the fields `owner`, `kill_at`, `reserve`, `cgroup`
-/// and `user`, in this order. Call it only once in a process, because `user`
-/// points to static storage.
-guard_task read_task(char* const* words) noexcept;
-
 /// Starts the command that `variables` describe (see start_order.hpp), and
 /// guards it. Exits with 64 if they are not a valid start order.
 /// @pre All signals are blocked.
