@@ -4,6 +4,8 @@ add_library(leasehold_c SHARED ${sources})
 leasehold_unity(leasehold_c)
 add_library(leasehold::c ALIAS leasehold_c)
 target_sources(leasehold_c PUBLIC FILE_SET HEADERS FILES leasehold.h)
+target_compile_definitions(leasehold_c PRIVATE
+  LEASEHOLD_VERSION="${PROJECT_VERSION}")
 target_link_libraries(leasehold_c PRIVATE $<BUILD_INTERFACE:OpenSSL::Crypto>
   $<BUILD_INTERFACE:leasehold::network> $<BUILD_INTERFACE:leasehold_warnings>)
 

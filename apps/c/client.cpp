@@ -130,6 +130,10 @@ void await_releases_at_exit() {
 
 } // namespace
 
+const char* leasehold_version() {
+  return LEASEHOLD_VERSION;
+}
+
 const char* leasehold_code_name(int code) {
   const char* name = "unknown";
   if (code >= 0 && code <= static_cast<int>(last_ec))

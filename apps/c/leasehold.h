@@ -49,6 +49,9 @@ enum {
   LEASEHOLD_CLOSED = 42
 };
 
+/** The version of the library, as MAJOR.MINOR.PATCH. */
+const char* leasehold_version(void);
+
 /** The name of a code, such as "lease_held"; or "unknown". */
 const char* leasehold_code_name(int code);
 
@@ -57,7 +60,7 @@ const char* leasehold_message(void);
 
 /** Opens a socket from which each read takes one warning of this process, of at
  * most 4096 bytes. The caller closes it. It replaces any earlier one, and the
- * lines on standard error. Since 0.3.0. */
+ * lines on standard error. */
 int leasehold_watch_log(int* descriptor);
 
 /** Ends leasehold_watch_log. Its socket ends after the last warning. */
@@ -91,7 +94,7 @@ int leasehold_stop(leasehold_client* client);
 int leasehold_close(leasehold_client* client);
 
 /** Waits for the releases of all clients, as leasehold_close does for one. It
- * is for a process that ends without `exit`. Since 0.3.0. */
+ * is for a process that ends without `exit`. */
 int leasehold_await_releases(void);
 
 /** The holder of a lease. All fields are empty or zero if there is none. */
@@ -108,7 +111,7 @@ int leasehold_find_holder(leasehold_client* client, const char* work_id,
 
 /** Ends the lease of any holder at once, for tests of a loss. That holder finds
  * out at its next renewal or checkpoint, and may work beside its successor
- * until then. Does nothing if nobody holds the lease. Since 0.4.0. */
+ * until then. Does nothing if nobody holds the lease. */
 int leasehold_break(leasehold_client* client, const char* work_id);
 
 /* -- getting a lease ------------------------------------------------------- */
@@ -121,13 +124,13 @@ typedef struct leasehold_terms {
   double timeout;       /* none */
   double poll;          /* 0.05, growing to 1: between attempts */
   double at_most_every; /* fail with NOT_DUE after a more recent success */
-  int64_t afresh;       /* a success clears the checkpoint; since 0.3.0 */
+  int64_t afresh;       /* a success clears the checkpoint */
   double time_limit;    /* none: a longer run is stopped, and has failed */
   double grace;         /* 10: from the time limit to the end of renewals */
-  int64_t dry_run;      /* stores nothing, and is no run; since 0.5.0 */
-  /* The rest is there since 0.6.0. `due` is the date or time that the run is
-   * for, as in "2027-03-01" or "2027-03-01T02:00:00Z". With `afresh`, only a
-   * checkpoint of that time is resumed. */
+  int64_t dry_run;      /* stores nothing, and is no run */
+  /* `due` is the date or time that the run is for, as in "2027-03-01" or
+   * "2027-03-01T02:00:00Z". With `afresh`, only a checkpoint of that time is
+   * resumed. */
   const char* due;   /* fail with NOT_DUE if a run for it has succeeded */
   int64_t again;     /* run for `due` even then */
   double late_after; /* the unit is late if no success follows in this time */
@@ -146,7 +149,7 @@ typedef struct leasehold_grant {
   const char* prior_reason; /* none, handover, pause or stop */
   const char* prior_holder;
   const char* table; /* the store's, which names its SQL routines */
-  const char* store; /* its kind, such as "postgresql"; since 0.3.0 */
+  const char* store; /* its kind, such as "postgresql" */
 } leasehold_grant;
 
 /** Asks for a lease, and returns at once. `terms` may be NULL. A lease is
@@ -171,13 +174,13 @@ int leasehold_lead(leasehold_client* client, const char* name,
  * a timeout gives LEASEHOLD_DEADLINE_EXCEEDED. A lock has no checkpoint and no
  * history, ignores pauses, and needs no thread. Its token is 0 with
  * layout=locks. Its release removes its record whatever the exit mode, fails if
- * the lock was lost, and waits 5 s at most. Since 0.6.0. */
+ * the lock was lost, and waits 5 s at most. */
 int leasehold_lock(leasehold_client* client, const char* name, double timeout,
                    leasehold_job** job, const leasehold_grant** grant);
 
 /** As leasehold_lock, for one reader. Readers hold the lock together, but never
  * beside another holder, and wait behind a writer that waits. They all have one
- * token. layout=locks has no shared locks. Since 0.6.0. */
+ * token. layout=locks has no shared locks. */
 int leasehold_lock_shared(leasehold_client* client, const char* name,
                           double timeout, leasehold_job** job,
                           const leasehold_grant** grant);
@@ -188,7 +191,7 @@ enum {
   LEASEHOLD_ON_ANSWER = 0, /* leasehold_await would not block */
   LEASEHOLD_ON_STOP = 1,   /* a stop request, or a loss */
   LEASEHOLD_ON_LOSS = 2,
-  LEASEHOLD_ON_TIME_LIMIT = 3 /* or a loss; since 0.3.0 */
+  LEASEHOLD_ON_TIME_LIMIT = 3 /* or a loss */
 };
 
 /** Opens a socket that turns readable at `event` or the release, and stays so.
@@ -196,7 +199,7 @@ enum {
 int leasehold_watch(leasehold_job* job, int event, int* descriptor);
 
 /** Sleeps until `event` or the release, for at most `seconds`. It needs no
- * descriptor. Since 0.6.0. */
+ * descriptor. */
 int leasehold_wait(leasehold_job* job, int event, double seconds,
                    int* has_come);
 
@@ -208,7 +211,7 @@ int leasehold_window(leasehold_job* job, double* left,
 
 /** The time that the run is for, in seconds since the Unix epoch; or 0. A date
  * is midnight in UTC, unless the unit has a schedule. Waits for the grant as
- * leasehold_await does. Since 0.6.0. */
+ * leasehold_await does. */
 int leasehold_due(leasehold_job* job, int64_t* seconds);
 
 /** Stores progress and extends the lease, both or neither. Size 0 clears it.
@@ -233,7 +236,7 @@ enum {
  * until the window ends, for a minute at most. */
 int leasehold_release(leasehold_job* job, int exit_mode, const char* failure);
 
-/* -- waiting in steps, since 0.3.0 ----------------------------------------- */
+/* -- waiting in steps ------------------------------------------------------ */
 
 /** A call that still waits for the store. */
 typedef struct leasehold_call leasehold_call;
@@ -260,7 +263,7 @@ int leasehold_set_step(double seconds);
 int leasehold_continue(leasehold_call** call);
 
 /** Opens a socket that turns readable once leasehold_continue has the result,
- * or the call is left. The caller closes it. Since 0.5.0. */
+ * or the call is left. The caller closes it. */
 int leasehold_watch_call(leasehold_call* call, int* descriptor);
 
 /** Ends the retries of a call. Never blocks. An attempt in flight may still
@@ -271,7 +274,7 @@ int leasehold_give_up(leasehold_call* call);
  * Releases go on, and a close or `exit` waits for them. */
 int leasehold_leave(leasehold_call* call);
 
-/* -- many waiters on one descriptor, since 0.6.0 --------------------------- */
+/* -- many waiters on one descriptor ---------------------------------------- */
 
 /** A queue of events, for an event loop with many jobs. */
 typedef struct leasehold_events leasehold_events;

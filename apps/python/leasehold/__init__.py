@@ -4,6 +4,7 @@
 from importlib import import_module
 from typing import TYPE_CHECKING
 
+from . import _library
 from ._errors import (Error, LeaseHeld, LeaseLost, NotDue, NotGranted, Paused,
                       Stopped, TimedOut, Unavailable)
 from ._hold import Hold
@@ -25,7 +26,7 @@ else:
     def __dir__() -> list[str]:
         return sorted({*globals(), *__all__})
 
-__version__ = "0.7.0"
+__version__ = _library.VERSION
 
 open = Leases
 

@@ -12,7 +12,7 @@ from functools import partial
 from typing import Any, Callable, ContextManager, Coroutine, Iterator
 
 from . import _library as c
-from ._events import Events, Key, has_queues
+from ._events import Events, Key
 from ._own_run import OwnRun, leave_release, without_steps
 from ._run import ON_ANSWER, Patience, Run
 
@@ -49,7 +49,7 @@ def following(follow: Callable[[Events], Key],
 def watching(run: Run, event: int,
              then: Callable[[], None]) -> ContextManager[None]:
     """Makes the loop call `then` if `event` occurs during the block."""
-    if isinstance(run, OwnRun) and has_queues():
+    if isinstance(run, OwnRun):
         return following(partial(run.follow, event=event), then)
     return watching_socket(run, event, then)
 

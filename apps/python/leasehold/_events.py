@@ -2,19 +2,12 @@
 """The events of all waiters of one thread, behind a single descriptor."""
 
 from ctypes import byref, c_int, c_void_p
-from functools import cache
 from typing import Callable
 
 from . import _library as c
 
 #: A job, a call or another number of the waiter's choice, and an event of it.
 Key = tuple[int, int]
-
-
-@cache
-def has_queues() -> bool:
-    """A library before version 0.6 has none."""
-    return hasattr(c.library(), "leasehold_open_events")
 
 
 class Events:

@@ -14,7 +14,7 @@ from typing import Any, Callable, Iterator
 
 from . import _library as c
 from ._errors import Unavailable
-from ._events import Events, Key, has_queues
+from ._events import Events, Key
 
 SHORTEST_PAUSE, LONGEST_PAUSE = 0.0002, 0.05
 LONGEST_POLL_SECONDS = 86400
@@ -95,9 +95,9 @@ class Hub(Events):
 
 @contextmanager
 def own_hub() -> Iterator[Hub | None]:
-    """Yields None with an older library, or if no descriptor is left."""
+    """Yields None if no descriptor is left."""
     thread = _thread.get_native_id()
-    if thread not in Hub.active and has_queues():
+    if thread not in Hub.active:
         with suppress(Unavailable):
             Hub.active[thread] = Hub()
     if not (hub := Hub.active.get(thread)):

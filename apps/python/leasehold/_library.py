@@ -15,6 +15,9 @@ from ._errors import error
 
 FILE = "libleasehold_c.so.0"
 
+#: The version of this package. A later library serves it too.
+VERSION = "0.7.0"
+
 
 class Options(Structure):
     _fields_ = [("size", c_size_t), ("holder", c_char_p),
@@ -64,19 +67,43 @@ def candidates() -> Iterator[str]:
         yield from filter(os.path.exists, paths)
 
 
+def path_of(found: CDLL) -> str:
+    """The file that the dynamic loader has chosen."""
+    facts = (c_char_p * 4)()  # Dl_info, which begins with the file's name
+    CDLL(None).dladdr(found.leasehold_message, facts)
+    return os.fsdecode(facts[0] or FILE)
+
+
+def version_problem(found: CDLL) -> str | None:
+    def release(version: str) -> list[int]:
+        return [int(x) for x in version.split(".")[:2]]
+
+    version = "0.6 or earlier"
+    if hasattr(found, "leasehold_version"):
+        found.leasehold_version.restype = c_char_p
+        version = found.leasehold_version().decode()
+        if release(version) >= release(VERSION):
+            return None
+    return (f"{path_of(found)} has version {version}, which is too old for "
+            f"version {VERSION} of the Python package")
+
+
 @functools.cache
 def library() -> CDLL:
     # A process loads only one libsqlite3. Let Python load its own first, since
     # it may need a newer version than we do.
     with contextlib.suppress(ImportError):
         importlib.import_module("_sqlite3")
-    why = None
+    why = too_old = None
     for path in candidates():
         exists = "/" in path and os.path.exists(path)
         try:
             # Resolve symbolic links, or the library from the tarball would not
             # find the libraries that come with it.
             found = CDLL(os.path.realpath(path) if exists else path)
+            if mismatch := version_problem(found):
+                too_old = too_old or mismatch
+                continue
             found.leasehold_code_name.restype = c_char_p
             found.leasehold_message.restype = c_char_p
             found.leasehold_set_step.argtypes = [c_double]
@@ -87,10 +114,10 @@ def library() -> CDLL:
             if why is None or not str(problem).startswith(FILE):
                 why = problem
     raise error("config_invalid",
-                f"cannot load leasehold's C library: {why}; install the "
-                "wheel that packaging/make-tarball makes, or the "
-                "Debian package libleasehold-c0, 0.3.0 or later, or set "
-                f"LEASEHOLD_LIBRARY to the path of {FILE}")
+                f"cannot load leasehold's C library: {too_old or why}; "
+                "install the wheel that packaging/make-tarball makes, or the "
+                f"Debian package libleasehold-c0, {VERSION} or later, or set "
+                f"LEASEHOLD_LIBRARY to the path of such a {FILE}")
 
 
 @functools.cache

@@ -13,7 +13,7 @@ from typing import Iterator
 from . import _green as green
 from . import _library as c
 from ._errors import Error, Unavailable, error
-from ._events import Events, Key, has_queues
+from ._events import Events, Key
 from ._log import follow_library
 from ._run import FINISHED, ON_ANSWER, Grant, Patience, Prior
 
@@ -46,10 +46,7 @@ def continue_call(call: c_void_p, began: float,
     """Sleeps until the call has its result or is left, at most until `end`."""
     library = c.library()
     left = min(max(end - time.monotonic(), 0), green.LONGEST_POLL_SECONDS)
-    # A library before version 0.5 can only be polled.
-    if not hasattr(library, "leasehold_watch_call"):
-        green.yield_to_others(began)
-    elif green.patcher():
+    if green.patcher():
         with green.own_hub() as hub:
             if hub and not library.leasehold_follow_call(call, hub.handle):
                 hub.wait((call.value or 0, ON_ANSWER), left)
@@ -154,8 +151,6 @@ class OwnRun:
     def wait(self, event: int, seconds: float) -> None:
         """Waits without a descriptor of its own, except on the main thread,
         whose signal handlers must run meanwhile."""
-        if not has_queues():
-            return green.wait_and_close(self.watch(event), seconds)
         end, step = time.monotonic() + seconds, STEP_SECONDS
         if green.patcher():
             with green.own_hub() as hub:
@@ -184,9 +179,7 @@ class OwnRun:
             # The warning about a plain lock of this name precedes the block.
             follow_library(os.getpid())()
         x, due = found.contents, c_int64()
-        # A library before version 0.6 tells no due time.
-        if hasattr(c.library(), "leasehold_due"):
-            self._call("leasehold_due", byref(due))
+        self._call("leasehold_due", byref(due))
         prior = Prior(x.prior_exit.decode(), x.prior_reason.decode(),
                       x.prior_holder.decode())
         return Grant(x.work_id.decode(), x.holder.decode(), x.token,

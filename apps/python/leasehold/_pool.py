@@ -194,8 +194,8 @@ class PoolRun:
                     reply["message"])
 
     def _ask_store(self, patience: Patience | None, **request: str) -> Any:
-        """Sends a request that needs the store, and retries it during an
-        outage. Pools since version 0.3.0 retry by themselves."""
+        """Sends a request that needs the store, and tries again if the pool is
+        overloaded or gives no reply."""
         end, pause = time.monotonic() + RESEND_SECONDS, 0.1
         while True:
             try:
@@ -255,7 +255,7 @@ class PoolRun:
         ended, when none of its transactions can be open."""
 
     def _tell(self, word: str) -> None:
-        # An older pool refuses the words that it does not know.
+        # The run may be over, and that must not hide the block's own error.
         with suppress(Error):
             self._ask(None, op=word)
 

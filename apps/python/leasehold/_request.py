@@ -30,11 +30,6 @@ class OwnRequest(Request):
         self.address, self.has_time_limit = clients.url, bool(terms.time_limit)
         self.is_afresh = bool(terms.afresh)
         self.is_dry_run = bool(terms.dry_run)
-        # An older library refuses terms with fields that it does not know.
-        if terms.due is None and not (terms.again or terms.late_after
-                                      or terms.lock):
-            terms.size = (c.Terms.due if terms.dry_run
-                          else c.Terms.dry_run).offset
 
     def is_prepared(self) -> bool:
         return self._clients.own() is not None

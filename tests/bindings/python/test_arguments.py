@@ -3,6 +3,7 @@
 
 import datetime
 import pickle
+import subprocess
 
 import leasehold
 from holders import HolderTest
@@ -64,3 +65,21 @@ class Arguments(HolderTest):
                 except leasehold.Error as why:
                     print(why)
                 """, **variables))
+
+    def test_a_library_of_an_earlier_release_is_refused(self):
+        path = self.world.path("libleasehold_c.so.0")
+        for version, source in (
+                ("0.6 or earlier", ""),
+                ("0.6.9", 'char* leasehold_version() { return "0.6.9"; }')):
+            subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", path],
+                           input=source + "void leasehold_message() {}",
+                           text=True, check=True)
+            said = self.output_of("""
+                try:
+                    leasehold.open()
+                except leasehold.Error as why:
+                    print(why)
+                """, LEASEHOLD_LIBRARY=path)
+            self.assertIn(f"{path} has version {version}, ", said)
+            self.assertIn(f"version {leasehold.__version__} of the", said)
+            self.assertIn("install", said)
