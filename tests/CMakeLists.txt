@@ -9,6 +9,9 @@ if(CAF_VERSION VERSION_LESS 1)
   target_compile_features(caf_for_tsan PRIVATE cxx_std_20)
 endif()
 
+# The commit of the last release. The fixture `released_program` builds it.
+set(leasehold_last_release d0deb3f)
+
 # What a test needs that installs leasehold.
 set(installed leasehold leasehold_c)
 get_property(components GLOBAL PROPERTY leasehold_components)

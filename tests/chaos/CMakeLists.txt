@@ -106,13 +106,14 @@ add_entity_chaos(moves node)
 # add_shares(TEST WRAPPER... WITH ARGUMENT...)
 function(add_shares name)
   cmake_parse_arguments(PARSE_ARGV 1 arg "" "" WITH)
+  set(released "${PROJECT_BINARY_DIR}/tests/released/${leasehold_last_release}")
   leasehold_test(${name}
     COMMAND ${arg_UNPARSED_ARGUMENTS} "${Python3_EXECUTABLE}" -B
             "${CMAKE_CURRENT_SOURCE_DIR}/shares.py" $<TARGET_FILE:leasehold>
             ${arg_WITH}
-            --old "${PROJECT_BINARY_DIR}/tests/released/b3dbb2c/bin/leasehold")
+            --old "${released}/bin/leasehold")
   set_tests_properties(${name} PROPERTIES
-    LABELS "chaos;consumer;realtime" FIXTURES_REQUIRED program_b3dbb2c
+    LABELS "chaos;consumer;realtime" FIXTURES_REQUIRED released_program
     TIMEOUT 1200 SKIP_RETURN_CODE 77)
 endfunction()
 

@@ -57,6 +57,8 @@ class Stage:
             self.url = f"sqlite://{folder}/leases.db"
         subprocess.run([options.program, "schema", "apply", "-qs", self.url],
                        check=True)
+        # A node refuses the old program, so that always uses the store itself.
+        self.direct_url = self.url
         if options.store == "node":
             self.start_node()
 
@@ -75,9 +77,10 @@ class Stage:
                                     stdin=subprocess.DEVNULL)
 
     def lock(self, role, work, *flags):
-        program = self.options.old if role == "old" else self.options.program
+        program, url = ((self.options.old, self.direct_url) if role == "old"
+                        else (self.options.program, self.url))
         shared = ["--shared"] if role == "reader" else []
-        return self.start(program, "lock", *shared, *flags, "-s", self.url,
+        return self.start(program, "lock", *shared, *flags, "-s", url,
                           "archive", "--", "sh", "-c", WORK, "sh",
                           "-s" if shared else "-x", role, work)
 
@@ -134,9 +137,7 @@ class Stage:
 
 def faults(stage):
     luck, count = random.Random(stage.options.seed), stage.options.faults
-    # The old program does not know that store.
-    third = "writer" if stage.options.store == "kubernetes" else "old"
-    for role in ["reader"] * 20 + ["writer", "writer", third]:
+    for role in ["reader"] * 20 + ["writer", "writer", "old"]:
         rest = (0, 6) if role == "reader" else (0, 2)
         stage.loop(role, lambda: round(luck.uniform(0.05, 0.8), 2),
                    lambda rest=rest: luck.uniform(*rest), "--ttl", "3s")
@@ -162,7 +163,7 @@ def faults(stage):
         x.join()
     contested = {x: len(stage.turns(x)) for x in ("reader", "writer", "old")}
     stage.end_loops("reader", "writer")
-    stage.wait_for("a turn of the old program", lambda: stage.turns(third))
+    stage.wait_for("a turn of the old program", lambda: stage.turns("old"))
     stage.end_loops("old")
     tokens = {token for _, token in stage.turns("reader")}
     stage.require(contested["writer"] > 0, "no writer had a turn")

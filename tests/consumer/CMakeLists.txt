@@ -26,7 +26,7 @@ leasehold_add_consumer(examples test_examples.Shown realtime ${installed})
 leasehold_add_consumer(other_examples test_examples.Others realtime ${installed})
 leasehold_add_consumer(guides test_guides realtime ${installed})
 leasehold_add_consumer(packages test_packages "packages;realtime" ${installed})
-set_property(TEST consumer.packages PROPERTY FIXTURES_REQUIRED program_b3dbb2c)
+set_property(TEST consumer.packages PROPERTY FIXTURES_REQUIRED released_program)
 leasehold_add_consumer(tarball test_tarball "packages;realtime" ${installed})
 
 # Only so that clang-tidy knows their flags.

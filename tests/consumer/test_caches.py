@@ -61,8 +61,8 @@ class Caches(BuildTest):
         script = "tests/released/build_program"
         arguments = "-DCMAKE_CXX_COMPILER=clang++",
         copy_sources(self.work / "second")
-        self.call(ROOT / script, "c1ef09b", self.work / "first", *arguments)
+        self.call(ROOT / script, "d0deb3f", self.work / "first", *arguments)
         shutil.rmtree(self.work / "first")
         # This copy has no history from which it could build the program.
-        self.call(f"second/{script}", "c1ef09b", "old", *arguments)
-        self.assertIn("0.1.0", self.call("old/bin/leasehold", "--version"))
+        self.call(f"second/{script}", "d0deb3f", "old", *arguments)
+        self.assertIn("0.6.0", self.call("old/bin/leasehold", "--version"))

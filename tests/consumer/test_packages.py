@@ -109,7 +109,7 @@ class Packages(BuildTest):
         files = self.work / "earlier"
         run("dpkg-deb", "-R", *self.packages.glob("leasehold_*.deb"), files)
         run("sed", "-i", "s/^Version: .*/&~earlier/", files / "DEBIAN/control")
-        earlier = BUILD / "tests/released/b3dbb2c/bin"
+        earlier = BUILD / "tests/released/d0deb3f/bin"
         shutil.copy(earlier / "leasehold", files / "usr/bin")
         shutil.copy(earlier / "lease-guard", files / "usr/libexec")
         run("dpkg-deb", "-Znone", "-b", files, self.root.path / "srv/old.deb")

@@ -3,7 +3,7 @@
 """A released program and a new one as one fleet: beside.py OLD NEW STORE
 
 STORE is as for tests/apps/program/run.py, or `soci` for the SOCI store on
-PostgreSQL. Nodes are tested on sqlite.
+PostgreSQL. Nodes, which refuse the other version, are tested on sqlite.
 """
 
 import json
@@ -50,34 +50,36 @@ class Beside(fleets.FleetTest):
                 "soci:postgresql://host=127.0.0.1 dbname=lease user=lease "
                 f"password=lease port={urlsplit(self.world.url).port}"
                 f" table={self.world.table}")
-        self.urls = dict.fromkeys(PROGRAMS, self.owner_url())
-        self.ask("old", "schema", "apply")
+        got = self.attempt("old", self.owner_url(), "schema", "apply")
+        self.assertEqual(got.code, 0, got.err)
         self.call("schema", "apply", "-s", self.owner_url())
-        self.urls = dict.fromkeys(PROGRAMS, self.world.url)
+
+    def attempt(self, who, url, *words):
+        return self.world.run(
+            *words, env={"LEASEHOLD_STORE": url},
+            prefix=["sh", "-c", 'shift; exec "$0" "$@"', PROGRAMS[who]])
 
     def ask(self, who, *words, code=0):
-        got = self.world.run(
-            *words, env={"LEASEHOLD_STORE": self.urls[who]},
-            prefix=["sh", "-c", 'shift; exec "$0" "$@"', PROGRAMS[who]])
+        got = self.attempt(who, self.world.url, *words)
         self.assertEqual(got.code, code, got.out + got.err + self.told())
         return got.out
 
     def told(self):
         return "".join(self.world.read(x).decode() for x in PROGRAMS)
 
-    def node(self, who, **network):
+    def node(self, who):
         path = self.world.write(f"{who}.yaml", json.dumps({
             "version": 1, "store": {"url": self.world.url, "timeout": "20s"},
-            "network": {"listen": "127.0.0.1:0", **network}}))
+            "network": {"listen": "127.0.0.1:0"}}))
         self.start(f"{who}-node", "node", "-c", path, program=PROGRAMS[who])
         return "leasehold://" + worlds.wait_for(lambda: re.search(
             r"node_listening.*?(127.0.0.1:\d+)\D",
             self.world.read(f"{who}-node").decode()), 6, "the node")[1]
 
-    def share_units(self, urls):
+    def share_units(self):
         self.members = []
-        for who, url in urls.items():
-            path = self.config(work=WORK, url=url, pool={"share": "move"})
+        for who in PROGRAMS:
+            path = self.config(work=WORK, pool={"share": "move"})
             self.members.append(
                 self.start(who, "pool", "-c", path, program=PROGRAMS[who]))
         self.await_running(old=2, new=2)
@@ -112,13 +114,11 @@ class Beside(fleets.FleetTest):
             self.assertEqual(counts, list(range(len(counts))))
 
     def test_on_one_store(self):
-        self.share_units(self.urls)
+        self.share_units()
         self.share_wishes()
         self.share_progress()
 
     def test_on_one_store_they_share_the_places_of_a_semaphore(self):
-        if "--places" not in self.ask("old", "run", "--help"):
-            self.skipTest("that release has no semaphores")
         job = self.world.script(IN_PLACE)
         waiters = [
             self.start(f"{who}-{x}", "lock", "s", "--places", "2", "--", job,
@@ -135,21 +135,18 @@ class Beside(fleets.FleetTest):
         self.assertEqual(len(self.world.lines("inside")), len(waiters))
         self.assertEqual(set(self.world.lines("inside")), {"s#1", "s#2"})
 
-    def test_each_through_the_node_of_the_other(self):
-        self.urls = {one: self.node(other) for one, other in BOTH_WAYS}
-        self.share_units(self.urls)
-        self.share_wishes()
-        self.share_progress()
-
-    def test_old_pools_behind_and_beside_a_new_node_with_prefixes(self):
-        url = self.node("new", **{"work-prefixes": ["a-"]})
-        path = self.config(work=WORK, url=url, pool={"share": "move"})
-        self.start("behind", "pool", "-c", path, program=PROGRAMS["old"])
-        path = self.config(work=WORK, pool={"share": "move"})
-        self.start("old", "pool", "-c", path, program=PROGRAMS["old"])
-        self.await_running(behind=2, old=2)
-        self.ask("new", "handover", "--from", "behind")
-        self.await_running(old=4)
+    def test_a_node_refuses_the_clients_of_the_other_version(self):
+        nodes = {x: self.node(x) for x in PROGRAMS}
+        for one, other in BOTH_WAYS:
+            work = "run", f"a-{one}", "--", "echo", "ran"
+            got = self.attempt(one, nodes[other], *work)
+            self.assertNotEqual(got.code, 0, got.err)
+            self.assertEqual(got.out, "")
+            if one == "new":
+                self.assertIn("version", got.err)
+            self.assertEqual(self.ask(one, "list", f"a-{one}", "-o", "name"),
+                             "")
+            self.assertEqual(self.attempt(one, nodes[one], *work).out, "ran\n")
 
     def test_old_members_take_the_units_of_a_new_one_that_is_finishing(self):
         path = self.config([self.world.script(ENDING_RELAY)], work=WORK,

@@ -13,6 +13,7 @@ import subprocess
 import sys
 
 import verify_jobs
+import verify_locks
 import verify_repairs
 
 #: Work ID: last exit, state.
@@ -22,7 +23,8 @@ RECORDS = {
     "over": ("retired", b"all"),
     "stateless": ("finished", b""),
     "größe/名 1": ("finished", "ü".encode()),
-    "large": ("finished", b"x" * 70000),
+    "large": ("finished",
+              b"x" * (16000 if verify_jobs.IS_KUBERNETES else 70000)),
     "crashed": ("expired", b"step 7"),
 }
 
@@ -31,6 +33,7 @@ WITHOUT_FLEET = ("c1ef09b", "5a1b991")
 FLEET = {"fleet/nightly", "fleet/paused"}
 WITHOUT_JOBS = (*WITHOUT_FLEET, "bc6e999")
 WITHOUT_REPAIRS = (*WITHOUT_JOBS, "93212f4", "7ce0ba6")
+WITHOUT_LOCKS = (*WITHOUT_REPAIRS, "fb1c203", "b3dbb2c")
 
 ENDINGS = {"finished": "succeeded", "abandoned": "failed",
            "retired": "retired", "expired": "crashed"}
@@ -64,6 +67,8 @@ def main():
         names |= verify_jobs.NAMES
     if commit not in WITHOUT_REPAIRS:
         names |= verify_repairs.NAMES
+    if commit not in WITHOUT_LOCKS:
+        names |= verify_locks.NAMES
 
     def call(*arguments):
         return subprocess.run([program, *arguments], check=True,
@@ -80,6 +85,8 @@ def main():
     listed = {x["work_id"]: x["token"]
               for x in json.loads(call("list", "-o", "json"))["leases"]}
     assert set(listed) == names, sorted(listed)
+    if commit not in WITHOUT_LOCKS:
+        verify_locks.verify(program)
     if commit not in WITHOUT_REPAIRS:
         verify_repairs.verify(program)
     if FLEET <= names:

@@ -5,6 +5,7 @@ The checks hold on any date: what is due follows from the stored times.
 """
 
 import json
+import os
 import subprocess
 import tempfile
 import time
@@ -18,8 +19,10 @@ HISTORIES = {
     "reset": ["reset", "quarantined", "failed"],
     "given-up": ["failed", "failed"],
 }
-NAMES = {f"fleet/{x}" for x in (
-    *HISTORIES, "owed", "counter#0", "counter#1", "places#1")}
+#: That store has no entities, and takes only small states.
+IS_KUBERNETES = os.environ["LEASEHOLD_STORE"].startswith("kubernetes:")
+SHARDS = () if IS_KUBERNETES else ("counter#0", "counter#1")
+NAMES = {f"fleet/{x}" for x in (*HISTORIES, *SHARDS, "owed", "places#1")}
 
 JOB = 'echo "$LEASEHOLD_DUE" >>"$LEASEHOLD_WORK_ID"; exit $1\n'
 HOOK = 'echo "$LEASEHOLD_CONDITION $LEASEHOLD_FAILURES" >>fleet/alerts\n'
@@ -128,8 +131,9 @@ class Jobs(Store):
     def check_place_and_entity(self):
         same(self.call("run", "-q", "fleet/places", "--places", "1", "--",
                        self.program, "checkpoint", "get"), "seat\n")
-        same(self.call("checkpoint", "get",
-                       "leasehold.entity/fleet/counter:17"), "42")
+        if SHARDS:
+            same(self.call("checkpoint", "get",
+                           "leasehold.entity/fleet/counter:17"), "42")
 
     def check_that_pools_go_on(self):
         pools = POOLS.replace("YEARLY", f"{self.given_up:%-M %-H %-d %-m} *")

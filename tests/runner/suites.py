@@ -40,17 +40,13 @@ PARTS = {
     "seeds": (r"simulation\.\w+\.long", r"simulation\.planted_bugs",
               r"chaos\.long"),
     "shares": (r"shares\..*",),
-    "releases": (
-        r"released\.(?!b3dbb2c)\w+\."
-        r"(programs|build|beside\..*|repairs|transfer)",
-    ),
     "linking": (*WAYS_TO_LINK, r"consumer\.caches"),
     "packages": (r"consumer\.(packages|tarball)", r"container\.api_server"),
     "lint": (r"lint\.all_files",),
 }
 LONG = sum(PARTS.values(), ())
 
-#: Another CAF may also break the ways to link, and the older programs.
+#: Another CAF may also break the ways to link, and the released programs.
 ALSO_ON_OTHER_CAF = (*WAYS_TO_LINK, r"released\.\w+\.programs")
 
 THREADS = (r"(actors_threads|monitor|network|peers|process)\..*_suite",
@@ -74,7 +70,7 @@ SOCI = (
     r"(sql|restore|transaction|transfer_fence)\.\w+_suite",
     r"(?!stalls)\w+\.soci\.\w+",
     r"(backups|busy|order\.order_suite)\.sqlite", r"program\.main",
-    r"released\.\w+\.((soci-)?sqlite|export)",
+    r"released\.\w+\.((soci-|reader-)?sqlite|export)",
 )
 
 SMOKE = (r"program\.main", r"program\.sqlite")
@@ -82,7 +78,7 @@ SMOKE = (r"program\.main", r"program\.sqlite")
 #: What runs on arm64, besides the unit tests.
 ARM64 = (
     r"conformance(_postgres)?\.\w+_suite", r"arm64\.\w+",
-    r"released\.\w+\.(sqlite|soci-sqlite|export|postgres|mysql|redis|etcd)",
+    r"released\.\w+\.((\w+-)?sqlite|export|postgres|mysql|redis|etcd)",
 )
 
 #: The sections of packaging/debian-packages.txt that --all needs.
@@ -125,5 +121,5 @@ def sections_for(test):
     if test.name == "program.browser":
         return {"main", "program", "browser"}
     if "consumer" in test.labels:
-        return {*FOR_ALL, *["released"] * is_in(PARTS["releases"], test)}
+        return set(FOR_ALL)
     return {"main", "program", "test"}

@@ -10,10 +10,6 @@ import signal
 import fleets
 from worlds import wait_for
 
-#: The path of an earlier version of leasehold, which has schedules but lacks
-#: the operator's commands that this file tests.
-EARLIER = os.environ.get("LEASEHOLD_TEST_BEFORE_REPAIRS")
-
 #: A job that logs its due time and state, and stores the checkpoint 400. It
 #: then hangs if the file `slow` exists, or fails if the file `bad` does.
 NIGHT = """
@@ -182,22 +178,3 @@ class OnOneStore(Repairs):
         self.assertEqual(self.call(*run, "1h", *job, code=1).err, "")
         self.assertIn("--due", self.call(*run, "1ms", *job, code=1).err)
         self.assertIn("pause", self.call("cancel", "w", code=64).err)
-
-
-class BesideEarlierVersion(Repairs):
-    stores = ("sqlite",) if EARLIER else ()
-
-    def test_an_earlier_member_obeys_a_cancel_and_gets_no_named_time(self):
-        self.world.write("slow", "")
-        self.start("old", "pool", "-c", self.night_config(), program=EARLIER)
-        self.await_idle_unit("old")
-        got = self.call("trigger", "w", "--due", night(1), code=64)
-        self.assertIn("earlier version", got.err)
-        self.call("trigger", "w")
-        wait_for(lambda: os.path.exists(self.world.path("stored")), 10, "400")
-        self.call("cancel", "w")
-        self.put(b"401")
-        os.remove(self.world.path("slow"))
-        self.call("trigger", "w", "--wait")
-        self.assertEqual([x.strip() for x in self.world.lines("runs")],
-                         ["", "401"])
