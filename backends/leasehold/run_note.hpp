@@ -128,8 +128,7 @@ struct unit_standing {
   /// which scheduled times need no second run.
   std::vector<std::pair<std::int64_t, std::int64_t>> settled = {};
 
-  // The remaining fields record what caused the failures. Messages to other
-  // processes leave them out.
+  // The remaining fields record what caused the failures.
 
   /// The fencing tokens of the last crashes that `failures` and `attempts`
   /// count. If such a holder turns out to be alive and reports a lost lease,
@@ -220,8 +219,7 @@ struct run_note {
   /// Whether the state belongs only to this run and its retries, so that a
   /// success clears it.
   bool is_afresh = false;
-  // The library sets the remaining fields. Messages to other processes leave
-  // them out.
+  // The library sets the remaining fields.
   /// An ID for the set of units that the run's pool was started with. It is
   /// equal in all processes that were started with the same units.
   std::uint32_t list = 0;

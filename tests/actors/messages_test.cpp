@@ -322,6 +322,32 @@ BOOST_AUTO_TEST_CASE(what_is_asked_of_a_fleet_arrives_whole) {
   check_wire(wanted);
   check_wire(member{"id", 1, "p", "h", "c",  "v",          2,  3,  4,  5, 6,
                     7,    8, 9,   10,  true, duration{11}, 12, 13, "r"});
+  check_wire(member{.stopping = true,
+                    .late_after = duration{1},
+                    .only_triggered = true,
+                    .own_failures = 2,
+                    .is_succeeding = true,
+                    .places = 3,
+                    .list = 4,
+                    .removals = 5,
+                    .problems = {{"t", "p", "w"}},
+                    .has_offers = true});
+  check_wire(transfer{"a", 1, "b", 2, true});
+  check_wire(unit_standing{.crashes = {1},
+                           .crashed_attempts = {2},
+                           .spent_attempts = 3,
+                           .had_given_up = true,
+                           .quarantine_limit = 4,
+                           .failed_on = 5,
+                           .failed_after = duration{6},
+                           .missed_us = 7,
+                           .is_named = true});
+  check_wire(run_note{.is_afresh = true,
+                      .list = 1,
+                      .is_removed = true,
+                      .is_place = true,
+                      .is_lock = true,
+                      .discarded_us = 2});
   check_wire<3>(view{1, {member{"id"}}, {wanted}});
   check_wire<0>(get_view{});
   check_wire<1>(find_holder{"w"});

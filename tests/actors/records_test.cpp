@@ -86,7 +86,7 @@ BOOST_AUTO_TEST_CASE(stored_names_stay_and_tell_their_kind) {
          {marker_work_id("t", {marker_list::retry, 5, "7", 3}),
           "leasehold.entity/t#retry/000000000000000005.3:7",
           record_kind::marker},
-         {roster_prefix("t"), "leasehold.entity/t#active/",
+         {"leasehold.entity/t#active/", "leasehold.entity/t#active/",
           record_kind::roster},
          {trouble_report_prefix("t"), "leasehold.entity/t#trouble/",
           record_kind::trouble_report},

@@ -17,9 +17,9 @@ using namespace std::chrono_literals;
 using plain = caf::event_based_actor;
 using names = std::vector<std::string>;
 
-/// A store that ignores the request to skip retired units, as an older node or
-/// a user's own store may.
-struct older_store : backend::memory_store {
+/// A store that ignores the request to skip retired units, as a user's own
+/// store may.
+struct plain_store : backend::memory_store {
   std::vector<backend::outcome>
   execute(std::span<const backend::operation> ops) override {
     std::vector<backend::operation> known{ops.begin(), ops.end()};
@@ -198,7 +198,7 @@ BOOST_AUTO_TEST_CASE(retired_units_in_a_list_cost_no_acquire) {
 // contract 417, 418
 BOOST_AUTO_TEST_CASE(runs_and_elections_skip_retired_work_on_any_store) {
   auto older
-    = kit.track(spawn_backend(kit.sys, std::make_unique<older_store>()));
+    = kit.track(spawn_backend(kit.sys, std::make_unique<plain_store>()));
   for (const auto& lease :
        {kit.lease(),
         kit.track(*spawn_lease(kit.sys, older, {.holder_id = "a"}))}) {

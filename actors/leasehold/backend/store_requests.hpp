@@ -24,8 +24,7 @@ actor_time limit_for(Self* self, const backend_actor& store, duration limit) {
   return std::chrono::nanoseconds{end.time_since_epoch()}.count();
 }
 
-/// Whether an actor is in another process. That may be of a version that cannot
-/// read release reasons and due rules.
+/// Whether an actor is in another process.
 template <class Self, class Handle>
 bool is_remote(Self* self, const Handle& whom) {
   auto is_ours = !whom || whom->node() == self->system().node();

@@ -78,13 +78,9 @@ struct member {
   std::int64_t schedule_id = 0;
   /// The name of the semaphore that limits its pool, if one does.
   std::string semaphore{};
-  /// The member takes no new units, and leaves when its runs have ended. When a
-  /// FLEET actor sends this struct to another process, the field is left out,
-  /// and only `drained` shows it.
+  /// The member takes no new units, and leaves when its runs have ended.
   bool stopping = false;
-  /// `late_after` and `only_triggered` are copies of the pool's options. When a
-  /// FLEET actor sends this struct to another process, it leaves out the fields
-  /// from here to `is_succeeding`.
+  /// `late_after` and `only_triggered` are copies of the pool's options.
   duration late_after{0};
   bool only_triggered = false;
   /// The number of failures in a row that seem to be this member's own fault; 0
@@ -94,8 +90,6 @@ struct member {
   /// No run has failed on this member, or the last failure came within an hour
   /// of a success.
   bool is_succeeding = false;
-
-  // The remaining fields are not sent to other processes in actor messages.
 
   /// The size of its semaphore; 0 without one.
   std::uint32_t places = 0;
@@ -142,8 +136,6 @@ struct transfer {
 
   /// The only holder that may take the lease for now; empty = any but `from`.
   std::string to{};
-
-  // The remaining fields are not sent to other processes in actor messages.
 
   /// For a trigger: the time that the run is for, if one is named; and whether
   /// the run discards the checkpoint of another time even without `afresh`.

@@ -52,28 +52,34 @@ inspect_result<Inspector> inspect(Inspector& f, token& x) {
 LEASEHOLD_INSTANTIATE_INSPECT(LEASEHOLD_INSPECT_LINKAGE, token)
 
 LEASEHOLD_INSPECT(run_progress, field("done", x.done), field("total", x.total))
-LEASEHOLD_INSPECT(unit_standing, field("failures", x.failures),
-                  field("attempts", x.attempts), field("is_open", x.is_open),
-                  field("has_given_up", x.has_given_up),
-                  field("is_quarantined", x.is_quarantined),
-                  field("is_triggered", x.is_triggered),
-                  field("pause", x.pause), field("state", x.state),
-                  field("schedule", x.schedule), field("offset", x.offset),
-                  field("owed_us", x.owed_us), field("tried_us", x.tried_us),
-                  field("covered_us", x.covered_us),
-                  field("settled", x.settled))
-LEASEHOLD_INSPECT(run_note, field("ending", x.ending),
-                  field("exit_code", x.exit_code), field("signal", x.signal),
-                  field("progress", x.progress), field("detail", x.detail),
-                  field("by", x.by), field("reason", x.reason),
-                  field("pool", x.pool), field("rerun", x.rerun),
-                  field("due_us", x.due_us), field("next_us", x.next_us),
-                  field("period", x.period), field("late_after", x.late_after),
-                  field("attempt", x.attempt), field("skipped", x.skipped),
-                  field("skipped_us", x.skipped_us),
-                  field("is_unstarted", x.is_unstarted),
-                  field("is_overdue", x.is_overdue), field("output", x.output),
-                  field("standing", x.standing))
+LEASEHOLD_INSPECT(
+  unit_standing, field("failures", x.failures), field("attempts", x.attempts),
+  field("is_open", x.is_open), field("has_given_up", x.has_given_up),
+  field("is_quarantined", x.is_quarantined),
+  field("is_triggered", x.is_triggered), field("pause", x.pause),
+  field("state", x.state), field("schedule", x.schedule),
+  field("offset", x.offset), field("owed_us", x.owed_us),
+  field("tried_us", x.tried_us), field("covered_us", x.covered_us),
+  field("settled", x.settled), field("crashes", x.crashes),
+  field("crashed_attempts", x.crashed_attempts),
+  field("spent_attempts", x.spent_attempts),
+  field("had_given_up", x.had_given_up),
+  field("quarantine_limit", x.quarantine_limit),
+  field("failed_on", x.failed_on), field("failed_after", x.failed_after),
+  field("missed_us", x.missed_us), field("is_named", x.is_named))
+LEASEHOLD_INSPECT(
+  run_note, field("ending", x.ending), field("exit_code", x.exit_code),
+  field("signal", x.signal), field("progress", x.progress),
+  field("detail", x.detail), field("by", x.by), field("reason", x.reason),
+  field("pool", x.pool), field("rerun", x.rerun), field("due_us", x.due_us),
+  field("next_us", x.next_us), field("period", x.period),
+  field("late_after", x.late_after), field("attempt", x.attempt),
+  field("skipped", x.skipped), field("skipped_us", x.skipped_us),
+  field("is_unstarted", x.is_unstarted), field("is_overdue", x.is_overdue),
+  field("output", x.output), field("standing", x.standing),
+  field("is_afresh", x.is_afresh), field("list", x.list),
+  field("is_removed", x.is_removed), field("is_place", x.is_place),
+  field("is_lock", x.is_lock), field("discarded_us", x.discarded_us))
 LEASEHOLD_INSPECT(prior, field("state", x.state), field("exit", x.exit),
                   field("holder_id", x.holder_id), field("reason", x.reason))
 
@@ -202,22 +208,28 @@ LEASEHOLD_INSPECT(swept, field("deleted", x.deleted))
 
 namespace fleet {
 
-LEASEHOLD_INSPECT(member, field("id", x.id), field("number", x.number),
-                  field("pool", x.pool), field("holder_id", x.holder_id),
-                  field("contact", x.contact), field("version", x.version),
-                  field("weight", x.weight), field("max_held", x.max_held),
-                  field("units", x.units), field("held", x.held),
-                  field("room", x.room), field("digest", x.digest),
-                  field("started_us", x.started_us),
-                  field("joined_us", x.joined_us),
-                  field("updated_us", x.updated_us),
-                  field("drained", x.drained), field("rerun", x.rerun),
-                  field("due_us", x.due_us), field("next_us", x.next_us),
-                  field("roster", x.roster), field("schedule", x.schedule),
-                  field("schedule_id", x.schedule_id),
-                  field("semaphore", x.semaphore))
+LEASEHOLD_INSPECT(member_problem, field("text", x.text), field("pool", x.pool),
+                  field("work_id", x.work_id))
+LEASEHOLD_INSPECT(
+  member, field("id", x.id), field("number", x.number), field("pool", x.pool),
+  field("holder_id", x.holder_id), field("contact", x.contact),
+  field("version", x.version), field("weight", x.weight),
+  field("max_held", x.max_held), field("units", x.units), field("held", x.held),
+  field("room", x.room), field("digest", x.digest),
+  field("started_us", x.started_us), field("joined_us", x.joined_us),
+  field("updated_us", x.updated_us), field("drained", x.drained),
+  field("rerun", x.rerun), field("due_us", x.due_us),
+  field("next_us", x.next_us), field("roster", x.roster),
+  field("schedule", x.schedule), field("schedule_id", x.schedule_id),
+  field("semaphore", x.semaphore), field("stopping", x.stopping),
+  field("late_after", x.late_after), field("only_triggered", x.only_triggered),
+  field("own_failures", x.own_failures),
+  field("is_succeeding", x.is_succeeding), field("places", x.places),
+  field("list", x.list), field("removals", x.removals),
+  field("problems", x.problems), field("has_offers", x.has_offers))
 LEASEHOLD_INSPECT(transfer, field("from", x.from), field("number", x.number),
-                  field("to", x.to))
+                  field("to", x.to), field("due_us", x.due_us),
+                  field("discards", x.discards))
 LEASEHOLD_INSPECT(wish, field("kind", x.kind), field("subject", x.subject),
                   field("by", x.by), field("reason", x.reason),
                   field("since_us", x.since_us), field("until_us", x.until_us),

@@ -348,10 +348,6 @@ marker_name marker_in(std::string_view work_id) noexcept {
   return digits == marker_time_digits && x.at_us > 0 ? x : marker_name{};
 }
 
-std::string roster_prefix(std::string_view type) {
-  return type_record(type, roster_tag);
-}
-
 std::string trouble_report_prefix(std::string_view type) {
   return type_record(type, trouble_report_tag);
 }

@@ -31,8 +31,8 @@ enum class record_kind : std::uint8_t {
   member,
   wish,
   // The work IDs of these begin with `entity_prefix`. A marker says when to
-  // check an entity's alarm, a roster lists the active entities of a process,
-  // and a trouble report says why requests to a shard fail.
+  // check an entity's alarm, a roster is a list of active entities from version
+  // 0.6 or earlier, and a trouble report says why requests to a shard fail.
   entity,
   alarm,
   marker,
@@ -240,10 +240,6 @@ std::string marker_work_id(std::string_view type, const marker_name& x);
 
 /// Parses the work ID of a marker. For any other work ID, `at_us` is 0.
 marker_name marker_in(std::string_view work_id) noexcept;
-
-/// The prefix of the records that list a type's active entities, such as
-/// "leasehold.entity/order#active/".
-std::string roster_prefix(std::string_view type);
 
 /// The prefix of the records that say why requests to a type's shards fail,
 /// such as "leasehold.entity/order#trouble/". The index of a shard follows it.
