@@ -48,7 +48,9 @@
 
 namespace leasehold {
 
+namespace internal {
 class work_context;
+} // namespace internal
 
 } // namespace leasehold
 
@@ -57,12 +59,11 @@ namespace leasehold::blocking {
 // -- work ---------------------------------------------------------------------
 
 using leasehold::work_result;
-using work_results::completed;
-using work_results::failed;
-using work_results::failed_for_good;
-using work_results::retired;
-using work_results::succeeded;
-using work_results::used_as_lock;
+using leasehold::internal::work_results::completed;
+using leasehold::internal::work_results::failed;
+using leasehold::internal::work_results::failed_for_good;
+using leasehold::internal::work_results::retired;
+using leasehold::internal::work_results::succeeded;
 
 /// The work was asked to stop and did; the state is partial.
 work_result stopped(std::optional<std::string> state = std::nullopt);
@@ -72,7 +73,7 @@ work_result stopped(std::optional<std::string> state = std::nullopt);
 class work_context {
 public:
   /// Internal.
-  explicit work_context(leasehold::work_context& real) : real_(real) {
+  explicit work_context(leasehold::internal::work_context& real) : real_(real) {
     // nop
   }
 
@@ -114,7 +115,7 @@ public:
   result<void> checkpoint(std::optional<std::string> state);
 
 private:
-  leasehold::work_context& real_;
+  leasehold::internal::work_context& real_;
 };
 
 /// Runs until it returns; must look at `stop_requested` often enough to return
@@ -169,7 +170,7 @@ struct client_options {
 
   /// What windows are judged by; tests bring their own. Must outlive the client
   /// and all leases that it granted.
-  const window_clock* clock = &system_window_clock();
+  const window_clock* clock = &leasehold::internal::system_window_clock();
 
   /// Null means the system's random source.
   random_source_ptr random{};
@@ -631,13 +632,14 @@ namespace internal {
 inline backend::store_source open_url(std::string_view url,
                                       const client_options& options) {
   auto got = backend::store_source::parse(
-    url, backend::options_for(options.store_timeout, options.max_state_bytes));
+    url, leasehold::internal::options_for(options.store_timeout,
+                                          options.max_state_bytes));
   if (auto* bad = std::get_if<backend::failure>(&got))
     throw error{{bad->code, bad->also, bad->detail}};
   return std::get<backend::store_source>(std::move(got));
 }
 
-inline store_factory factory_of(backend::prepared_store got) {
+inline store_factory factory_of(leasehold::internal::prepared_store got) {
   if (!got.why.ok())
     throw error{{got.why.code, got.why.also, got.why.detail}};
   return std::move(got.open);
@@ -659,7 +661,8 @@ inline client::client(std::string_view url, client_options options)
 
 inline client::client(const backend::store_source& source,
                       client_options options)
-  : client(internal::factory_of(prepare_store(source, options.schema)),
+  : client(internal::factory_of(
+             leasehold::internal::prepare_store(source, options.schema)),
            internal::complete(source, options)) {
   // nop
 }

@@ -28,9 +28,13 @@
 
 namespace leasehold {
 
+namespace internal {
+
 inline constexpr std::uint32_t max_shards = 4096;
 
 inline constexpr duration default_entity_timeout = std::chrono::seconds{10};
+
+} // namespace internal
 
 /// The options of one type of entities in one process.
 struct entity_options {
@@ -51,7 +55,7 @@ struct entity_options {
 
   /// Each request is answered within this time. An entity that takes this long
   /// for one request is ended.
-  duration timeout = default_entity_timeout;
+  duration timeout = internal::default_entity_timeout;
 
   /// An entity ends after this time without a request.
   duration idle = std::chrono::minutes{2};
@@ -241,7 +245,7 @@ worker_factory reachable(worker_factory work);
 template <class Handle = caf::actor>
 spawned<Handle> reach(caf::actor_system& sys, const lease_actor& lease,
                       std::string work_id,
-                      duration timeout = default_entity_timeout) {
+                      duration timeout = internal::default_entity_timeout) {
   auto got = detail::singleton_handle(sys, lease, std::move(work_id), timeout);
   if (!got)
     return got.error();

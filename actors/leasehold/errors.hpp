@@ -20,24 +20,24 @@ namespace leasehold {
 /// beside lease_window_exhausted.
 caf::error fail(ec code, std::string detail = {}, ec also = ec::none);
 
-/// The error of a failed store outcome.
-caf::error to_error(const backend::outcome& x);
-
 /// How long until the work is due, if an acquire_request failed with not_due.
 /// Absent if its `due.at_us` is done or missed.
 std::optional<duration> due_in(const caf::error& err);
 
 namespace internal {
 
+/// The error of a failed store outcome.
+caf::error to_error(const backend::outcome& x);
+
+/// The exit reason that asks a worker to stop for a wish. It equals
+/// user_shutdown, and its second code is `why`: handover or paused.
+caf::error stop_for(ec why, std::string detail);
+
 /// The token that has retired `work_id`, if an acquire_request failed for that
 /// reason.
 std::optional<token> retired_with(const caf::error& err, std::string work_id);
 
 } // namespace internal
-
-/// The exit reason that asks a worker to stop for a wish. It equals
-/// user_shutdown, and its second code is `why`: handover or paused.
-caf::error stop_for(ec why, std::string detail);
 
 /// Whether `err` carries `code`, as its first or its second code, or a code of
 /// the family that `code` names. CAF's reports of a missing answer match

@@ -166,6 +166,8 @@ struct event_view {
   const run_note* note = nullptr;
 };
 
+namespace internal {
+
 /// Identifies one lease in a map. The token number alone does not, because
 /// units may share it.
 using lease_key = std::pair<std::int64_t, std::string>;
@@ -173,6 +175,8 @@ using lease_key = std::pair<std::int64_t, std::string>;
 inline lease_key lease_key_of(const token& tok) {
   return {tok.number(), tok.work_id()};
 }
+
+} // namespace internal
 
 /// A function that gets each event. It runs in the actor that reports the
 /// event, so in several threads at once. It must return quickly, and must not

@@ -32,8 +32,9 @@ std::vector<std::string> parse_or_exit(caf::actor_system_config& cfg, int argc,
 /// URL), open_peers, spawn_pool, spawn_runner, spawn_leader, spawn_entities and
 /// reach. These fail with config_invalid if an option is wrong.
 template <class... Blocks>
-class lease_config : public config_base<caf::id_block::leasehold, Blocks...>,
-                     public detail::lease_settings {
+class lease_config
+  : public internal::config_base<caf::id_block::leasehold, Blocks...>,
+    public detail::lease_settings {
 public:
   lease_config() : detail::lease_settings(this->custom_options_) {
     // nop

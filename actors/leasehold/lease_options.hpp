@@ -52,7 +52,7 @@ struct lease_options {
 
   /// What windows are judged by; tests bring their own. Must outlive every
   /// actor and window made with it.
-  const window_clock* clock = &system_window_clock();
+  const window_clock* clock = &internal::system_window_clock();
 
   /// Null means the system's.
   random_source_ptr random{};
@@ -89,15 +89,20 @@ struct lease_options {
 /// config_invalid with its own code (ttl_invalid, holder_invalid), or no error.
 caf::error check(const lease_options& options);
 
+namespace internal {
+
 /// Fills what was left open: interval, margin, retry corrections, a silent
 /// observer, the system's randomness.
-lease_options completed(lease_options options);
+lease_options filled_in(lease_options options);
 
-/// The terms that `options` say for every lease. @pre `options` are completed.
+/// The terms that `options` say for every lease. @pre They come from
+/// `filled_in`.
 lease_terms default_terms(const lease_options& options);
 
 /// The terms of a lease with a ttl of its own, or ttl_invalid. `renew` zero or
 /// less means ttl / 2; margin and warning are the defaults for that ttl.
 caf::expected<lease_terms> own_terms(duration ttl, duration renew);
+
+} // namespace internal
 
 } // namespace leasehold

@@ -116,7 +116,7 @@ public:
 private:
   class impl;
 
-  using preparer = backend::prepared_store (*)(const internal::lease_plan&);
+  using preparer = internal::prepared_store (*)(const internal::lease_plan&);
 
   lease_service(caf::actor_system& sys, lease_service_options options,
                 preparer prepare);

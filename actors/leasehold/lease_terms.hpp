@@ -5,10 +5,10 @@
 
 #include <memory>
 
-namespace leasehold {
+namespace leasehold::internal {
 
 /// For how long one lease is granted, and when it is renewed. All of it within
-/// bounds; see completed_terms in lease_options.hpp.
+/// bounds; see default_terms in lease_options.hpp.
 struct lease_terms {
   duration ttl{0};
 
@@ -36,4 +36,4 @@ struct lease_terms {
 /// Shared by all leases that were granted on the same terms.
 using lease_terms_ptr = std::shared_ptr<const lease_terms>;
 
-} // namespace leasehold
+} // namespace leasehold::internal

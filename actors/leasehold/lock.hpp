@@ -242,8 +242,9 @@ inline lock_manager::lock_manager(std::string_view url, lock_options defaults,
 inline lock_manager::lock_manager(const backend::store_source& source,
                                   lock_options defaults,
                                   backend::schema_policy schema)
-  : lock_manager(blocking::internal::factory_of(prepare_store(source, schema)),
-                 std::move(defaults)) {
+  : lock_manager(
+    blocking::internal::factory_of(internal::prepare_store(source, schema)),
+    std::move(defaults)) {
   // nop
 }
 

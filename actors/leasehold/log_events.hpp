@@ -20,7 +20,7 @@ struct event_log_options {
   std::function<void(bool is_problem, const std::string& line)> write{};
 
   /// The clock for the rate limit on lines. It must outlive the observer.
-  const window_clock* clock = &system_window_clock();
+  const window_clock* clock = &internal::system_window_clock();
 };
 
 /// Returns an observer that fits every `observer` option. It writes a line for

@@ -41,7 +41,7 @@ constexpr actor_time within(duration limit) noexcept {
   constexpr auto most = std::numeric_limits<actor_time>::max();
   return most
          - std::chrono::nanoseconds{std::clamp(limit, duration::zero(),
-                                               max_duration)}
+                                               internal::max_duration)}
              .count();
 }
 
@@ -308,6 +308,8 @@ using lease_actor = actor_with<
 
 // -- RENEWAL ------------------------------------------------------------------
 
+namespace internal {
+
 /// Starts to watch the window of a lease and, if it is managed, to keep it
 /// alive.
 struct keep {
@@ -328,11 +330,6 @@ struct drop {
   std::string detail;
 };
 
-/// A name that stays clear beside `using namespace caf`.
-using drop_lease = drop;
-
-namespace internal {
-
 /// LEASE to RENEWAL: a drop of exactly one lease. Units may share a number.
 struct drop_hold {
   caf::actor_id hold = 0;
@@ -348,12 +345,12 @@ struct state_wait {
   std::optional<keep> what{};
 };
 
-} // namespace internal
-
 /// Keeps all leases of one LEASE alive, and ends the HOLDs of those that are
 /// lost. Ends with it.
 using renewal_actor
   = actor_with<caf::result<void>(keep), caf::result<void>(drop)>;
+
+} // namespace internal
 
 // -- WORKER, SLOT, RUNNER, LEADER, POOL ---------------------------------------
 
@@ -373,15 +370,19 @@ bool from_string(std::string_view name, stop_mode& x);
 
 bool from_integer(std::uint8_t raw, stop_mode& x);
 
+namespace internal {
+
 /// Asks a SLOT to end.
 struct slot_stop {
   stop_mode how = stop_mode::stop;
 };
 
+} // namespace internal
+
 /// Where a worker reports to. A worker may also just quit: normally for
 /// success, with `retire` or another error as exit reason otherwise.
-using slot_actor
-  = actor_with<caf::result<void>(work_result), caf::result<void>(slot_stop)>;
+using slot_actor = actor_with<caf::result<void>(work_result),
+                              caf::result<void>(internal::slot_stop)>;
 
 /// Acquires a unit of work, runs it once, stores its state and releases it.
 struct run_work {

@@ -20,10 +20,10 @@ namespace leasehold {
 namespace internal {
 
 spawned<backend_actor> spawn_prepared(caf::actor_system& sys,
-                                      const backend::prepared_store& store);
+                                      const prepared_store& store);
 
 spawned<lease_actor> spawn_prepared(caf::actor_system& sys,
-                                    const backend::prepared_store& store,
+                                    const prepared_store& store,
                                     const lease_options& options);
 
 /// The arguments of open_lease.
@@ -42,9 +42,9 @@ caf::expected<lease_plan> default_plan(const caf::actor_system& sys,
                                        lease_options options,
                                        const std::string& url = {});
 
-inline backend::prepared_store prepare_planned(const lease_plan& plan) {
-  auto limits = backend::options_for(plan.options.store_timeout,
-                                     plan.options.max_state_bytes);
+inline prepared_store prepare_planned(const lease_plan& plan) {
+  auto limits
+    = options_for(plan.options.store_timeout, plan.options.max_state_bytes);
   return prepare_store(plan.url, limits, plan.schema);
 }
 
@@ -62,7 +62,7 @@ inline spawned<lease_actor> open_planned(caf::actor_system& sys,
 inline spawned<backend_actor>
 open_backend(caf::actor_system& sys, const backend::store_source& source,
              std::optional<backend::schema_policy> schema = {}) {
-  return internal::spawn_prepared(sys, prepare_store(source, schema));
+  return internal::spawn_prepared(sys, internal::prepare_store(source, schema));
 }
 
 /// Calls open_backend and then spawn_lease, and returns the error of either.
@@ -75,7 +75,8 @@ open_lease(caf::actor_system& sys, const backend::store_source& source,
   // Check the options first, so that a mistake in them creates no SQLite file.
   if (auto why = check(options))
     return why;
-  return internal::spawn_prepared(sys, prepare_store(source, schema), options);
+  return internal::spawn_prepared(sys, internal::prepare_store(source, schema),
+                                  options);
 }
 
 /// Opens a LEASE on the store at `url`; see backend::store_source. The options

@@ -17,6 +17,8 @@ struct retry_policy {
   double jitter = 0.2;
 };
 
+namespace internal {
+
 /// Corrects impossible values, in this order: a first wait or a cap at or
 /// below zero becomes 1 ms, jitter is held within 0 to 1, a first wait above
 /// the cap becomes the cap.
@@ -28,5 +30,7 @@ duration retry_wait(const retry_policy& policy, int attempt, double fraction);
 
 /// `base` lengthened by up to 20 %: for pauses that many slots make together.
 duration jittered(duration base, double fraction);
+
+} // namespace internal
 
 } // namespace leasehold

@@ -166,7 +166,7 @@ public:
     auto row = record(work_id);
     if (!row || row->exit != exit_mode::none || row->expires_us < store_time())
       throw std::invalid_argument{
-        "cannot lose " + printable(work_id)
+        "cannot lose " + internal::printable(work_id)
         + ": nobody holds it; an entity is leasehold.entity/TYPE:ID"};
     auto tok
       = internal::token_access::make(work_id, row->holder_id, row->number, 0);
@@ -267,7 +267,7 @@ private:
   backend::outcome execute(const backend::operation& op) {
     auto got = data_.execute({&op, 1}).front();
     if (!got.ok())
-      throw std::invalid_argument{render(to_error(got))};
+      throw std::invalid_argument{render(internal::to_error(got))};
     return got;
   }
 

@@ -128,6 +128,28 @@ struct assignment {
 using worker_factory
   = std::function<caf::actor(caf::actor_system&, assignment)>;
 
+using internal::work_results::completed;
+using internal::work_results::failed;
+using internal::work_results::failed_for_good;
+using internal::work_results::retired;
+using internal::work_results::succeeded;
+
+/// Reports the result of an actor worker and quits. A child from
+/// spawn_worker_child may call it too, which ends the worker and its other
+/// children. The first result counts. After a success, the children first
+/// handle the messages that were sent to them. A caf::blocking_actor cannot
+/// quit, and must return from its function.
+template <class Self>
+void finish(Self* self, const assignment& job, work_result result) {
+  if (!job.control
+      || !job.control->takes_result(internal::address_of_actor(self), result))
+    post(self, std::move(result)).send(job.slot);
+  if constexpr (requires { self->quit(); })
+    self->quit();
+}
+
+namespace internal {
+
 /// What a worker function sees. Used by the one thread that runs the function.
 class work_context {
 public:
@@ -186,25 +208,6 @@ using work_function = std::function<work_result(work_context&)>;
 /// the run as work_threw: nothing is released and the lease lapses.
 worker_factory run_function(work_function fn);
 
-using work_results::completed;
-using work_results::failed;
-using work_results::failed_for_good;
-using work_results::retired;
-using work_results::succeeded;
-using work_results::used_as_lock;
-
-/// Reports the result of an actor worker and quits. A child from
-/// spawn_worker_child may call it too, which ends the worker and its other
-/// children. The first result counts. After a success, the children first
-/// handle the messages that were sent to them. A caf::blocking_actor cannot
-/// quit, and must return from its function.
-template <class Self>
-void finish(Self* self, const assignment& job, work_result result) {
-  if (!job.control
-      || !job.control->takes_result(internal::address_of_actor(self), result))
-    post(self, std::move(result)).send(job.slot);
-  if constexpr (requires { self->quit(); })
-    self->quit();
-}
+} // namespace internal
 
 } // namespace leasehold

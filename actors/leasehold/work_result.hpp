@@ -70,6 +70,8 @@ struct run_info {
   token place = {};
 };
 
+namespace internal {
+
 /// Functions that make a work_result. work.hpp declares them in `leasehold`,
 /// and blocking.hpp in `blocking`.
 namespace work_results {
@@ -92,11 +94,13 @@ work_result failed(std::string detail,
 work_result failed_for_good(std::string detail,
                             std::optional<std::string> state = std::nullopt);
 
+} // namespace work_results
+
 /// Changes `result` to say that the work only used the lease as a lock. The
 /// record keeps `found`, the exit of the previous run, where a release can
 /// declare that exit. The run never counts as a success of the unit.
 work_result used_as_lock(work_result result, exit_mode found);
 
-} // namespace work_results
+} // namespace internal
 
 } // namespace leasehold

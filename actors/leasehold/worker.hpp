@@ -29,9 +29,13 @@
 
 namespace leasehold {
 
+namespace internal {
+
 /// A timeout for a checkpoint_request of your own. Only reached when
 /// something is broken: a LEASE answers within its own store timeout, or ends.
 inline constexpr auto checkpoint_answer_limit = std::chrono::minutes{2};
+
+} // namespace internal
 
 namespace detail {
 
@@ -88,6 +92,8 @@ caf::actor spawn_function(
 
 } // namespace detail
 
+namespace internal {
+
 /// Spawns a worker of class `Impl` from (job, xs...); for factories of your
 /// own.
 ///
@@ -115,6 +121,8 @@ caf::actor spawn_worker(caf::actor_system& sys, assignment job, Ts&&... xs) {
     sys.spawn<Impl, Options>(std::move(job), std::forward<Ts>(xs)...));
 }
 
+} // namespace internal
+
 /// Makes one actor of class `Impl` per run, from (assignment, args...). `Impl`
 /// may be typed or untyped; each run gets copies of `args`. Add caf::detached
 /// as the second template argument if its handlers block.
@@ -131,7 +139,8 @@ worker_factory worker_of(Args... args) {
     return nullptr;
   else
     return [args...](caf::actor_system& sys, assignment job) {
-      return spawn_worker<Impl, Options>(sys, std::move(job), args...);
+      return internal::spawn_worker<Impl, Options>(sys, std::move(job),
+                                                   args...);
     };
 }
 
@@ -176,7 +185,7 @@ worker_factory function_worker(F fn, Args... args) {
       return sys.spawn<Options>(
         [run = body, job](Self* self) mutable { run(self, std::move(job)); });
     else
-      return spawn_worker<function_actor<Self, assignment>, Options>(
+      return internal::spawn_worker<function_actor<Self, assignment>, Options>(
         sys, std::move(job), body);
   };
 }

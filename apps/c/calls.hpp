@@ -127,7 +127,7 @@ inline std::string text(const char* name, const char* given) {
 using real_seconds = std::chrono::duration<double>;
 
 inline duration seconds(const char* name, double given, duration if_zero = {}) {
-  if (!(given >= 0 && real_seconds{given} <= max_duration))
+  if (!(given >= 0 && real_seconds{given} <= internal::max_duration))
     refuse(std::string{name} + " = " + std::to_string(given)
            + " is out of range; give seconds, from 0 to 100 years");
   return given > 0 ? std::chrono::ceil<duration>(real_seconds{given}) : if_zero;

@@ -52,10 +52,11 @@ client_state open_client(const char* url, const leasehold_options& given) {
   auto word = text("schema", given.schema);
   auto schema = internal::schema_named(word);
   if (!schema && !word.empty())
-    refuse("unknown schema " + printable(word) + "; use apply, check or off");
+    refuse("unknown schema " + internal::printable(word)
+           + "; use apply, check or off");
   auto store = source.kind() == "sqlite"
                  ? internal::fork_safe_store{source}.prepare(schema)
-                 : prepare_store(source, schema);
+                 : internal::prepare_store(source, schema);
   if (store.why.also == ec::schema_missing)
     store.why.detail += ", or open it with schema=\"apply\"";
   auto open = blocking::internal::factory_of(std::move(store));
@@ -136,8 +137,8 @@ const char* leasehold_version() {
 
 const char* leasehold_code_name(int code) {
   const char* name = "unknown";
-  if (code >= 0 && code <= static_cast<int>(last_ec))
-    guarded([&] { name = name_of<last_ec>(static_cast<ec>(code)); });
+  if (code >= 0 && code <= static_cast<int>(internal::last_ec))
+    guarded([&] { name = name_of<internal::last_ec>(static_cast<ec>(code)); });
   return name;
 }
 

@@ -57,7 +57,7 @@ std::string read_boot_id() {
 
 } // namespace
 
-const window_clock& system_window_clock() noexcept {
+const window_clock& internal::system_window_clock() noexcept {
   // Never destroyed: other threads may still work while the process exits.
   static const auto& instance = *new boot_clock;
   return instance;
@@ -67,18 +67,18 @@ store_clock system_store_clock() {
   return wall_clock{};
 }
 
-bool is_system_store_clock(const store_clock& clock) noexcept {
+bool internal::is_system_store_clock(const store_clock& clock) noexcept {
   return clock.target<wall_clock>() != nullptr;
 }
 
-machine_time read_machine_time() {
+internal::machine_time internal::read_machine_time() {
   using namespace std::chrono_literals;
   // Also for threads that outlive the end of main.
   static const auto& run = *new std::string{read_boot_id()};
   static const auto offset = time_namespace_offset();
   // Whoever is interrupted between two clocks would take that for a step.
   constexpr int attempts = 20;
-  machine_time result;
+  internal::machine_time result;
   auto best = std::chrono::nanoseconds::max();
   for (int i = 0; i < attempts && best > 100us; ++i) {
     auto before = read_clock(CLOCK_BOOTTIME);
@@ -92,7 +92,8 @@ machine_time read_machine_time() {
   return result;
 }
 
-store_clock steady_store_clock(std::function<machine_time()> read) {
+store_clock
+internal::steady_store_clock(std::function<internal::machine_time()> read) {
   auto started_us = read().started_us();
   return [started_us, read = std::move(read)] {
     return started_us + read().running_us;

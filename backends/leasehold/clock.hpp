@@ -22,9 +22,6 @@ public:
   virtual window_time now() const noexcept = 0;
 };
 
-/// The machine's own window clock (CLOCK_BOOTTIME). Lives for ever.
-const window_clock& system_window_clock() noexcept;
-
 /// A store's idea of now: microseconds since the Unix epoch, UTC. Stores with
 /// a server ask the server; in-process stores take one of these, so that tests
 /// decide what time it is.
@@ -34,6 +31,11 @@ using store_clock = std::function<std::int64_t()>;
 /// ask it what time it is for people, and go on by themselves from there: its
 /// being set ends no lease.
 store_clock system_store_clock();
+
+namespace internal {
+
+/// The machine's own window clock (CLOCK_BOOTTIME). Lives for ever.
+const window_clock& system_window_clock() noexcept;
 
 /// Whether that is where `clock` came from; else it is a caller's own.
 bool is_system_store_clock(const store_clock& clock) noexcept;
@@ -64,5 +66,7 @@ machine_time read_machine_time();
 /// stores that end with their process. `read` is for tests.
 store_clock steady_store_clock(std::function<machine_time()> read
                                = read_machine_time);
+
+} // namespace internal
 
 } // namespace leasehold

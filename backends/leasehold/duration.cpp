@@ -8,7 +8,7 @@
 #include <cstdio>
 #include <ctime>
 
-namespace leasehold {
+namespace leasehold::internal {
 
 namespace {
 
@@ -264,4 +264,4 @@ std::string rfc3339(std::int64_t epoch_us) {
   return buf.data();
 }
 
-} // namespace leasehold
+} // namespace leasehold::internal

@@ -15,6 +15,8 @@ using duration = std::chrono::microseconds;
 /// A name that stays clear beside `using namespace caf` or `std::chrono`.
 using lease_duration = duration;
 
+namespace internal {
+
 /// Longest duration that any option accepts, so that now + ttl never
 /// overflows: 100 years of 365 days.
 inline constexpr duration max_duration = std::chrono::hours{24 * 365 * 100};
@@ -40,5 +42,7 @@ std::optional<std::uint64_t> parse_size(std::string_view text);
 
 /// Microseconds since the Unix epoch as RFC 3339 in UTC with milliseconds.
 std::string rfc3339(std::int64_t epoch_us);
+
+} // namespace internal
 
 } // namespace leasehold

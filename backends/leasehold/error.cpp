@@ -73,7 +73,8 @@ constexpr std::array entries{
   entry{"not_delivered", "the message did not reach its entity; send it again"},
 };
 
-static_assert(entries.size() == static_cast<std::size_t>(last_ec) + 1);
+static_assert(entries.size()
+              == static_cast<std::size_t>(internal::last_ec) + 1);
 
 } // namespace
 

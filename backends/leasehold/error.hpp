@@ -152,9 +152,6 @@ enum class ec : std::uint8_t {
   not_delivered,
 };
 
-/// The highest code, for walking all of them.
-inline constexpr auto last_ec = ec::not_delivered;
-
 /// Name of a code as it is spelled in print, for example "lease_held".
 std::string to_string(ec code);
 
@@ -172,5 +169,12 @@ bool matches(ec code, ec wanted) noexcept;
 /// Whether the store gave no answer, or not in time, so that the same call may
 /// succeed in a moment: unavailable, unknown_outcome, deadline_exceeded.
 bool is_outage(ec code) noexcept;
+
+namespace internal {
+
+/// The highest code, for walking all of them.
+inline constexpr auto last_ec = ec::not_delivered;
+
+} // namespace internal
 
 } // namespace leasehold

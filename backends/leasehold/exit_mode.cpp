@@ -27,13 +27,13 @@ bool from_integer(std::uint8_t raw, exit_mode& mode) {
   return modes.from_integer(raw, mode);
 }
 
-exit_mode exit_mode_from_store(std::string_view name) {
+exit_mode internal::exit_mode_from_store(std::string_view name) {
   auto mode = exit_mode::expired;
   from_string(name, mode);
   return mode;
 }
 
-bool is_declarable(exit_mode mode) noexcept {
+bool internal::is_declarable(exit_mode mode) noexcept {
   return mode == exit_mode::finished || mode == exit_mode::abandoned
          || mode == exit_mode::retired;
 }

@@ -30,12 +30,6 @@ bool from_string(std::string_view name, exit_mode& mode);
 
 bool from_integer(std::uint8_t raw, exit_mode& mode);
 
-/// Reads text from a store: a word that we do not know means `expired`.
-exit_mode exit_mode_from_store(std::string_view name);
-
-/// Whether a holder may declare `mode` in a release.
-bool is_declarable(exit_mode mode) noexcept;
-
 /// Why a holder released its lease before the work had ended by itself. Such a
 /// run is neither a success nor a failure, whatever its exit mode.
 enum class release_reason : std::uint8_t {
@@ -55,5 +49,15 @@ std::string to_string(release_reason reason);
 bool from_string(std::string_view name, release_reason& reason);
 
 bool from_integer(std::uint8_t raw, release_reason& reason);
+
+namespace internal {
+
+/// Reads text from a store: a word that we do not know means `expired`.
+exit_mode exit_mode_from_store(std::string_view name);
+
+/// Whether a holder may declare `mode` in a release.
+bool is_declarable(exit_mode mode) noexcept;
+
+} // namespace internal
 
 } // namespace leasehold

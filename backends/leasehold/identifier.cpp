@@ -6,7 +6,7 @@
 #include <cstdint>
 #include <cstring>
 
-namespace leasehold {
+namespace leasehold::internal {
 
 std::string_view identifier_problem(std::string_view id) noexcept {
   if (id.empty())
@@ -84,4 +84,4 @@ std::string printable(std::string_view id) {
   return result;
 }
 
-} // namespace leasehold
+} // namespace leasehold::internal

@@ -7,11 +7,13 @@
 
 namespace leasehold {
 
-/// Longest work ID and holder ID, in bytes, on every store.
-inline constexpr std::size_t max_identifier_bytes = 512;
-
 /// Default limit for the bytes of one checkpoint.
 inline constexpr std::size_t default_max_state_bytes = 16u * 1024 * 1024;
+
+namespace internal {
+
+/// Longest work ID and holder ID, in bytes, on every store.
+inline constexpr std::size_t max_identifier_bytes = 512;
 
 /// Work IDs that begin with this are records of the fleet, not units of work.
 inline constexpr std::string_view reserved_prefix = "leasehold:";
@@ -46,5 +48,7 @@ struct hidden_character {
 /// changes the direction of text, and what has no width at all. Controls below
 /// U+0020 are not looked for: JSON has them behind a backslash in any case.
 hidden_character hidden_start(std::string_view text) noexcept;
+
+} // namespace internal
 
 } // namespace leasehold

@@ -15,7 +15,7 @@ ec lease_window::why_lost() const noexcept {
 bool lease_window::held_cheaply(std::int64_t& safe_tick) const noexcept {
   // Ten times the longest tick.
   constexpr std::chrono::milliseconds reserve{100};
-  static const auto* const machine = &system_window_clock();
+  static const auto* const machine = &internal::system_window_clock();
   if (clock_ != machine)
     return held();
   // Only compared for equality. Of the coarse clocks, it alone sees a suspend.

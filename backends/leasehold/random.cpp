@@ -26,7 +26,7 @@ private:
 
 } // namespace
 
-random_source_ptr system_random() {
+random_source_ptr internal::system_random() {
   std::random_device device;
   std::seed_seq seed{device(), device(), device(), device(),
                      device(), device(), device(), device()};

@@ -21,10 +21,14 @@ public:
 
 using random_source_ptr = std::shared_ptr<random_source>;
 
+/// The same numbers for the same seed.
+random_source_ptr seeded_random(std::uint64_t seed);
+
+namespace internal {
+
 /// Seeded from the operating system; two processes never agree.
 random_source_ptr system_random();
 
-/// The same numbers for the same seed.
-random_source_ptr seeded_random(std::uint64_t seed);
+} // namespace internal
 
 } // namespace leasehold

@@ -23,7 +23,7 @@ run_ending ending_of(const run_line& x, const run_note& note, bool is_held) {
     return run_ending::removed;
   if (x.exit == internal::broken_exit)
     return run_ending::broken;
-  auto mode = exit_mode_from_store(x.exit);
+  auto mode = internal::exit_mode_from_store(x.exit);
   if (note.ending != run_ending::running)
     return note.ending;
   if (x.exit == internal::lost_exit)
@@ -44,7 +44,7 @@ run_record to_record(const run_line& x, bool is_held) {
   run_record result;
   result.holder_id = x.holder_id;
   result.number = x.number;
-  result.note = decode_note(x.note);
+  result.note = internal::decode_note(x.note);
   // A node passes no notes on, and readers may crash before they write one.
   result.note.is_lock |= internal::is_shared_holder(x.holder_id);
   result.ending = ending_of(x, result.note, is_held);
@@ -55,7 +55,7 @@ run_record to_record(const run_line& x, bool is_held) {
     // is still running, or was killed before it changed anything. `runs_of`
     // hides such an entry, which it recognizes by the ending `scheduled` and
     // the empty note.
-    if (!is_mark(result.ending)) {
+    if (!internal::is_mark(result.ending)) {
       result.ending = run_ending::scheduled;
       result.note = {};
     }
@@ -83,15 +83,15 @@ bool is_failure(run_ending x) noexcept {
 
 std::vector<run_record> runs_of(const backend::row& record,
                                 std::int64_t now_us) {
-  auto result = lines_of(record, now_us);
+  auto result = internal::lines_of(record, now_us);
   std::erase_if(result, [](const run_record& x) {
     return x.ending == run_ending::scheduled && x.note.detail.empty();
   });
   return result;
 }
 
-std::vector<run_record> lines_of(const backend::row& record,
-                                 std::int64_t now_us) {
+std::vector<run_record> internal::lines_of(const backend::row& record,
+                                           std::int64_t now_us) {
   auto is_held = record.exit == exit_mode::none && record.expires_us >= now_us;
   if (!record.history) {
     if (record.details.reason == release_reason::unused)

@@ -59,10 +59,14 @@ bool is_failure(run_ending x) noexcept;
 std::vector<run_record> runs_of(const backend::row& record,
                                 std::int64_t now_us);
 
+namespace internal {
+
 /// As `runs_of`, but also returns the history entries that it hides: those with
 /// the ending `scheduled` and no detail text. No work ran for them. An example
 /// is the entry that sets the first scheduled time of a new unit.
 std::vector<run_record> lines_of(const backend::row& record,
                                  std::int64_t now_us);
+
+} // namespace internal
 
 } // namespace leasehold

@@ -116,7 +116,7 @@ struct note_writer {
   std::string text;
 
   void add(std::string_view key, const std::string& value) {
-    if (text.size() + key.size() + value.size() + 2 <= max_note_bytes)
+    if (text.size() + key.size() + value.size() + 2 <= internal::max_note_bytes)
       text.append(text.empty() ? "" : "&")
         .append(key)
         .append("=")
@@ -142,7 +142,7 @@ struct note_writer {
 
   void operator()(std::string_view key, duration x) {
     if (x > duration::zero())
-      add(key, format_duration(x));
+      add(key, internal::format_duration(x));
   }
 
   void operator()(std::string_view key, std::int32_t x) {
@@ -176,7 +176,7 @@ struct note_writer {
     // The encoded size of each character in `value`.
     std::deque<std::size_t> sizes;
     auto is_too_long = [&](std::size_t size) {
-      return text.size() + key.size() + 2 + size > max_note_bytes;
+      return text.size() + key.size() + 2 + size > internal::max_note_bytes;
     };
     for (std::string_view rest = x; !rest.empty();) {
       auto size = internal::decode_utf8(rest).size;
@@ -210,7 +210,7 @@ void read_note_value(std::string_view text, std::int32_t& to) {
 /// overflow, becomes 0.
 void read_note_value(std::string_view text, std::int64_t& to) {
   to = internal::parse_number<std::int64_t>(text).value_or(0);
-  if (to < 0 || to / 80 > max_duration.count())
+  if (to < 0 || to / 80 > internal::max_duration.count())
     to = 0;
 }
 
@@ -229,7 +229,8 @@ void read_note_value(std::string_view text, std::optional<unit_standing>& to) {
     std::int64_t number = 0;
     read_note_value(item, number);
     field = static_cast<T>(
-      std::min<std::int64_t>(number, 80 * max_duration.count() / unit) * unit);
+      std::min<std::int64_t>(number, 80 * internal::max_duration.count() / unit)
+      * unit);
   };
   auto& x = to.emplace();
   auto lettered
@@ -252,18 +253,19 @@ void read_note_value(std::string_view text, std::optional<unit_standing>& to) {
     if ((letter == 'c' || letter == 'a') && number != 0
         && tokens.size() < x.max_crashes)
       tokens.push_back(number);
-    each_lettered_field(
-      x, [&]<class T>(char name, T& field, std::int64_t unit) {
-        if (name == letter)
-          field = static_cast<T>(
-            std::min<std::int64_t>(number, 80 * max_duration.count() / unit)
-            * unit);
-      });
+    each_lettered_field(x, [&]<class T>(char name, T& field,
+                                        std::int64_t unit) {
+      if (name == letter)
+        field
+          = static_cast<T>(std::min<std::int64_t>(
+                             number, 80 * internal::max_duration.count() / unit)
+                           * unit);
+    });
   }
 }
 
 void read_note_value(std::string_view text, duration& to) {
-  to = parse_duration(text).value_or(duration{0});
+  to = internal::parse_duration(text).value_or(duration{0});
 }
 
 void read_note_value(std::string_view text, std::optional<std::int32_t>& to) {
@@ -272,7 +274,7 @@ void read_note_value(std::string_view text, std::optional<std::int32_t>& to) {
 }
 
 void read_note_value(std::string_view text, std::optional<run_progress>& to) {
-  to = parse_progress(text);
+  to = internal::parse_progress(text);
 }
 
 void read_note_value(std::string_view text, std::string& to) {
@@ -310,7 +312,7 @@ bool from_integer(std::uint8_t raw, run_ending& x) {
   return ending_names.from_integer(raw, x);
 }
 
-std::optional<run_progress> parse_progress(std::string_view text) {
+std::optional<run_progress> internal::parse_progress(std::string_view text) {
   auto read = [](std::string_view part) {
     // Spaces are allowed, because `wc -l` pads its numbers on some systems.
     part.remove_prefix(
@@ -326,7 +328,7 @@ std::optional<run_progress> parse_progress(std::string_view text) {
   return run_progress{*done, *total};
 }
 
-std::optional<run_progress> progress_in(std::string_view state) {
+std::optional<run_progress> internal::progress_in(std::string_view state) {
   if (state.starts_with("\xEF\xBB\xBF"))
     state.remove_prefix(3);
   auto pos = state.find_first_not_of(json_spaces);
@@ -356,7 +358,7 @@ std::optional<run_progress> progress_in(std::string_view state) {
   return run_progress{*done, total.value_or(0)};
 }
 
-run_note with_start(run_note note, const run_note& start) {
+run_note internal::with_start(run_note note, const run_note& start) {
   note.pool = start.pool;
   note.list = start.list;
   note.rerun = start.rerun;
@@ -372,13 +374,13 @@ run_note with_start(run_note note, const run_note& start) {
   return note;
 }
 
-std::string encode_note(const run_note& x) {
+std::string internal::encode_note(const run_note& x) {
   note_writer out;
   each_note_field(x, out);
   return out.text;
 }
 
-run_note decode_note(std::string_view text) {
+run_note internal::decode_note(std::string_view text) {
   run_note result;
   auto exact = run_ending::running;
   // Reads the items from last to first, so that the first value of a key wins.
@@ -394,7 +396,7 @@ run_note decode_note(std::string_view text) {
     if (key == exact_ending_key && key.size() < item.size())
       read_note_value(item.substr(key.size() + 1), exact);
   }
-  if (is_mark(result.ending) && is_mark(exact))
+  if (internal::is_mark(result.ending) && internal::is_mark(exact))
     result.ending = exact;
   return result;
 }

@@ -56,11 +56,6 @@ enum class run_ending : std::uint8_t {
   corrected,
 };
 
-/// Whether this is a mark: an entry in a history for which no work ran.
-inline bool is_mark(run_ending x) noexcept {
-  return x >= run_ending::gave_up;
-}
-
 std::string to_string(run_ending x);
 
 bool from_string(std::string_view name, run_ending& x);
@@ -76,13 +71,6 @@ struct run_progress {
 
   friend bool operator==(const run_progress&, const run_progress&) = default;
 };
-
-/// Reads "40/5000", or "40" without a total.
-std::optional<run_progress> parse_progress(std::string_view text);
-
-/// Reads the numbers "done" and "total" at the top level of a state that is a
-/// JSON object. Returns nothing if the state has no "done".
-std::optional<run_progress> progress_in(std::string_view state);
 
 /// What a pool remembers of a unit between its runs: the failure counts, and
 /// which due times (the times at which its schedule calls for a run) are done.
@@ -237,6 +225,20 @@ struct run_note {
   friend bool operator==(const run_note&, const run_note&) = default;
 };
 
+namespace internal {
+
+/// Whether this is a mark: an entry in a history for which no work ran.
+inline bool is_mark(run_ending x) noexcept {
+  return x >= run_ending::gave_up;
+}
+
+/// Reads "40/5000", or "40" without a total.
+std::optional<run_progress> parse_progress(std::string_view text);
+
+/// Reads the numbers "done" and "total" at the top level of a state that is a
+/// JSON object. Returns nothing if the state has no "done".
+std::optional<run_progress> progress_in(std::string_view state);
+
 /// Returns `note` with the fields that a pool sets when a run begins, copied
 /// from `start`.
 run_note with_start(run_note note, const run_note& start);
@@ -250,5 +252,7 @@ std::string encode_note(const run_note& x);
 /// Decodes a note, and skips what it cannot read. If a field occurs twice, the
 /// first value counts.
 run_note decode_note(std::string_view text);
+
+} // namespace internal
 
 } // namespace leasehold

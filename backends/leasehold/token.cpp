@@ -9,9 +9,10 @@ namespace leasehold {
 std::string to_string(const token& x) {
   if (x.empty())
     return "token(empty)";
-  return "token(work_id=" + printable(x.work_id()) + ", holder_id="
-         + printable(x.holder_id()) + ", number=" + std::to_string(x.number())
-         + ", expires=" + rfc3339(x.expires_us()) + ")";
+  return "token(work_id=" + internal::printable(x.work_id())
+         + ", holder_id=" + internal::printable(x.holder_id())
+         + ", number=" + std::to_string(x.number())
+         + ", expires=" + internal::rfc3339(x.expires_us()) + ")";
 }
 
 } // namespace leasehold

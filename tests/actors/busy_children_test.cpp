@@ -38,7 +38,7 @@ caf::behavior toil(plain* self, const assignment& job, tally* seen, int depth) {
   }};
 }
 
-struct fair_threads : config_base<caf::id_block::leasehold> {
+struct fair_threads : internal::config_base<caf::id_block::leasehold> {
   fair_threads() {
     BOOST_TEST_REQUIRE(
       !apply({"caf.scheduler.max-threads=64", "caf.scheduler.policy=sharing",

@@ -62,7 +62,7 @@ bool eventually(Predicate is_done) {
   return is_done();
 }
 
-struct four_threads : config_base<caf::id_block::leasehold> {
+struct four_threads : internal::config_base<caf::id_block::leasehold> {
   four_threads() {
     BOOST_TEST_REQUIRE(!apply({"caf.scheduler.max-threads=4"}));
   }
@@ -220,7 +220,7 @@ BOOST_AUTO_TEST_CASE(workers_that_block_for_three_ttls_lose_no_lease) {
       finish(me, job, retired("done"));
     });
   // The store is reached through a ROUTER, whose sessions share the same data.
-  store = spawn_backends(
+  store = internal::spawn_backends(
     sys, [this, keep = store] { return data->share(); }, 2);
   auto options = options_for(numbers(64), work);
   options.timing.backoff = 1s;
@@ -275,7 +275,7 @@ BOOST_AUTO_TEST_CASE(a_function_that_outlasts_its_window_is_an_event) {
       }});
   auto enough = std::make_shared<std::latch>(1);
   data->is_cut = true;
-  start({"deaf"}, run_function([enough](work_context&) {
+  start({"deaf"}, internal::run_function([enough](internal::work_context&) {
           enough->wait();
           return succeeded();
         }));

@@ -13,7 +13,7 @@ using namespace leasehold;
 
 /// Outlives the system of the world.
 struct callers_place {
-  std::optional<caller_runs> callers;
+  std::optional<internal::caller_runs> callers;
 };
 
 /// Nothing runs here unless a test says so, or the caller does it.
@@ -41,7 +41,7 @@ struct fixture : callers_place, test::world<caf::id_block::leasehold> {
   }
 
   int ask(int more) {
-    caller_runs::turn turn{*callers, self};
+    internal::caller_runs::turn turn{*callers, self};
     auto answer = post(self, 1).request(asked, caf::infinite);
     turn.run(more);
     BOOST_TEST_REQUIRE(self->has_next_message());
@@ -53,7 +53,8 @@ struct fixture : callers_place, test::world<caf::id_block::leasehold> {
 };
 
 // With other versions of CAF the threads of CAF do all of it.
-using where_supported = boost::unit_test::enable_if<caller_runs::is_supported>;
+using where_supported
+  = boost::unit_test::enable_if<internal::caller_runs::is_supported>;
 
 BOOST_FIXTURE_TEST_SUITE(caller_runs_suite, fixture, *where_supported())
 
@@ -84,8 +85,8 @@ BOOST_AUTO_TEST_CASE(a_placed_actor_that_was_not_run_returns_to_its_place) {
 
   auto* job = internal::object_of<caf::resumable>(follower);
   {
-    caller_runs::turn turn{*callers, self};
-    caller_runs::add(job, &home);
+    internal::caller_runs::turn turn{*callers, self};
+    internal::caller_runs::add(job, &home);
   }
   BOOST_TEST(home.got == job);
 }

@@ -88,7 +88,7 @@ BOOST_AUTO_TEST_CASE(the_log_names_a_failed_term_but_not_a_resignation) {
 
 BOOST_AUTO_TEST_CASE(an_orderly_stop_reads_as_one) {
   test_kit kit;
-  BOOST_TEST(render(stop_for(ec::paused, "by ann"))
+  BOOST_TEST(render(internal::stop_for(ec::paused, "by ann"))
              == "asked to stop (paused: by ann)");
   const auto& run = kit.start("w", worker_from(idle));
   kit.stop(run);

@@ -312,7 +312,7 @@ BOOST_AUTO_TEST_CASE(the_first_result_counts_even_if_the_factory_is_slow) {
   for (auto is_worker_first : {true, false}) {
     // The worker and its child both report a result before the factory returns.
     auto factory = [&](caf::actor_system& sys, const assignment& job) {
-      auto worker = spawn_worker<idle>(sys, job);
+      auto worker = internal::spawn_worker<idle>(sys, job);
       auto* self = caf::actor_cast<plain*>(worker);
       auto child = spawn_worker_child<idle>(self, job, job);
       // Reports a result as `finish` does. `finish` itself can be called only

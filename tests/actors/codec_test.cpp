@@ -71,7 +71,7 @@ void check_unreadable(const std::string& bytes) {
 
 // Registers the types that errors are made of; the codec itself needs none.
 struct fixture {
-  config_base<caf::id_block::leasehold> cfg;
+  internal::config_base<caf::id_block::leasehold> cfg;
 };
 
 BOOST_FIXTURE_TEST_SUITE(codec_suite, fixture)

@@ -34,10 +34,10 @@ BOOST_AUTO_TEST_CASE(more_entities_than_can_stop_at_once_all_end) {
   BOOST_TEST(starts == 2500);
   post_anon(home, stop_entities{});
   advance(1s);
-  BOOST_TEST(
-    std::ranges::count(data.list({.prefix = std::string{entity_prefix}}).rows,
-                       exit_mode::finished, &backend::row::exit)
-    == 2500);
+  BOOST_TEST(std::ranges::count(
+               data.list({.prefix = std::string{internal::entity_prefix}}).rows,
+               exit_mode::finished, &backend::row::exit)
+             == 2500);
 }
 
 BOOST_AUTO_TEST_CASE(the_hash_of_an_id_is_fixed) {

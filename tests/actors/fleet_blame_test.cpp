@@ -201,10 +201,10 @@ BOOST_AUTO_TEST_CASE(a_standing_keeps_the_causes_of_its_failures_in_a_note) {
                                           .failed_on = 4'000'000'000,
                                           .failed_after = 5s},
                 .is_afresh = true};
-  BOOST_TEST((decode_note(encode_note(note)) == note));
+  BOOST_TEST((internal::decode_note(internal::encode_note(note)) == note));
   note.standing
     = unit_standing{.settled = {{1'000'000, 2'000'000}}, .crashes = {7}};
-  BOOST_TEST((decode_note(encode_note(note)) == note));
+  BOOST_TEST((internal::decode_note(internal::encode_note(note)) == note));
 }
 
 BOOST_AUTO_TEST_CASE(the_planner_allows_a_unit_only_after_a_read) {

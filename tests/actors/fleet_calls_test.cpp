@@ -53,7 +53,7 @@ BOOST_AUTO_TEST_CASE(a_pause_by_message_applies_to_blocking_runs) {
     return leases.run("w", [](auto&) { return blocking::succeeded(); },
                       {.at_most_every = 20h});
   };
-  config_base<caf::id_block::leasehold> cfg;
+  internal::config_base<caf::id_block::leasehold> cfg;
   caf::actor_system sys{cfg};
   auto admin = *spawn_fleet(sys, spawn_backend(sys, source.open()));
   caf::scoped_actor self{sys};

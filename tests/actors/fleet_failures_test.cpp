@@ -72,7 +72,8 @@ BOOST_AUTO_TEST_CASE(five_members_make_four_attempts_a_night) {
     BOOST_TEST(condition() == "failed");
   }
   BOOST_TEST(log->given_up.back() == "no; gave up after 4 attempts");
-  BOOST_TEST(rfc3339(jobs.at("w").info.due_us) == "2027-01-17T08:01:00.000Z");
+  BOOST_TEST(internal::rfc3339(jobs.at("w").info.due_us)
+             == "2027-01-17T08:01:00.000Z");
   tell("w", succeeded());
   BOOST_TEST(condition() == "idle");
 }

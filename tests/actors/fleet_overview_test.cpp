@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/roster.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 
 #include "support/fleet_world.hpp"
 

@@ -53,7 +53,8 @@ struct night_world : test::failure_world {
 
   auto make_up(std::int64_t due_us, bool discards = false) {
     return fleet::trigger(
-      admin, {.work_id = "w", .due = rfc3339(due_us), .discards = discards},
+      admin,
+      {.work_id = "w", .due = internal::rfc3339(due_us), .discards = discards},
       waiting);
   }
 
@@ -366,7 +367,7 @@ BOOST_AUTO_TEST_CASE(a_date_means_the_night_that_an_earlier_schedule_had) {
   leave("a");
   next.fleet.schedule.emplace("0 7 * * *");
   join_all("b");
-  auto date = rfc3339(first_us).substr(0, 10);
+  auto date = internal::rfc3339(first_us).substr(0, 10);
   BOOST_TEST(fleet::trigger(admin, {.work_id = "w", .due = date}, waiting)
                .matches(ec::not_due));
 }

@@ -22,7 +22,7 @@ std::string times(const fleet::schedule& x, std::chrono::year_month_day day,
     at = x.next(at);
     BOOST_TEST(x.latest(at) == at);
     BOOST_TEST(x.latest(at - 1) == before);
-    result += (i == 0 ? "" : " ") + rfc3339(at).substr(5, 11);
+    result += (i == 0 ? "" : " ") + internal::rfc3339(at).substr(5, 11);
   }
   return result;
 }

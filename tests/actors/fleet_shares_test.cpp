@@ -225,7 +225,7 @@ BOOST_AUTO_TEST_CASE(records_do_not_pile_up_where_nobody_may_delete) {
 // contract 322
 BOOST_AUTO_TEST_CASE(a_pool_works_quietly_on_a_table_of_plain_locks) {
   refuse(ec::invalid_argument, ec::none, [](auto& op) {
-    return op.work_id.starts_with(reserved_prefix)
+    return op.work_id.starts_with(internal::reserved_prefix)
            || op.due != backend::due_rule{};
   });
   use_units(20, share_mode::greedy);
@@ -240,7 +240,7 @@ BOOST_AUTO_TEST_CASE(a_pool_says_that_its_record_is_refused_and_joins_later) {
   use_units(6, share_mode::move);
   refuse(ec::state_too_large, ec::none, [](auto& op) {
     return op.kind == backend::op_kind::checkpoint
-           && op.work_id.starts_with(member_prefix);
+           && op.work_id.starts_with(internal::member_prefix);
   });
   join("a");
   join("b");

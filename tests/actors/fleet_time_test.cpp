@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 
 #include "support/fleet_world.hpp"
 
@@ -96,8 +97,8 @@ BOOST_AUTO_TEST_CASE(
   advance(2s);
   BOOST_TEST(starts == 2);
   BOOST_TEST(code_of(third->failed) == ec::not_due);
-  BOOST_TEST(
-    detail_of(third->failed).ends_with("began " + approximate(2s) + " ago"));
+  BOOST_TEST(detail_of(third->failed)
+               .ends_with("began " + internal::approximate(2s) + " ago"));
   advance(20h);
   call<run_result>(runner_of("c"), nightly);
   BOOST_TEST(starts == 3);
@@ -181,7 +182,8 @@ BOOST_AUTO_TEST_CASE(the_first_due_time_is_owed_across_a_restart) {
   BOOST_TEST(report_of("w").is_late);
   BOOST_TEST(starts == 0);
   join("a");
-  BOOST_TEST(rfc3339(jobs.at("w").info.due_us) == "2027-02-01T02:00:00.000Z");
+  BOOST_TEST(internal::rfc3339(jobs.at("w").info.due_us)
+             == "2027-02-01T02:00:00.000Z");
 }
 
 // contract 377
@@ -213,7 +215,8 @@ BOOST_AUTO_TEST_CASE(an_edit_cannot_move_the_coming_run_into_the_past) {
   BOOST_TEST(report_of("w").runs.at(0).note.detail.ends_with("as before"));
   advance(61s);
   tell("w", succeeded());
-  BOOST_TEST(rfc3339(report_of("w").due_us) == "2027-01-16T09:00:00.000Z");
+  BOOST_TEST(internal::rfc3339(report_of("w").due_us)
+             == "2027-01-16T09:00:00.000Z");
 }
 
 // contract 378
@@ -302,7 +305,7 @@ BOOST_AUTO_TEST_CASE(the_probe_of_the_history_is_never_left_over) {
   auto probes = 0;
   script->filter = [&](backend::operation& op) {
     if (op.kind == backend::op_kind::acquire
-        && op.work_id.starts_with(reserved_prefix)
+        && op.work_id.starts_with(internal::reserved_prefix)
         && !data.list({.prefix = op.work_id}).rows.empty()) {
       BOOST_TEST(fleet::leftovers(data.list(fleet::view_query())).empty());
       ++probes;

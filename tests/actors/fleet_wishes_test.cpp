@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor.hpp"
 
 #include "support/fleet_world.hpp"

@@ -11,7 +11,7 @@
 using namespace leasehold;
 
 int main() {
-  config_base<caf::id_block::leasehold> cfg;
+  internal::config_base<caf::id_block::leasehold> cfg;
   caf::actor_system sys{cfg};
   auto store = spawn_backend(sys, std::make_unique<backend::memory_store>());
   lease_options who;

@@ -28,7 +28,7 @@ using namespace std::chrono_literals;
 constexpr auto patience = 20s;
 
 struct fixture {
-  config_base<caf::id_block::leasehold> cfg;
+  internal::config_base<caf::id_block::leasehold> cfg;
   caf::actor_system sys{cfg};
   backend::memory_store data;
   backend_actor store = spawn_backend(sys, data.share());
@@ -52,11 +52,11 @@ struct fixture {
         caf::anon_send_exit(hdl, caf::exit_reason::user_shutdown);
   }
 
-  void run(work_function fn) {
+  void run(internal::work_function fn) {
     pool_options options;
     options.lease = lease;
     options.work_ids = {"w"};
-    options.work = run_function(std::move(fn));
+    options.work = internal::run_function(std::move(fn));
     options.timing.backoff = 1h;
     pool = *spawn_pool(sys, options);
     sys.spawn([this](caf::event_based_actor* self) {
@@ -100,22 +100,11 @@ struct watchful : fixture {
   }
 };
 
-struct no_codec {
-  codec_result<std::string> encode(int) const {
-    return codec_error{ec::invalid_argument, "no"};
-  }
-
-  template <class T>
-  codec_result<T> decode(std::string_view) const {
-    return codec_error{ec::state_unreadable, "no"};
-  }
-};
-
 BOOST_AUTO_TEST_SUITE(function_worker_suite)
 
 // contract 127, 128, 148
 BOOST_FIXTURE_TEST_CASE(a_function_stores_progress_and_its_result, fixture) {
-  run([](work_context& job) {
+  run([](internal::work_context& job) {
     if (job.token().work_id() != "w" || job.found().state
         || job.stop_requested() || job.window_left() <= 0s)
       return failed_for_good("a strange start");
@@ -129,29 +118,11 @@ BOOST_FIXTURE_TEST_CASE(a_function_stores_progress_and_its_result, fixture) {
   BOOST_TEST((row().exit == exit_mode::retired));
 }
 
-// contract 199
-BOOST_FIXTURE_TEST_CASE(a_function_stores_values_by_a_codec, fixture) {
-  run([](work_context& job) {
-    auto at = restore<int>(job.found(), codec::binary{});
-    if (!at)
-      return failed_for_good(render(at.error()));
-    while (++*at < 3)
-      if (auto err = checkpoint(job, *at, codec::binary{}))
-        return failed_for_good(render(err));
-    // Refused by the codec, so that nothing is stored.
-    if (!matches(checkpoint(job, 4, no_codec{}), ec::invalid_argument))
-      return failed_for_good("the codec was not asked");
-    return retired();
-  });
-  BOOST_TEST(!wait_for_end());
-  BOOST_TEST((*decode<int>(row().state, codec::binary{}) == 2));
-}
-
 // contract 131: the stop flag and the refusal reach a function that blocks
 BOOST_FIXTURE_TEST_CASE(a_fenced_function_is_woken_and_refused, watchful) {
   std::promise<void> started;
   std::promise<std::pair<bool, ec>> seen;
-  run([&](work_context& job) {
+  run([&](internal::work_context& job) {
     started.set_value();
     auto waited = job.wait_for(patience);
     seen.set_value({waited, code_of(job.checkpoint("late"))});
@@ -178,7 +149,7 @@ BOOST_FIXTURE_TEST_CASE(a_fenced_function_is_woken_and_refused, watchful) {
 BOOST_FIXTURE_TEST_CASE(a_pause_may_last_longer_than_a_window, short_leases) {
   using clock = std::chrono::steady_clock;
   std::promise<std::pair<bool, clock::duration>> seen;
-  run([&](work_context& job) {
+  run([&](internal::work_context& job) {
     auto began = clock::now();
     auto waited = job.wait_for(3s);
     seen.set_value({waited, clock::now() - began});
@@ -193,7 +164,7 @@ BOOST_FIXTURE_TEST_CASE(a_pause_may_last_longer_than_a_window, short_leases) {
 // contract 137, 190, 192
 BOOST_FIXTURE_TEST_CASE(a_stopped_pool_wakes_a_function_that_waits, fixture) {
   std::promise<void> started;
-  run([&](work_context& job) {
+  run([&](internal::work_context& job) {
     started.set_value();
     job.wait_for(patience);
     return work_result{ec::cancelled, "asked to stop", "so far"};
@@ -208,7 +179,7 @@ BOOST_FIXTURE_TEST_CASE(a_stopped_pool_wakes_a_function_that_waits, fixture) {
 // contract 145
 BOOST_FIXTURE_TEST_CASE(an_exception_releases_nothing, fixture) {
   std::promise<void> threw;
-  run([&](work_context&) -> work_result {
+  run([&](internal::work_context&) -> work_result {
     threw.set_value();
     throw std::runtime_error("boom");
   });
@@ -236,7 +207,7 @@ BOOST_FIXTURE_TEST_CASE(a_function_that_is_left_alone_has_lost, watchful) {
   options.lease = lease;
   options.observer = heard;
   options.grace = 10ms;
-  options.work = run_function([&](work_context& job) {
+  options.work = internal::run_function([&](internal::work_context& job) {
     auto tok = job.token();
     std::vector<backend::operation> ops{
       backend::operation::release(tok, exit_mode::abandoned),
@@ -281,7 +252,8 @@ BOOST_FIXTURE_TEST_CASE(a_stop_before_the_call_leaves_the_grant_unused,
   options.work = [](caf::actor_system& system, assignment job) {
     if (job.found.exit == exit_mode::finished)
       job.control->request_stop(release_reason::stop);
-    auto spawn = run_function([](work_context&) { return succeeded(); });
+    auto spawn = internal::run_function(
+      [](internal::work_context&) { return succeeded(); });
     return spawn(system, std::move(job));
   };
   auto runner = *spawn_runner(sys, options);

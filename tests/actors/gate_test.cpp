@@ -199,7 +199,7 @@ BOOST_AUTO_TEST_CASE(a_monitor_of_the_workers_own_still_hears_of_the_loss) {
   std::vector<std::string> heard;
   auto other = mute();
   start(worker_from([&](caf::event_based_actor* me, const assignment& job) {
-    auto watching = std::make_shared<watches>(me);
+    auto watching = std::make_shared<internal::watches>(me);
     watching->add(me, other,
                   [&](const caf::error&) { heard.emplace_back("other"); });
     watching->add(me, job.hold, [&, me](const caf::error& why) {

@@ -52,7 +52,7 @@ private:
   std::function<void(waker*)> body_;
 };
 
-struct four_threads : config_base<caf::id_block::leasehold> {
+struct four_threads : internal::config_base<caf::id_block::leasehold> {
   explicit four_threads(const std::string& policy) {
     BOOST_TEST_REQUIRE(
       !apply({"caf.scheduler.max-threads=4", "caf.scheduler.max-throughput=2",

@@ -152,7 +152,7 @@ BOOST_AUTO_TEST_CASE(a_lease_may_have_a_ttl_of_its_own) {
 
 BOOST_AUTO_TEST_CASE(a_ttl_that_cannot_work_never_reaches_the_store) {
   auto request = for_work("w");
-  for (auto ttl : {duration{999us}, max_duration + 1us}) {
+  for (auto ttl : {duration{999us}, internal::max_duration + 1us}) {
     request.ttl = ttl;
     auto err = ask_error<grant>(a, request);
     BOOST_TEST((code_of(err) == ec::ttl_invalid));

@@ -156,12 +156,13 @@ BOOST_AUTO_TEST_CASE(a_mistake_in_the_file_is_named) {
 }
 
 BOOST_AUTO_TEST_CASE(another_configuration_keeps_the_group_to_itself) {
-  configured<config_base<caf::id_block::leasehold>> app{{}, "ttl = 5"};
+  configured<internal::config_base<caf::id_block::leasehold>> app{{},
+                                                                  "ttl = 5"};
   BOOST_TEST(!!open_lease(app.sys, "memory:", {.holder_id = "a"}));
 }
 
 BOOST_AUTO_TEST_CASE(a_lease_system_shares_work_unless_the_user_has_chosen) {
-  std::string root = caf_version().starts_with("0.") ? "" : "caf.";
+  std::string root = internal::caf_version().starts_with("0.") ? "" : "caf.";
   auto shares_work = [&](const std::string& setting) {
     std::string name = "app";
     auto option = "--" + root + setting;

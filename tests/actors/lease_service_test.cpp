@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/backend/memory.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/leasehold.hpp"
 #include "leasehold/service/list_follower.hpp"
 
@@ -49,7 +50,7 @@ private:
 struct fixture {
   /// A worker that notes its begin and its end, and waits for a stop.
   worker_factory patient() {
-    return run_function([this](work_context& job) {
+    return internal::run_function([this](internal::work_context& job) {
       seen.add("+" + job.token().work_id());
       job.wait_for(1h);
       seen.add("-" + job.token().work_id());
@@ -58,7 +59,8 @@ struct fixture {
   }
 
   static worker_factory ending_with(const work_result& result) {
-    return run_function([result](work_context&) { return result; });
+    return internal::run_function(
+      [result](internal::work_context&) { return result; });
   }
 
   static pool_options pool_of(worker_factory work) {
@@ -127,7 +129,7 @@ BOOST_AUTO_TEST_CASE(a_signal_stops_workers_before_the_entities_they_call) {
      }),
      .shards = 1,
      .timeout = 2min});
-  auto work = run_function([&, echo](work_context& job) {
+  auto work = internal::run_function([&, echo](internal::work_context& job) {
     caf::scoped_actor self{sys};
     auto ask = [&](const std::string& mark) {
       post(self, 1)
@@ -272,7 +274,7 @@ BOOST_AUTO_TEST_CASE(a_list_that_hangs_is_a_problem_until_it_returns) {
 // contract 475
 BOOST_AUTO_TEST_CASE(work_that_does_not_stop_gives_1) {
   auto gate = std::make_shared<std::counting_semaphore<>>(0);
-  auto deaf = run_function([this, gate](work_context& job) {
+  auto deaf = internal::run_function([this, gate](internal::work_context& job) {
     seen.add("+" + job.token().work_id());
     gate->acquire();
     seen.add("freed");

@@ -103,8 +103,9 @@ BOOST_AUTO_TEST_CASE(wrong_settings_make_no_lock) {
     problem_with("a\nb\xff", [](lock_settings&) {}),
     problem_with("l", [](lock_settings& x) { x.expiration = 9999us; }),
     problem_with("l", [](lock_settings& x) { x.expiration = -1s; }),
-    problem_with("l",
-                 [](lock_settings& x) { x.expiration = max_duration + 1us; }),
+    problem_with(
+      "l",
+      [](lock_settings& x) { x.expiration = internal::max_duration + 1us; }),
     problem_with("l", [](lock_settings& x) { x.renew = -1s; }),
     problem_with("l", [](lock_settings& x) { x.renew = x.expiration; }),
     problem_with("l", [](lock_settings& x) { x.acquire_timeout = -1s; }),

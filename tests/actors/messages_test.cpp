@@ -67,20 +67,21 @@ auto members(const T& x) {
 template <class T, class Equal>
 void check_wire(const T& x, Equal equal) {
   std::string bytes;
-  BOOST_TEST_REQUIRE(to_binary(x, bytes));
+  BOOST_TEST_REQUIRE(internal::to_binary(x, bytes));
   T copy{};
-  BOOST_TEST_REQUIRE(from_binary(bytes, copy));
+  BOOST_TEST_REQUIRE(internal::from_binary(bytes, copy));
   BOOST_TEST(equal(copy, x));
   for (std::size_t n = 0; n < bytes.size(); ++n) {
     // A copy of its own, so that a sanitizer sees reads beyond the end.
     std::vector<char> part(bytes.begin(),
                            bytes.begin() + static_cast<std::ptrdiff_t>(n));
     T ignored{};
-    BOOST_TEST(!from_binary(std::string_view{part.data(), n}, ignored),
-               n << " of " << bytes.size() << " bytes");
+    BOOST_TEST(
+      !internal::from_binary(std::string_view{part.data(), n}, ignored),
+      n << " of " << bytes.size() << " bytes");
   }
   bytes += '\0';
-  BOOST_TEST(!from_binary(bytes, copy));
+  BOOST_TEST(!internal::from_binary(bytes, copy));
 }
 
 template <class T>
@@ -178,11 +179,12 @@ BOOST_AUTO_TEST_CASE(errors_of_the_framework_mean_that_nobody_knows) {
 
 // contract 88
 BOOST_AUTO_TEST_CASE(a_stores_code_is_the_code_that_callers_match) {
-  for (unsigned raw = 1; raw <= static_cast<unsigned>(last_ec); ++raw) {
+  for (unsigned raw = 1; raw <= static_cast<unsigned>(internal::last_ec);
+       ++raw) {
     backend::outcome got;
     BOOST_TEST_REQUIRE(from_integer(static_cast<std::uint8_t>(raw), got.code));
-    BOOST_TEST((code_of(to_error(got)) == got.code));
-    BOOST_TEST((to_error(got) == got.code));
+    BOOST_TEST((code_of(internal::to_error(got)) == got.code));
+    BOOST_TEST((internal::to_error(got) == got.code));
   }
 }
 
@@ -279,11 +281,11 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
     release_request{tok, exit_mode::retired, release_reason::stop, note});
   check_wire<2>(forget_request{tok});
   check_wire<1>(confirmation{-4});
-  check_wire<4>(drop{5, ec::fenced, ec::lease_expired, "x"});
+  check_wire<4>(internal::drop{5, ec::fenced, ec::lease_expired, "x"});
   for (auto exit : {exit_mode::none, exit_mode::retired})
     check_wire<6>(
       work_result{ec::work_failed, "x", "", release_reason::stop, note, exit});
-  check_wire<1>(slot_stop{stop_mode::now});
+  check_wire<1>(internal::slot_stop{stop_mode::now});
   check_wire<8>(
     run_work{"w", true, duration{1}, duration{2}, 3, duration{4}, 5, 6});
   check_wire<2>(stop_runs{4, stop_mode::now});
@@ -386,22 +388,22 @@ BOOST_AUTO_TEST_CASE(what_is_asked_of_a_fleet_arrives_whole) {
 
 BOOST_AUTO_TEST_CASE(what_carries_a_window_cannot_be_written) {
   std::string bytes;
-  BOOST_TEST(!to_binary(grant{}, bytes));
-  BOOST_TEST(!to_binary(lock_grant{}, bytes));
-  BOOST_TEST(!to_binary(keep{}, bytes));
+  BOOST_TEST(!internal::to_binary(grant{}, bytes));
+  BOOST_TEST(!internal::to_binary(lock_grant{}, bytes));
+  BOOST_TEST(!internal::to_binary(internal::keep{}, bytes));
 }
 
 BOOST_AUTO_TEST_CASE(values_that_an_enum_does_not_have_are_refused) {
   std::string bytes;
-  BOOST_TEST_REQUIRE(to_binary(
+  BOOST_TEST_REQUIRE(internal::to_binary(
     release_request{some_token(), static_cast<exit_mode>(99)}, bytes));
   release_request request;
-  BOOST_TEST(!from_binary(bytes, request));
+  BOOST_TEST(!internal::from_binary(bytes, request));
   bytes.clear();
   backend::outcome outcome;
   outcome.code = static_cast<ec>(200);
-  BOOST_TEST_REQUIRE(to_binary(outcome, bytes));
-  BOOST_TEST(!from_binary(bytes, outcome));
+  BOOST_TEST_REQUIRE(internal::to_binary(outcome, bytes));
+  BOOST_TEST(!internal::from_binary(bytes, outcome));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

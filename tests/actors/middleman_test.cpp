@@ -14,7 +14,7 @@ using namespace leasehold;
 using namespace std::chrono_literals;
 
 struct process {
-  struct config : config_base<caf::id_block::leasehold> {
+  struct config : internal::config_base<caf::id_block::leasehold> {
     config() {
       load<caf::io::middleman>();
     }
@@ -91,7 +91,7 @@ BOOST_AUTO_TEST_CASE(nothing_is_acquired_for_another_process) {
 }
 
 BOOST_AUTO_TEST_CASE(a_deadline_on_the_clock_of_another_process_is_ignored) {
-  auto sessions = spawn_backends(
+  auto sessions = internal::spawn_backends(
     server.sys, [this] { return data.share(); }, 2);
   for (auto units = 0; const auto& each : {store, sessions}) {
     store_request request{{}, 1};

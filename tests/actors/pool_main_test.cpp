@@ -23,7 +23,7 @@ lease_options holder_a() {
 struct fixture {
   /// Returns a worker that calls `then`, and runs until it is asked to stop.
   static worker_factory work_after(const std::function<void()>& then) {
-    return run_function([then](work_context& job) {
+    return internal::run_function([then](internal::work_context& job) {
       then();
       job.wait_for(1min);
       return succeeded("saved");
@@ -92,7 +92,7 @@ BOOST_AUTO_TEST_CASE(a_second_signal_skips_the_grace) {
 BOOST_AUTO_TEST_CASE(a_handler_of_the_program_stays_in_place) {
   static std::atomic<bool> was_called;
   std::signal(SIGTERM, [](int) { was_called = true; });
-  auto work = run_function([](work_context&) {
+  auto work = internal::run_function([](internal::work_context&) {
     std::raise(SIGTERM);
     return retired();
   });

@@ -2,6 +2,8 @@
 // The kinds of records: their names, collisions between these, and when the
 // records are deleted.
 #include "leasehold/backend/catalogue.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/lock_actor.hpp"
 #include "leasehold/vacuum.hpp"
 #include "leasehold/worker.hpp"

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // Units that were taken off their list, and units whose members are gone.
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/worker.hpp"
 
@@ -269,7 +270,7 @@ BOOST_AUTO_TEST_CASE(a_lapsed_lease_stays_lapsed) {
 BOOST_AUTO_TEST_CASE(units_of_earlier_versions_are_judged_by_the_roster) {
   auto op
     = backend::operation::release(acquire(a, "old").tok, exit_mode::finished);
-  op.note = encode_note({.pool = "jobs", .rerun = 1min});
+  op.note = internal::encode_note({.pool = "jobs", .rerun = 1min});
   BOOST_TEST(data.execute({&op, 1}).front().ok());
   expect_lost("old");
   start("a", {"x"});

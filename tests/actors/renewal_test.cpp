@@ -562,7 +562,7 @@ BOOST_AUTO_TEST_CASE(a_fenced_caller_hears_of_its_end_before_the_answer) {
   auto got = acquire(a, "w");
   auto order = std::make_shared<std::vector<std::string>>();
   spawn_fn([this, got, order](caf::event_based_actor* me) {
-    auto watching = std::make_shared<watches>(me);
+    auto watching = std::make_shared<internal::watches>(me);
     watching->add(me, got.hold,
                   [order](const caf::error&) { order->push_back("down"); });
     post(me, checkpoint_request{got.tok, "late"})
@@ -582,7 +582,7 @@ BOOST_AUTO_TEST_CASE(a_call_after_a_loss_is_answered_after_the_end_too) {
   auto order = std::make_shared<std::vector<std::string>>();
   slept = 31s; // No timer has noticed.
   spawn_fn([this, got, order](caf::event_based_actor* me) {
-    auto watching = std::make_shared<watches>(me);
+    auto watching = std::make_shared<internal::watches>(me);
     watching->add(me, got.hold,
                   [order](const caf::error&) { order->push_back("down"); });
     post(me, checkpoint_request{got.tok, "late"})

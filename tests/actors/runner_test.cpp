@@ -313,11 +313,11 @@ BOOST_AUTO_TEST_CASE(an_endless_grace_leaves_no_timer_behind) {
   runner_options options;
   options.lease = a;
   options.work = puppets();
-  options.grace = max_duration;
+  options.grace = internal::max_duration;
   runner = track(*spawn_runner(sys, options));
   auto out = start("w");
   post_anon(runner, stop_runs{});
-  advance(max_duration / 10); // Beyond the timeout of the call.
+  advance(internal::max_duration / 10); // Beyond the timeout of the call.
   check_recorded(out, exit_mode::finished);
   BOOST_TEST(!next_timer().has_value());
 }
@@ -461,12 +461,12 @@ BOOST_AUTO_TEST_CASE(work_used_as_a_lock_keeps_the_exit_it_found) {
   start();
   tell("w", retired());
   auto out = start();
-  tell("w", used_as_lock(failed("no"), jobs.at("w").found.exit));
+  tell("w", internal::used_as_lock(failed("no"), jobs.at("w").found.exit));
   BOOST_TEST(code_of(out->failed) == ec::work_failed);
   BOOST_TEST((row_of("w")->exit == exit_mode::retired));
   // It is no retirement, so a pause is reported.
   on_stop = [](puppet* me) {
-    me->end(used_as_lock(succeeded(), exit_mode::retired));
+    me->end(internal::used_as_lock(succeeded(), exit_mode::retired));
   };
   out = start();
   fleet::pause(admin, {.stop = true}, waiting).value();

@@ -1,4 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet/unit_judge.hpp"
+
 #include "support/fleet_world.hpp"
 
 namespace semaphore_test {

@@ -377,7 +377,7 @@ BOOST_AUTO_TEST_CASE(a_leader_alone_says_that_its_store_is_away) {
   caf::anon_send_exit(leader, caf::exit_reason::kill);
   kit.run();
   BOOST_TEST_REQUIRE(!lines.empty());
-  BOOST_TEST(lines[0].starts_with(printable("boss")
+  BOOST_TEST(lines[0].starts_with(internal::printable("boss")
                                   + " could not be contested: unavailable"));
 }
 

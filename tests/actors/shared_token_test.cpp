@@ -66,22 +66,23 @@ BOOST_AUTO_TEST_CASE(each_gets_its_note_after_an_outage) {
   acquire(lease, "d");
   auto rows = records->copy();
   for (auto& x : held)
-    BOOST_TEST(
-      (decode_note(rows.at(x.tok.work_id()).note).ending == run_ending::lost));
+    BOOST_TEST((internal::decode_note(rows.at(x.tok.work_id()).note).ending
+                == run_ending::lost));
 }
 
 // contract 349
 BOOST_AUTO_TEST_CASE(a_lease_that_would_be_forgotten_is_ended_and_named) {
   std::vector<std::string> reports;
   internal::on_broken_invariant = [&](auto& text) { reports.push_back(text); };
-  auto options = completed(options_for("node-a"));
-  auto terms = std::make_shared<const lease_terms>(default_terms(options));
+  auto options = internal::filled_in(options_for("node-a"));
+  auto terms = std::make_shared<const internal::lease_terms>(
+    internal::default_terms(options));
   auto renewal = spawn<internal::renewal>(store, lease.address(), options);
   auto end = watch(held[0].hold);
   // Ask the RENEWAL to keep two leases under one HOLD, which breaks an
   // invariant.
   for (auto& x : {held[0], held[1]})
-    post_anon(renewal, keep{x.tok, held[0].hold, x.window, terms});
+    post_anon(renewal, internal::keep{x.tok, held[0].hold, x.window, terms});
   run();
   BOOST_TEST_REQUIRE(reports.size() == 1u);
   BOOST_TEST(reports[0].starts_with("the work on \"a\" is ended"));

@@ -247,7 +247,7 @@ BOOST_AUTO_TEST_CASE(an_exit_waits_for_the_window_or_a_minute_and_says_so) {
   for (duration ttl : {30s, 3600s}) {
     script->refuse = ec::none;
     auto lease = talking_node(ttl);
-    auto tok = acquire(lease, "w" + format_duration(ttl)).tok;
+    auto tok = acquire(lease, "w" + internal::format_duration(ttl)).tok;
     auto down = watch(lease);
     script->refuse = ec::unavailable;
     post_anon(lease, release_request{tok, exit_mode::finished});

@@ -21,7 +21,7 @@ struct fixture : test::fleet_world {
              internal::inbox&, internal::envelope& x, internal::executor*) {
         auto* list = internal::content_as<list_request>(x.content);
         if (list != nullptr
-            && list->query.prefix.starts_with(reserved_prefix)) {
+            && list->query.prefix.starts_with(internal::reserved_prefix)) {
           ++looks;
           if (std::exchange(holds_next, false)) {
             held_reply = data.list(list->query);

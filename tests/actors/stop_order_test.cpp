@@ -2,6 +2,7 @@
 //
 // The order in which work, leases, membership and actors end.
 #include "leasehold/entities.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 
 #include "support/fleet_world.hpp"
 

@@ -42,8 +42,8 @@ struct counting_store : backend::store {
 struct digesting_store final : counting_store, internal::digest_source {
   std::optional<std::vector<internal::digest>>
   digests(std::span<const std::string> bounds) override {
-    BOOST_TEST(
-      !(bounds.front() < entity_prefix && entity_prefix < bounds.back()));
+    BOOST_TEST(!(bounds.front() < internal::entity_prefix
+                 && internal::entity_prefix < bounds.back()));
     std::vector<internal::digest> result(bounds.size() - 1);
     for (auto& x : real.list({.after = bounds.front()}).rows)
       if (auto pos = std::ranges::lower_bound(bounds, x.work_id);

@@ -116,7 +116,7 @@ BOOST_AUTO_TEST_CASE(a_child_that_nobody_looks_after_has_its_limit) {
     auto ends = make_pipe();
     plan.input = STDIN_FILENO;
     plan.output = plan.error = ends->write.get();
-    auto child = launch(plan, system_window_clock().now() + 300ms);
+    auto child = launch(plan, internal::system_window_clock().now() + 300ms);
     BOOST_TEST_REQUIRE(child.error == 0);
     int status = 0;
     BOOST_TEST(::waitpid(child.guard, &status, 0) == child.guard);

@@ -250,7 +250,7 @@ int owner(const arguments& args) {
   spec.stop_command.assign(args.begin() + !args.empty(), args.end());
   std::shared_ptr<lease_window> window;
   if (!args.empty()) {
-    auto& clock = system_window_clock();
+    auto& clock = internal::system_window_clock();
     window = std::make_shared<lease_window>(
       clock, clock.now() + std::chrono::milliseconds{std::stoi(args[0])});
     spec.window = window;

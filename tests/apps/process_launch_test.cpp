@@ -112,7 +112,7 @@ BOOST_AUTO_TEST_CASE(a_slow_start_puts_off_the_next) {
   child_events slow;
   slow.on_exit = [&](auto&) {
     std::this_thread::sleep_for(50ms);
-    ended = system_window_clock().now();
+    ended = internal::system_window_clock().now();
   };
   aut->start(empty, slow);
   std::vector<std::unique_ptr<observed>> rest(10);
@@ -121,7 +121,7 @@ BOOST_AUTO_TEST_CASE(a_slow_start_puts_off_the_next) {
   queued.set_value();
   for (auto& each : rest)
     each->result();
-  BOOST_TEST((system_window_clock().now() - ended >= 250ms));
+  BOOST_TEST((internal::system_window_clock().now() - ended >= 250ms));
 }
 
 BOOST_AUTO_TEST_CASE(any_word_reaches_the_command_as_it_is) {

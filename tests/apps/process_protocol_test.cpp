@@ -137,7 +137,7 @@ BOOST_AUTO_TEST_CASE(codes_become_exit_codes) {
     BOOST_TEST(checkpoint_exit_code(ec::store_failed, also) == 65);
   BOOST_TEST(checkpoint_exit_code(ec::store_failed, ec::config_invalid) == 78);
   BOOST_TEST(checkpoint_exit_code(ec::store_failed) == 77);
-  for (auto i = 1; i <= static_cast<int>(last_ec); ++i)
+  for (auto i = 1; i <= static_cast<int>(internal::last_ec); ++i)
     BOOST_TEST(checkpoint_exit_code(static_cast<ec>(i)) >= 64);
 }
 

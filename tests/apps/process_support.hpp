@@ -206,7 +206,7 @@ struct world {
   }
 
   static std::shared_ptr<lease_window> window(std::chrono::nanoseconds left) {
-    auto& clock = system_window_clock();
+    auto& clock = internal::system_window_clock();
     return std::make_shared<lease_window>(clock, clock.now() + left);
   }
 

@@ -127,7 +127,7 @@ BOOST_AUTO_TEST_CASE(a_window_that_moves_in_time_keeps_the_child) {
   what.kill_before = 50ms;
   auto x = start(what);
   output->wait_for("ready");
-  auto& clock = system_window_clock();
+  auto& clock = internal::system_window_clock();
   auto until = clock.now() + 5500ms;
   while (clock.now() < until) {
     BOOST_REQUIRE(lease->extend(clock.now() + 15s));
@@ -157,7 +157,7 @@ BOOST_AUTO_TEST_CASE(a_lost_lease_checks_no_other_window) {
 
     window_time now() const noexcept override {
       ++reads;
-      return system_window_clock().now();
+      return internal::system_window_clock().now();
     }
   } clock;
 

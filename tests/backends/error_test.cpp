@@ -12,7 +12,8 @@ BOOST_AUTO_TEST_SUITE(error_suite)
 
 BOOST_AUTO_TEST_CASE(names_and_explains_every_code) {
   std::set<std::string> names;
-  for (unsigned raw = 0; raw <= static_cast<unsigned>(last_ec); ++raw) {
+  for (unsigned raw = 0; raw <= static_cast<unsigned>(internal::last_ec);
+       ++raw) {
     ec code{};
     BOOST_TEST_REQUIRE(from_integer(static_cast<std::uint8_t>(raw), code));
     ec back{};
@@ -21,9 +22,10 @@ BOOST_AUTO_TEST_CASE(names_and_explains_every_code) {
     BOOST_TEST(!explain(code).empty());
     names.insert(to_string(code));
   }
-  BOOST_TEST(names.size() == static_cast<std::size_t>(last_ec) + 1);
+  BOOST_TEST(names.size() == static_cast<std::size_t>(internal::last_ec) + 1);
   ec none{};
-  BOOST_TEST(!from_integer(static_cast<std::uint8_t>(last_ec) + 1, none));
+  BOOST_TEST(
+    !from_integer(static_cast<std::uint8_t>(internal::last_ec) + 1, none));
   BOOST_TEST(!from_string("no such code", none));
 }
 
@@ -59,19 +61,19 @@ BOOST_AUTO_TEST_CASE(exit_modes_print_their_names) {
 
 // contract 220
 BOOST_AUTO_TEST_CASE(an_unknown_word_in_a_store_reads_as_expired) {
-  BOOST_TEST((exit_mode_from_store("retired") == exit_mode::retired));
-  BOOST_TEST((exit_mode_from_store("paused") == exit_mode::expired));
-  BOOST_TEST((exit_mode_from_store("") == exit_mode::expired));
+  BOOST_TEST((internal::exit_mode_from_store("retired") == exit_mode::retired));
+  BOOST_TEST((internal::exit_mode_from_store("paused") == exit_mode::expired));
+  BOOST_TEST((internal::exit_mode_from_store("") == exit_mode::expired));
 }
 
 // contract 62
 BOOST_AUTO_TEST_CASE(only_three_modes_may_be_declared) {
-  BOOST_TEST(is_declarable(exit_mode::finished));
-  BOOST_TEST(is_declarable(exit_mode::abandoned));
-  BOOST_TEST(is_declarable(exit_mode::retired));
-  BOOST_TEST(!is_declarable(exit_mode::none));
-  BOOST_TEST(!is_declarable(exit_mode::expired));
-  BOOST_TEST(!is_declarable(static_cast<exit_mode>(7)));
+  BOOST_TEST(internal::is_declarable(exit_mode::finished));
+  BOOST_TEST(internal::is_declarable(exit_mode::abandoned));
+  BOOST_TEST(internal::is_declarable(exit_mode::retired));
+  BOOST_TEST(!internal::is_declarable(exit_mode::none));
+  BOOST_TEST(!internal::is_declarable(exit_mode::expired));
+  BOOST_TEST(!internal::is_declarable(static_cast<exit_mode>(7)));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // What is special to etcd: expiry without a clock, races, limits and logins.
+#include "leasehold/backend/calls.hpp"
+
 #include "conformance/backend_fixture.hpp"
 #include "support/any_server.hpp"
 #include "support/etcd.hpp"
@@ -147,8 +149,8 @@ BOOST_AUTO_TEST_CASE(a_timer_that_was_revoked_is_replaced) {
 BOOST_AUTO_TEST_CASE(a_client_with_a_wrong_clock_takes_the_time_of_etcd) {
   take("job");
   test::wall_clock_ahead = 72h / 1s;
-  auto running = compare_clocks(*st, system_store_clock());
-  auto fresh = compare_clocks(*world.open(), system_store_clock());
+  auto running = internal::compare_clocks(*st, system_store_clock());
+  auto fresh = internal::compare_clocks(*world.open(), system_store_clock());
   test::wall_clock_ahead = 0;
   for (auto& x : {running, fresh})
     BOOST_TEST((abs(x.ahead + 72h) < 1min), x.ahead.count());

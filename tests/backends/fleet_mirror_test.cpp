@@ -24,7 +24,7 @@ struct mirror_fixture {
     server.now_us += 1'000'000;
     std::string asked;
     auto got = mirror.list(
-      {.prefix = std::string{wish_prefix}, .with_state = true},
+      {.prefix = std::string{internal::wish_prefix}, .with_state = true},
       [&] {
         asked += "whole ";
         return server;

@@ -67,7 +67,7 @@ BOOST_AUTO_TEST_CASE(the_end_stays_readable_after_a_loss) {
 
 BOOST_AUTO_TEST_CASE(the_cheap_look_is_never_late) {
   using namespace std::chrono_literals;
-  auto& machine = system_window_clock();
+  auto& machine = internal::system_window_clock();
   lease_window closing{machine, machine.now() + 150ms};
   std::int64_t tick = 0;
   auto late = 0;

@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/open.hpp"
 #include "leasehold/url/url_login.hpp"
 
@@ -467,7 +468,7 @@ BOOST_AUTO_TEST_CASE(the_clock_of_a_store_can_be_compared_with_ours) {
   auto st = source("memory:", options).open();
   // Ours goes on by 10 ms whenever somebody looks.
   std::int64_t now = 1'990'000;
-  auto found = compare_clocks(*st, [&] { return now += 10'000; });
+  auto found = internal::compare_clocks(*st, [&] { return now += 10'000; });
   BOOST_TEST((found.code == ec::none));
   BOOST_TEST((found.ahead == 2'995ms));
   BOOST_TEST((found.tolerance == 5ms));

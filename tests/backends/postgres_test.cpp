@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 // What can go wrong with a server.
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/digests.hpp"
 
 #include "support/locked_row.hpp"
@@ -1102,13 +1103,14 @@ BOOST_AUTO_TEST_CASE(a_sequence_that_cannot_be_trusted_is_refused_with_advice) {
 BOOST_AUTO_TEST_CASE(the_clock_of_the_server_can_be_compared_with_ours) {
   auto st = source().open();
   auto exact = system_store_clock();
-  auto found = compare_clocks(*st, exact);
+  auto found = internal::compare_clocks(*st, exact);
   BOOST_TEST((found.code == ec::none));
   BOOST_TEST((std::chrono::abs(found.ahead) <= found.tolerance));
-  auto slow = compare_clocks(*st, [&] { return exact() - 3'600'000'000; });
+  auto slow
+    = internal::compare_clocks(*st, [&] { return exact() - 3'600'000'000; });
   BOOST_TEST((std::chrono::abs(slow.ahead - 1h) <= slow.tolerance));
   side.run("drop table faulty");
-  BOOST_TEST((compare_clocks(*st, exact).code == ec::store_failed));
+  BOOST_TEST((internal::compare_clocks(*st, exact).code == ec::store_failed));
 }
 
 // contract 232: the conformance suite runs on such a table, too.
@@ -1150,7 +1152,7 @@ BOOST_AUTO_TEST_CASE(a_list_reads_no_row_beyond_its_prefix) {
   take(*source().open(), "leasehold:member/a");
   auto before = rows_read("faulty");
   list_query query;
-  query.prefix = reserved_prefix;
+  query.prefix = internal::reserved_prefix;
   query.with_state = true;
   BOOST_TEST(source().open()->list(query).rows.size() == 1u);
   BOOST_TEST(rows_read("faulty") - before < 5);

@@ -723,7 +723,7 @@ struct machine {
   }
 
   test::temporary_folder folder;
-  machine_time now{1'700'000'000'000'000, 86'400'000'000, "first"};
+  internal::machine_time now{1'700'000'000'000'000, 86'400'000'000, "first"};
   internal::sqlite_options options = make();
   store_ptr st;
 };

@@ -72,7 +72,7 @@ int main() try {
     self->wait_for(sys.spawn<sink>(job, &without));
     plain.push_back(without.get_future().get());
     std::promise<double> with;
-    self->wait_for(spawn_worker<sink>(sys, job, &with));
+    self->wait_for(internal::spawn_worker<sink>(sys, job, &with));
     extra.push_back(with.get_future().get() - plain.back());
   }
   std::printf(

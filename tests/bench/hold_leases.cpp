@@ -136,7 +136,7 @@ int main(int argc, char** argv) {
       return 69;
     }
   }
-  config_base<caf::id_block::leasehold> cfg;
+  internal::config_base<caf::id_block::leasehold> cfg;
   if (auto err = cfg.apply({"caf.scheduler.policy=sharing"}))
     return 70;
   caf::actor_system sys{cfg};
@@ -146,7 +146,7 @@ int main(int argc, char** argv) {
   else if (source->single_writer())
     store = spawn_backend(sys, source->open());
   else
-    store = spawn_backends(
+    store = internal::spawn_backends(
       sys, [&] { return source->open(); }, 2);
   auto counts = std::make_shared<tally>();
   counts->quarter = ttl / 4;

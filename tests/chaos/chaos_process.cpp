@@ -153,7 +153,7 @@ private:
   /// The history is about work, not about the records of the fleet. A note
   /// reads nothing, and is accepted with any token.
   static bool is_recorded(const backend::operation& op) {
-    return !op.work_id.starts_with(reserved_prefix)
+    return !op.work_id.starts_with(internal::reserved_prefix)
            && op.kind != backend::op_kind::annotate;
   }
 

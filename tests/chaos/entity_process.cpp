@@ -54,7 +54,7 @@ caf::behavior lister(caf::event_based_actor* self, const assignment& job) {
 }
 
 instant now() {
-  return system_window_clock().now() / 1us;
+  return internal::system_window_clock().now() / 1us;
 }
 
 class sender {
@@ -158,7 +158,7 @@ private:
 backend::listing read_records(const std::string& id_prefix) {
   auto source = std::get<backend::store_source>(backend::store_source::parse(
     internal::environment_value("LEASEHOLD_STORE"),
-    backend::options_for(1min, default_max_state_bytes)));
+    internal::options_for(1min, default_max_state_bytes)));
   auto got = source.open()->list(
     {.prefix = fleet::entity_work_id(entity_type, id_prefix),
      .with_state = true});

@@ -44,7 +44,7 @@ std::int64_t count_in(const prior& found) {
 }
 
 window_time shared_time() {
-  return system_window_clock().now();
+  return internal::system_window_clock().now();
 }
 
 void print(window_time at, std::string_view event, const token& tok,
@@ -159,7 +159,7 @@ private:
     ask(release_request{got.tok, exit_mode::finished})
       .then([this, &x](const confirmation&) { acquire_later(x); },
             [this, &x, got](const caf::error& why) {
-              if (error_as<ec>(why) == ec::fenced
+              if (internal::error_as<ec>(why) == ec::fenced
                   || shared_time() > got.window->end())
                 acquire_later(x);
               else
@@ -168,7 +168,7 @@ private:
   }
 
   lease_actor lease_;
-  watches holds_;
+  internal::watches holds_;
   /// How many of the units "kept/N", whose leases this process never releases,
   /// store checkpoints. The rest of those units only have their leases renewed.
   std::size_t writers_;

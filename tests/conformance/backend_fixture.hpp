@@ -183,7 +183,7 @@ public:
   }
 
   ec annotate(const token& tok, const run_note& note) {
-    return code(operation::annotate(tok, encode_note(note)));
+    return code(operation::annotate(tok, internal::encode_note(note)));
   }
 
   std::vector<run_record> history_of(const std::string& work_id) {

@@ -632,11 +632,11 @@ BOOST_AUTO_TEST_CASE(a_ttl_of_zero_or_less_makes_an_expired_lease) {
 }
 
 BOOST_AUTO_TEST_CASE(a_ttl_of_100_years_is_kept_to_the_microsecond) {
-  auto ttl = max_duration - 1us;
+  auto ttl = internal::max_duration - 1us;
   auto granted = acquire("job", "ann", ttl);
   BOOST_TEST(granted.expires_us - granted.now_us == ttl.count());
   BOOST_TEST(acquire("job", "bob").code == ec::lease_held);
-  BOOST_TEST(acquire("other", "ann", max_duration + 1us).code
+  BOOST_TEST(acquire("other", "ann", internal::max_duration + 1us).code
              == ec::invalid_argument);
 }
 

@@ -14,7 +14,7 @@ BOOST_AUTO_TEST_CASE(a_run_is_kept_with_its_holder_times_state_and_note) {
   BOOST_TEST(endings_of("job") == "running");
   BOOST_TEST(history_of("job").front().ended_us == 0);
   auto op = operation::release(tok, exit_mode::abandoned,
-                               {.note = encode_note(note)});
+                               {.note = internal::encode_note(note)});
   auto ended_us = run(op).now_us;
   auto before = history_of("job");
   BOOST_TEST(checkpoint(take("job", "bob"), "longer than that") == ec::none);
@@ -104,8 +104,8 @@ BOOST_AUTO_TEST_CASE(a_note_does_not_change_a_release_or_a_break) {
   BOOST_TEST(annotate(released, lost) == ec::none);
   auto broken = take("job");
   BOOST_TEST(annotate(broken, {.progress = run_progress{4, 9}}) == ec::none);
-  auto op = operation::fence(broken, 5s,
-                             encode_note({.by = "eve", .reason = "stuck"}));
+  auto op = operation::fence(
+    broken, 5s, internal::encode_note({.by = "eve", .reason = "stuck"}));
   auto fenced_us = run(op).now_us;
   // This is how `leasehold break` ends its wait for the holder.
   BOOST_TEST(fence(with_number(broken, row_of("job")->number)) == ec::none);
@@ -140,8 +140,8 @@ BOOST_AUTO_TEST_CASE(ten_runs_and_the_last_failure_are_kept) {
 }
 
 BOOST_AUTO_TEST_CASE(batches_keep_the_longest_notes_of_each_run) {
-  const std::string holder(max_identifier_bytes, 'h');
-  const auto note = encode_note({.detail = std::string(2000, '%')});
+  const std::string holder(internal::max_identifier_bytes, 'h');
+  const auto note = internal::encode_note({.detail = std::string(2000, '%')});
   std::vector<operation> ops(3, operation::acquire("a", holder, 100s));
   ops[1].work_id = "b";
   ops[2].work_id = "c";
@@ -161,7 +161,8 @@ BOOST_AUTO_TEST_CASE(batches_keep_the_longest_notes_of_each_run) {
   BOOST_TEST(endings_of("a") == "running failed");
   BOOST_TEST(endings_of("c") == "running broken");
   for (auto* work_id : {"a", "b", "c"})
-    BOOST_TEST((history_of(work_id).back().note == decode_note(note)));
+    BOOST_TEST(
+      (history_of(work_id).back().note == internal::decode_note(note)));
   ops[0].note = "a\nb";
   BOOST_TEST(code(ops[0]) == ec::invalid_argument);
 }

@@ -153,6 +153,6 @@ BOOST_AUTO_TEST_CASE(plain_locks_refuse_what_a_fleet_needs) {
   end_run(acquire_if({}), exit_mode::abandoned, release_reason::stop);
   take("other");
   backend::list_query query;
-  query.prefix = reserved_prefix;
+  query.prefix = internal::reserved_prefix;
   BOOST_TEST(ids(query).empty());
 }

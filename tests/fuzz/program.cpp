@@ -41,14 +41,14 @@ void command_line(std::string_view text) {
 template <class T>
 void read_message(std::string_view bytes) {
   T x;
-  if (!from_binary(bytes, x))
+  if (!internal::from_binary(bytes, x))
     return;
   std::string first;
-  HOLDS(to_binary(x, first));
+  HOLDS(internal::to_binary(x, first));
   T again;
-  HOLDS(from_binary(first, again));
+  HOLDS(internal::from_binary(first, again));
   std::string second;
-  HOLDS(to_binary(again, second) && first == second);
+  HOLDS(internal::to_binary(again, second) && first == second);
 }
 
 void wire_message(std::string_view bytes) {

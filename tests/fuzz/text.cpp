@@ -7,7 +7,7 @@
 #include "leasehold/etcd/cluster_clock.hpp"
 #include "leasehold/etcd/entry.hpp"
 #include "leasehold/fleet/entity_records.hpp"
-#include "leasehold/fleet/overview.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/kubernetes/expiry.hpp"
 #include "leasehold/kubernetes/http_channel.hpp"
 #include "leasehold/member/next_run.hpp"
@@ -49,7 +49,7 @@ void configuration(std::string_view text) {
 
 void unit_list(std::string_view text) {
   for (auto& id : config::parse_units(std::string{text}).units)
-    HOLDS(identifier_problem(id).empty()
+    HOLDS(internal::identifier_problem(id).empty()
           && id.find_first_of("\r\n") == id.npos);
 }
 
@@ -137,16 +137,16 @@ void secret_file(std::string_view text) {
 }
 
 void durations(std::string_view text) {
-  if (auto x = parse_duration(text))
-    HOLDS(parse_duration(format_duration(*x)) == x);
+  if (auto x = internal::parse_duration(text))
+    HOLDS(internal::parse_duration(internal::format_duration(*x)) == x);
 }
 
 void work_id(std::string_view text) {
-  auto shown = printable(text);
+  auto shown = internal::printable(text);
   for (auto c : shown)
     HOLDS(static_cast<unsigned char>(c) >= ' ' && c != 0x7f);
-  if (identifier_problem(text).empty())
-    HOLDS(!text.empty() && text.size() <= max_identifier_bytes);
+  if (internal::identifier_problem(text).empty())
+    HOLDS(!text.empty() && text.size() <= internal::max_identifier_bytes);
 }
 
 void socket_line(std::string_view text) {
@@ -176,17 +176,17 @@ void stored_runs(std::string_view text) {
   fleet::view all{1};
   all.members.push_back({.roster = std::string{text}});
   for (auto& x : fleet::unit_judge{all}.judge(record, 1).runs)
-    HOLDS(encode_note(x.note).size() <= max_note_bytes);
+    HOLDS(internal::encode_note(x.note).size() <= internal::max_note_bytes);
   static const fleet::options pool{.schedule = fleet::schedule{"0 2 * * *"}};
   constexpr std::int64_t now_us = 1'800'000'000'000'000;
-  auto plan
-    = fleet::plan_run({pool, "a", {}, duration{1}, {max_duration, 2, 3}, {}},
-                      {.work_id = "w",
-                       .now_us = now_us,
-                       .past = fleet::past_of(record, now_us),
-                       .state = 1});
+  auto plan = fleet::plan_run(
+    {pool, "a", {}, duration{1}, {internal::max_duration, 2, 3}, {}},
+    {.work_id = "w",
+     .now_us = now_us,
+     .past = fleet::past_of(record, now_us),
+     .state = 1});
   HOLDS(plan.until_us > now_us
-        && encode_note(plan.note).size() <= max_note_bytes);
+        && internal::encode_note(plan.note).size() <= internal::max_note_bytes);
   auto alarm = fleet::decode_alarm(record.state);
   HOLDS(fleet::decode_alarm(encode(alarm)) == alarm);
   HOLDS(fleet::marker_in(text).at_us >= 0

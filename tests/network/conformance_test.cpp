@@ -51,7 +51,7 @@ private:
   backend_actor actor_;
 };
 
-struct sharing_config : config_base<caf::id_block::leasehold> {
+struct sharing_config : internal::config_base<caf::id_block::leasehold> {
   sharing_config() {
     BOOST_REQUIRE(!apply({"caf.scheduler.policy=sharing"}));
   }

@@ -4,6 +4,7 @@
 #include "leasehold/backend/open.hpp"
 #include "leasehold/backend_actor.hpp"
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/network/connect.hpp"
 #include "leasehold/network/node.hpp"
 
@@ -87,7 +88,7 @@ struct changes_fixture {
   }
 
   void check_node(node_options options) const {
-    config_base<caf::id_block::leasehold> cfg;
+    internal::config_base<caf::id_block::leasehold> cfg;
     caf::actor_system sys{cfg};
     options.listen = "127.0.0.1:0";
     node server{sys, spawn_backend(sys, source(db.url).open()), options};

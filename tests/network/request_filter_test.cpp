@@ -10,6 +10,7 @@
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/roster.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/member/shares.hpp"
 #include "leasehold/network/client.hpp"
 #include "leasehold/network/connect.hpp"
@@ -128,7 +129,7 @@ struct raw_client {
   std::uint64_t last_id = 0;
 };
 
-struct io_config : config_base<caf::id_block::leasehold> {
+struct io_config : internal::config_base<caf::id_block::leasehold> {
   io_config() {
     // Registers the middleman's types, whichever test ran first.
     basp_session::prepare();
@@ -570,7 +571,7 @@ BOOST_AUTO_TEST_CASE(a_group_learns_only_the_wishes_that_concern_it) {
   auto server = serve(group);
   auto store = open(server->address());
   auto query = fleet::view_query();
-  for (auto prefix : {reserved_prefix, wish_prefix}) {
+  for (auto prefix : {internal::reserved_prefix, internal::wish_prefix}) {
     query.prefix = prefix;
     auto got = store->list(query);
     std::set<std::string> seen;
@@ -584,7 +585,7 @@ BOOST_AUTO_TEST_CASE(a_group_learns_only_the_wishes_that_concern_it) {
 }
 
 BOOST_AUTO_TEST_CASE(a_work_prefix_covers_its_own_entities_and_no_others) {
-  const std::string entity{entity_prefix};
+  const std::string entity{internal::entity_prefix};
   for (auto* id : {"a:1", "a:2", "a:3", "m:1", "z:1", "z:2", "z:3"})
     take(entity + id, "ann");
   for (auto* id : {"a#0", "log", "m#0"})

@@ -90,7 +90,7 @@ inline std::string unit_of(const token& tok) {
   return tok.work_id().substr(0, tok.work_id().find('#'));
 }
 
-inline work_result as_function(work_context& job) {
+inline work_result as_function(internal::work_context& job) {
   return script{unit_of(job.token()), job.found()}.play(
     [&] { return job.stop_requested(); },
     [&](const std::string& state) {
@@ -124,9 +124,9 @@ inline caf::behavior as_actor(caf::event_based_actor* self,
 
 /// Holds the units that test the moment `waiting`, so that their holders have
 /// to wait.
-inline work_result as_rival(work_context& job) {
+inline work_result as_rival(internal::work_context& job) {
   await_gate(unit_of(job.token()), "waiting", job.stop_token());
-  return used_as_lock(succeeded(), job.found().exit);
+  return internal::used_as_lock(succeeded(), job.found().exit);
 }
 
 // -- pools, runners and leaders -----------------------------------------------

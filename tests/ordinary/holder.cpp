@@ -15,7 +15,7 @@ using namespace leasehold::ordinary;
 namespace {
 
 void hold(const std::string& way, const orders& todo) {
-  auto function = run_function(as_function);
+  auto function = internal::run_function(as_function);
   auto actor = worker_from(as_actor);
   const std::map<std::string, std::function<void(const orders&)>> ways{
     {"pool-function", [&](auto& x) { pools(x, function); }},
@@ -34,7 +34,7 @@ void hold(const std::string& way, const orders& todo) {
     {"c", c_jobs},
     // The entries below are helper processes. Unlike those above, they are not
     // rows of the table of test cases in table.py.
-    {"rival", [](auto& x) { runners(x, run_function(as_rival)); }},
+    {"rival", [](auto& x) { runners(x, internal::run_function(as_rival)); }},
     {"caller", callers},
     {"counters", counters},
     {"counter-callers", counter_callers},

@@ -46,7 +46,8 @@ int main(int argc, char** argv) {
       return 0;
     }
     if (arg == "--slack") {
-      auto value = i + 1 < argc ? parse_duration(argv[++i]) : std::nullopt;
+      auto value
+        = i + 1 < argc ? internal::parse_duration(argv[++i]) : std::nullopt;
       if (!value)
         return refuse(64, "--slack needs a time such as 100ms");
       options.slack = value->count();

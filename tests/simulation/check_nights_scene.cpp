@@ -4,7 +4,8 @@
 // job are down for days, and an operator runs their work by hand and makes up
 // or repeats old nights. What `check` would say is compared with the nights
 // that were done.
-#include "leasehold/fleet/overview.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/runner.hpp"
 #include "leasehold/worker.hpp"
@@ -158,7 +159,8 @@ private:
       return;
     }
     if (due != 0s && !done_.insert(due).second)
-      world_.complain("once", work_id, rfc3339(due.count()) + " ran twice");
+      world_.complain("once", work_id,
+                      internal::rfc3339(due.count()) + " ran twice");
     covered_ = std::max(covered_, due == 0s ? night_ : due);
   }
 
@@ -170,7 +172,7 @@ private:
       if (is_missing != is_trouble(x.condition))
         world_.complain("check", x.work_id,
                         "it is " + to_string(x.condition) + " at "
-                          + rfc3339(got.now_us) + ", and its night "
+                          + internal::rfc3339(got.now_us) + ", and its night "
                           + (is_missing ? "is missing" : "was done"));
     }
   }

@@ -4,8 +4,9 @@
 // deploys, two pools get the same unit, and machines are lost for good. Each
 // second, what `check` would say is compared with what the workers have done.
 #include "leasehold/fleet/control.hpp"
-#include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/roster.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/worker.hpp"
@@ -282,7 +283,7 @@ private:
   std::string alarm(const fleet::overview& all, const std::string& id = {}) {
     for (const auto& x : all.units)
       if (is_trouble(x.condition) && (id.empty() || id == x.work_id))
-        return printable(x.work_id) + " is " + to_string(x.condition);
+        return internal::printable(x.work_id) + " is " + to_string(x.condition);
     for (const auto& x : all.problems)
       if (id.empty() || id == x.work_id)
         return x.text;

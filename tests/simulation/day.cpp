@@ -2,8 +2,9 @@
 #include "simulation/day.hpp"
 
 #include "leasehold/fleet/control.hpp"
-#include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 
 #include "simulation/peer_network.hpp"
 #include "simulation/stage.hpp"
@@ -23,7 +24,7 @@ constexpr const char* stranger = "stranger";
 constexpr ticks event_cost = 6 * second;
 
 std::string span_text(ticks x) {
-  return approximate(duration{x / microsecond});
+  return internal::approximate(duration{x / microsecond});
 }
 
 /// The program that each process on one machine runs.
@@ -54,7 +55,8 @@ public:
   void on_death() override {
     std::exchange(peers_, nullptr)->leave();
     auto& outside = home->at.outside;
-    for (auto prefix : {std::string_view{}, reserved_prefix, entity_prefix})
+    for (auto prefix : {std::string_view{}, internal::reserved_prefix,
+                        internal::entity_prefix})
       for (auto& x : outside.list_now({.prefix = std::string{prefix}}).rows)
         if (x.holder_id == home->holder_id
             && fleet::is_held(x, outside.store_time()))

@@ -10,6 +10,7 @@
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/worker.hpp"
 
@@ -294,8 +295,8 @@ private:
       fleet::note_progress(past.standing, fleet::state_digest(before.state));
       fleet::note_progress(after.standing, fleet::state_digest(now.state));
       // Compare the counts as they are stored, where durations are rounded.
-      auto was = encode_note({.standing = past.standing});
-      auto is = encode_note({.standing = after.standing});
+      auto was = internal::encode_note({.standing = past.standing});
+      auto is = internal::encode_note({.standing = after.standing});
       if (is != was
           || now.details.success_ended_us != before.details.success_ended_us)
         stage_->complain("correction", id,
@@ -319,14 +320,15 @@ private:
                               {.work_id = id,
                                .wait = luck_.chance(0.5),
                                .timeout = 10s,
-                               .due = rfc3339(due_us),
+                               .due = internal::rfc3339(due_us),
                                .discards = discards},
                               command.waiter());
     if (!got.ok() || !is_success(got->ending))
       return;
     if (!done_.contains({id, due_us}))
       stage_->complain("success", id,
-                       "a trigger reports a success for " + rfc3339(due_us));
+                       "a trigger reports a success for "
+                         + internal::rfc3339(due_us));
     if (auto now = record_of(id);
         before.has_given_up && before.missed_us > due_us
         && now.number == got->number && now.previous_exit != exit_mode::finished
@@ -335,7 +337,7 @@ private:
         && !past_of(id).standing.has_given_up)
       stage_->complain("success", id,
                        "another night hides the failure of "
-                         + rfc3339(before.missed_us));
+                         + internal::rfc3339(before.missed_us));
   }
 
   void step_clock(duration by) {
@@ -393,7 +395,8 @@ private:
     return {[=, this](int count) {
       if (count < last) {
         steps_[due].insert(++count);
-        checkpoint(self, job, std::to_string(count) + rfc3339(due.second))
+        checkpoint(self, job,
+                   std::to_string(count) + internal::rfc3339(due.second))
           .then([=](const confirmation&) { go_on(count); },
                 [](const caf::error&) {});
       } else if (fate != hangs) {
@@ -418,9 +421,9 @@ private:
 
   void complain_of(const char* rule, const key& due, const std::string& text) {
     stage_->complain(rule, due.first,
-                     "at " + rfc3339(outside().store_time())
-                       + ", the run due at " + rfc3339(due.second) + ' ' + text
-                       + "; its history:"
+                     "at " + internal::rfc3339(outside().store_time())
+                       + ", the run due at " + internal::rfc3339(due.second)
+                       + ' ' + text + "; its history:"
                        + record_of(due.first).history.value_or(""));
   }
 
@@ -445,7 +448,7 @@ private:
           && clearers_.contains(number))
         stage_->complain("discard", due.first,
                          "a trigger has discarded the progress of "
-                           + rfc3339(other.second));
+                           + internal::rfc3339(other.second));
     }
   }
 
@@ -465,7 +468,7 @@ private:
   /// time for which their run was scheduled. Returns that number.
   int check_state(const key& due, const std::optional<std::string>& state) {
     auto done = state ? state->front() - '0' : 0;
-    if (state && state->substr(1) != rfc3339(due.second))
+    if (state && state->substr(1) != internal::rfc3339(due.second))
       complain_of("afresh", due, "found the state of " + state->substr(1));
     if (done < failed_[due].stored)
       complain_of("resume", due, "lost its progress");
@@ -502,7 +505,7 @@ private:
       if (holders.size() < most)
         stage_->complain("cause", x.work_id,
                          "a loss has used up an attempt for "
-                           + rfc3339(due_us));
+                           + internal::rfc3339(due_us));
       if (is_quiet_ && most > 1 && !broken_.empty()
           && holders.count(broken_) == most)
         complain_of("cause", {x.work_id, due_us},
@@ -511,10 +514,10 @@ private:
   }
 
   void audit(const backend::operation& op, const backend::outcome& got) {
-    auto note = decode_note(op.note);
+    auto note = internal::decode_note(op.note);
     if (internal::operator_in(op.holder_id))
       return audit_operator(op, note);
-    if (fleet::is_for_named_time(note) && !is_mark(note.ending))
+    if (fleet::is_for_named_time(note) && !internal::is_mark(note.ending))
       after_named_run_.insert(op.work_id);
     if (op.kind == backend::op_kind::checkpoint && !op.state)
       clearers_.insert(op.number);

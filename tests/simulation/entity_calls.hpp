@@ -29,7 +29,7 @@ inline entity_call& note_answer(entity_history& all, internal::envelope& got,
   if (auto* reply = internal::content_as<std::int64_t>(got.content)) {
     x.reply = *reply;
   } else if (auto* why = internal::content_as<caf::error>(got.content)) {
-    x.code = error_as<ec>(*why).value_or(ec::work_failed);
+    x.code = internal::error_as<ec>(*why).value_or(ec::work_failed);
     x.detail = render(*why);
   }
   return x;

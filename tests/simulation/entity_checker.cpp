@@ -40,8 +40,8 @@ private:
     const auto& x = call(id);
     found.push_back({rule, x.entity, x.sent,
                      "request " + std::to_string(id) + ", sent by " + x.by
-                       + " at " + format_duration(duration{x.sent}) + ", "
-                       + text});
+                       + " at " + internal::format_duration(duration{x.sent})
+                       + ", " + text});
   }
 
   void check_sequence(std::vector<std::int64_t> ids, const std::string& verb) {

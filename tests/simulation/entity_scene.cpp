@@ -323,7 +323,7 @@ run_report simulate_entities(run_options how) {
     x.ttl = what.ttl;
     x.seed = luck.next();
     x.rate = 1 + static_cast<double>(luck.between(-9, 9)) / 1000;
-    x.grace = 2 * default_entity_timeout;
+    x.grace = 2 * internal::default_entity_timeout;
     x.program = std::make_shared<entity_program>(play, i++);
   }
   if (how.seed % 4 == 0)

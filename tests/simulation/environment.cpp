@@ -25,7 +25,7 @@ constexpr std::array<std::string_view, 24> fault_names{
 };
 
 std::string time_text(ticks x) {
-  return format_duration(duration{x / microsecond});
+  return internal::format_duration(duration{x / microsecond});
 }
 
 // What a driver makes of a call without an answer.

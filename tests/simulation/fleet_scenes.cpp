@@ -251,7 +251,7 @@ private:
     stage_.emplace(how_, plan_);
     outside().audit
       = [this](const backend::operation& op, const backend::outcome& got) {
-          if (op.work_id.starts_with(reserved_prefix))
+          if (op.work_id.starts_with(internal::reserved_prefix))
             return;
           if (op.kind == backend::op_kind::acquire) {
             book_.runs.try_emplace(got.number,
@@ -322,7 +322,8 @@ private:
               const std::string& text) {
     if (!holds)
       stage_->complain(rule, work,
-                       text + " at " + approximate(duration{outside().at()}));
+                       text + " at "
+                         + internal::approximate(duration{outside().at()}));
   }
 
   /// The current holder of each unit that is being worked on.

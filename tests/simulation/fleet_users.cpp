@@ -113,7 +113,8 @@ private:
 
 worker_factory steady_work(site& at, ledger& book) {
   return [&at, &book](caf::actor_system& sys, assignment job) {
-    auto worker = spawn_worker<steady_worker>(sys, std::move(job), at, book);
+    auto worker
+      = internal::spawn_worker<steady_worker>(sys, std::move(job), at, book);
     at.own(worker.address());
     return worker;
   };

@@ -139,7 +139,7 @@ private:
   }
 
   void judge(const backend::operation& op) {
-    if (op.work_id.starts_with(reserved_prefix))
+    if (op.work_id.starts_with(internal::reserved_prefix))
       return;
     if (op.kind == backend::op_kind::checkpoint)
       note_checkpoint(op);
@@ -149,7 +149,7 @@ private:
     if (op.number <= unit.released)
       return;
     unit.released = op.number;
-    auto note = decode_note(op.note);
+    auto note = internal::decode_note(op.note);
     if (!internal::is_success(op.exit, op.reason)) {
       // The request stands if only the store's answer to it was lost.
       auto is_denied = op.reason != release_reason::none || note.is_overdue

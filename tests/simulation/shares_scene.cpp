@@ -44,8 +44,9 @@ public:
     if (turns_.size() < users_per_process * processes)
       complain("fair", std::to_string(turns_.size()) + " users had a turn");
     if (longest_wait_ > 2 * second + longest_calm_hold)
-      complain("fair", "a writer has waited for "
-                         + format_duration(duration{longest_wait_ / 1000}));
+      complain("fair",
+               "a writer has waited for "
+                 + internal::format_duration(duration{longest_wait_ / 1000}));
     if (most_readers_ < processes)
       complain("shared", "the readers have not overlapped");
     is_over_ = true;

@@ -189,7 +189,7 @@ public:
     // those on the fleet's own records, which guard no work.
     std::erase_if(result.story.calls, [](auto& x) {
       return x.code == ec::lease_held || x.code == ec::not_due
-             || x.work.starts_with(reserved_prefix);
+             || x.work.starts_with(internal::reserved_prefix);
     });
     result.violations = check(result.story, {0, plan_.has_weak_store});
     for (auto& x : outside_.problems)

@@ -402,7 +402,7 @@ private:
   }
 
   lock_actor lock_;
-  watches watches_;
+  internal::watches watches_;
   lock_view_ptr view_;
   token tok_;
   bool busy_ = false;
@@ -542,7 +542,7 @@ private:
 
   lease_actor lease_;
   std::string work_id_;
-  watches watches_;
+  internal::watches watches_;
   std::unique_ptr<grant> held_;
   std::uint64_t ticket_ = 0;
   int count_ = 0;
@@ -554,7 +554,8 @@ private:
 
 worker_factory simulated_work(site& at) {
   return [&at](caf::actor_system& sys, assignment job) {
-    auto worker = spawn_worker<simulated_worker>(sys, std::move(job), at);
+    auto worker
+      = internal::spawn_worker<simulated_worker>(sys, std::move(job), at);
     at.own(worker.address());
     return worker;
   };

@@ -318,7 +318,7 @@ protected:
   bool is_stopping_ = false;
 
 private:
-  watches watches_;
+  internal::watches watches_;
   /// A reference to this actor, since waiting for a down message does not keep
   /// it alive.
   caf::actor keep_alive_;
@@ -641,14 +641,16 @@ std::span<const way> all_ways() {
 }
 
 bool is_bookkeeping(std::string_view work_id) {
-  return work_id.starts_with(reserved_prefix)
+  return work_id.starts_with(internal::reserved_prefix)
          || work_id.find("#wait-") != std::string_view::npos;
 }
 
 std::vector<backend::row> held_leases(environment& outside, const way& how) {
   auto got = outside.list_now({.prefix = std::string{how.name}});
   for (auto& x :
-       outside.list_now({.prefix = std::string{entity_prefix}.append(how.name)})
+       outside
+         .list_now(
+           {.prefix = std::string{internal::entity_prefix}.append(how.name)})
          .rows)
     got.rows.push_back(std::move(x));
   std::erase_if(got.rows, [&](auto& x) {

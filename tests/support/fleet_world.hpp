@@ -6,6 +6,7 @@
 
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/overview.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/runner.hpp"
 
 #include "support/observer.hpp"

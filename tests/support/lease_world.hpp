@@ -84,8 +84,9 @@ public:
 
   std::vector<backend::outcome>
   execute(std::span<const backend::operation> ops) override {
-    auto is_reserved
-      = [](auto& op) { return op.work_id.starts_with(reserved_prefix); };
+    auto is_reserved = [](auto& op) {
+      return op.work_id.starts_with(internal::reserved_prefix);
+    };
     if (!std::ranges::all_of(ops, is_reserved)) {
       ++script_->calls;
       if (auto happens = std::exchange(script_->during, nullptr))
@@ -224,10 +225,10 @@ public:
     } else if (x.kind == event_kind::fenced) {
       events.push_back("fenced " + std::string{x.operation});
     } else if (x.kind == event_kind::window_low) {
-      events.push_back("low " + format_duration(x.window_left) + " "
+      events.push_back("low " + internal::format_duration(x.window_left) + " "
                        + std::to_string(x.attempt));
     } else if (x.kind == event_kind::window_safe) {
-      events.push_back("safe " + format_duration(x.window_left));
+      events.push_back("safe " + internal::format_duration(x.window_left));
     } else if (x.kind == event_kind::lost) {
       events.push_back("lost " + to_string(x.result.code));
       silent_for = x.span;
@@ -347,7 +348,7 @@ struct lease_world : world<caf::id_block::leasehold>, window_clock {
     // Kept, since nothing refers to an actor that only monitors.
     witnesses_.push_back(
       spawn_fn([result, hdl, order](caf::event_based_actor* me) {
-        auto watching = std::make_shared<watches>(me);
+        auto watching = std::make_shared<internal::watches>(me);
         watching->add(me, hdl, [result, order, me](const caf::error& why) {
           result->reason = why;
           result->order = ++*order;

@@ -76,7 +76,7 @@ public:
     else if (x.kind == event_kind::slot_backoff)
       events.push_back("backoff " + std::string{x.work_id} + " "
                        + to_string(x.result.code) + " "
-                       + format_duration(x.span));
+                       + internal::format_duration(x.span));
     else if (x.kind == event_kind::slot_released)
       events.push_back("released " + x.tok.work_id() + " " + to_string(x.exit));
     else if (x.kind == event_kind::slot_retired)

@@ -108,8 +108,8 @@ public:
         is_due = true;
         tick_at_ = not_planned;
       } else {
-        give_up(*id,
-                "the store did not answer within " + format_duration(limit_));
+        give_up(*id, "the store did not answer within "
+                       + internal::format_duration(limit_));
       }
     }
     alarms_.arm(self_, Handle{self_});

@@ -347,9 +347,9 @@ backend_actor spawn_backend(caf::actor_system& sys, backend::store_ptr store) {
   return sys.spawn<backend_serializer, caf::detached>(std::move(store));
 }
 
-backend_actor spawn_backends(caf::actor_system& sys,
-                             const session_factory& factory,
-                             std::size_t sessions) {
+backend_actor internal::spawn_backends(caf::actor_system& sys,
+                                       const internal::session_factory& factory,
+                                       std::size_t sessions) {
   using namespace internal;
   // The last two are for lists and sweeps, and for renewals.
   auto count = std::max<std::size_t>(sessions, 1) + 2;

@@ -5,6 +5,7 @@
 #include "leasehold/backend/store_requests.hpp"
 #include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/support/no_fork.hpp"
 
 #include <map>
@@ -98,7 +99,7 @@ private:
     open_->has_members = std::ranges::any_of(for_open_, &reader::needs_members);
     auto query = view_query();
     if (!open_->has_members)
-      query.prefix = wish_prefix;
+      query.prefix = internal::wish_prefix;
     // A fallback: the store normally reports its own timeout first.
     alarm_.set(0, clock().now() + limit_ + std::chrono::seconds{1});
     alarm_.arm(this, snapshot_reader_impl{this});
@@ -116,13 +117,13 @@ private:
 
   void give_up_if_overdue() {
     if (alarm_.pop_due(clock().now()))
-      conclude(
-        completed_snapshot(*open_,
-                           internal::failed_with<backend::listing>(
-                             ec::unavailable, "the store did not answer within "
-                                                + format_duration(limit_)),
-                           time_in(system()))
-          .got);
+      conclude(completed_snapshot(
+                 *open_,
+                 internal::failed_with<backend::listing>(
+                   ec::unavailable, "the store did not answer within "
+                                      + internal::format_duration(limit_)),
+                 time_in(system()))
+                 .got);
     alarm_.arm(this, snapshot_reader_impl{this});
   }
 

@@ -285,7 +285,7 @@ void held_lease::stop_renewal() {
 result<void> held_lease::release(exit_mode mode) {
   if (!impl_)
     return no_lease();
-  if (is_declarable(mode))
+  if (leasehold::internal::is_declarable(mode))
     impl_->give_up();
   release_request request{impl_->tok, mode};
   // Work that was asked to stop has not failed.
@@ -329,7 +329,7 @@ result<held_lease> client::acquire(std::string_view work_id,
       caf_scope callback_scope;
       post_anon(owner->lease(), cancel_acquire{ticket, false});
     }};
-  auto won = owner->end_call(*answer, max_duration);
+  auto won = owner->end_call(*answer, leasehold::internal::max_duration);
   if (!won.ok())
     return won.why();
   return held_lease{

@@ -24,8 +24,9 @@ failure to_failure(const caf::error& err) {
     return {};
   auto detail = detail_of(err);
   if (detail.empty())
-    detail = error_as<ec>(err) ? std::string{explain(code_of(err))}
-                               : leasehold::render(err);
+    detail = leasehold::internal::error_as<ec>(err)
+               ? std::string{explain(code_of(err))}
+               : leasehold::render(err);
   return {code_of(err), also_of(err), std::move(detail)};
 }
 
@@ -45,14 +46,16 @@ host::config::config() {
 
 host::host(lease_options options, std::vector<backend::store_ptr> sessions)
   : random(options.random),
-    answer_limit_(std::min(options.store_timeout, max_duration) + answer_slack),
+    answer_limit_(
+      std::min(options.store_timeout, leasehold::internal::max_duration)
+      + answer_slack),
     sys_(cfg_) {
   sys_.spawn([this] { running_host = this; });
   // The order stays, because the first session may be connected already.
   auto next = [pos = sessions.begin()]() mutable { return std::move(*pos++); };
-  store_ = sessions.size() > 1
-             ? spawn_backends(sys_, next, sessions.size() - extra_sessions)
-             : spawn_backend(sys_, next());
+  store_ = sessions.size() > 1 ? leasehold::internal::spawn_backends(
+             sys_, next, sessions.size() - extra_sessions)
+                               : spawn_backend(sys_, next());
   lease_ = *spawn_lease(sys_, store_, std::move(options));
 }
 
@@ -108,8 +111,11 @@ lease_options to_lease_options(client_options& x) {
   result.store_timeout = x.store_timeout;
   result.max_state_bytes = x.max_state_bytes;
   result.observer = std::move(x.observer);
-  result.clock = x.clock != nullptr ? x.clock : &system_window_clock();
-  result.random = x.random ? std::move(x.random) : system_random();
+  result.clock = x.clock != nullptr
+                   ? x.clock
+                   : &leasehold::internal::system_window_clock();
+  result.random
+    = x.random ? std::move(x.random) : leasehold::internal::system_random();
   result.abort_on_overrun = x.abort_on_overrun;
   // No work runs on the scheduler of a host.
   result.own_threads = false;

@@ -55,7 +55,7 @@ public:
   caf_scope& operator=(const caf_scope&) = delete;
 
   ~caf_scope() {
-    forget_system();
+    leasehold::internal::forget_system();
   }
 };
 
@@ -109,7 +109,7 @@ public:
 
   /// Lets the calling thread run the actors. Only for requests that involve no
   /// user code, which might need a mutex that the thread holds.
-  caller_runs& callers() {
+  leasehold::internal::caller_runs& callers() {
     return callers_;
   }
 
@@ -190,7 +190,7 @@ public:
 private:
   /// One scheduler thread: its actors never block, and waking a second thread
   /// would cost more than it gains.
-  struct config : config_base<caf::id_block::leasehold> {
+  struct config : leasehold::internal::config_base<caf::id_block::leasehold> {
     config();
   };
 
@@ -198,7 +198,7 @@ private:
   duration answer_limit_;
   std::atomic<bool> closed_{false};
   config cfg_;
-  caller_runs callers_{&sys_};
+  leasehold::internal::caller_runs callers_{&sys_};
   caf::actor_system sys_;
   backend_actor store_;
   lease_actor lease_;

@@ -73,7 +73,7 @@ std::string random_holder_id(random_source& random) {
 class lock_manager::impl : public blocking::host {
 public:
   ~impl() override {
-    impl::flush_releases(max_duration);
+    impl::flush_releases(internal::max_duration);
   }
 
   impl(lease_options options, std::vector<backend::store_ptr> sessions,
@@ -95,7 +95,7 @@ public:
     if (closed_)
       throw blocking::error{
         {ec::closed, ec::none,
-         "the manager of lock " + printable(name) + " is closed"}};
+         "the manager of lock " + internal::printable(name) + " is closed"}};
     auto* spawn = is_reader ? spawn_shared_lock : spawn_lock;
     auto got = spawn(system(), lease(), name, std::move(settings));
     if (!got)
@@ -173,7 +173,8 @@ private:
     auto ask = [&](const lock_actor& x) {
       // Without a limit: each LOCK has its own.
       auto longest = duration_cast<caf::timespan>(
-        std::clamp(limit.value_or(max_duration), duration{1}, max_duration));
+        std::clamp(limit.value_or(internal::max_duration), duration{1},
+                   internal::max_duration));
       return post(self, what).request(x, longest);
     };
     std::vector<decltype(ask(all.front()))> answers;
@@ -207,7 +208,7 @@ lock_manager::lock_manager(lock_options defaults)
 lock_manager::lock_manager(const blocking::store_factory& open,
                            lock_options defaults) {
   blocking::client_options options;
-  auto random = system_random();
+  auto random = internal::system_random();
   options.holder_id = defaults.holder_prefix + random_holder_id(*random);
   options.random = random;
   auto sessions = blocking::open_sessions(open, 1);
@@ -399,7 +400,7 @@ public:
       notifier->start();
     blocking::caf_scope scope;
     borrowed_actor self{*this};
-    caller_runs::turn turn{owner->callers(), self.get()};
+    internal::caller_runs::turn turn{owner->callers(), self.get()};
     auto ticket = owner->new_ticket();
     // No timeout: a LOCK answers each call.
     auto answer = post(self.get(), lock_request{wait, ticket})
@@ -445,7 +446,7 @@ public:
     }
     blocking::caf_scope scope;
     borrowed_actor self{*this};
-    caller_runs::turn turn{owner->callers(), self.get()};
+    internal::caller_runs::turn turn{owner->callers(), self.get()};
     // No timeout: a LOCK has one.
     auto answer
       = post(self.get(), unlock_request{}).request(actor, caf::infinite);
@@ -550,7 +551,7 @@ private:
 
   failure held_by_this_thread() const {
     return {ec::already_locked, ec::none,
-            "this thread already holds " + printable(name)
+            "this thread already holds " + internal::printable(name)
               + " through this object; release that first"};
   }
 

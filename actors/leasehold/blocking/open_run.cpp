@@ -82,7 +82,7 @@ open_run::open_run(client& leases, std::string_view work_id,
                     .slowest_poll = std::chrono::seconds{1}};
   auto patient = options;
   patient.cleanup = leasehold::internal::longest_release_wait;
-  patient.grace = max_duration;
+  patient.grace = leasehold::internal::max_duration;
   x.time_limit = options.time_limit;
   x.is_dry_run = is_dry_run;
   leasehold::internal::foreign_work rules{
@@ -131,9 +131,10 @@ bool open_run::is_overdue() const noexcept {
 
 failure open_run::overdue_failure() const {
   return {ec::work_failed, ec::deadline_exceeded,
-          printable(impl_->tok.work_id())
+          leasehold::internal::printable(impl_->tok.work_id())
             + " did not end within its time limit of "
-            + format_duration(impl_->time_limit) + "; stop working"};
+            + leasehold::internal::format_duration(impl_->time_limit)
+            + "; stop working"};
 }
 
 result<void> open_run::begin() {
@@ -267,7 +268,7 @@ private:
     if (why.code == ec::work_failed || why.code == ec::cancelled)
       why.code = ec::unknown_outcome;
     why.detail
-      = printable(x_.tok.work_id())
+      = leasehold::internal::printable(x_.tok.work_id())
         + (is_lost ? " was lost: "
                    : " may lapse, since its release was not confirmed: ")
         + why.detail;

@@ -39,7 +39,8 @@ rendezvous::start(host& owner, std::string_view work_id,
                                                  assignment job) {
     if (tell)
       tell(job);
-    auto spawn = run_function(std::bind_front(&rendezvous::offer, self));
+    auto spawn = leasehold::internal::run_function(
+      std::bind_front(&rendezvous::offer, self));
     return spawn(sys, std::move(job));
   };
   runner_options setup{owner.lease(), std::move(work), options.cleanup,
@@ -72,7 +73,7 @@ rendezvous::start(host& owner, std::string_view work_id,
   return runner;
 }
 
-work_result rendezvous::offer(leasehold::work_context& job) {
+work_result rendezvous::offer(leasehold::internal::work_context& job) {
   std::unique_lock lock{mtx_};
   was_offered_ = true;
   if (!left_) {
@@ -93,7 +94,8 @@ void rendezvous::answer(run_report got) {
   changed_.notify_all();
 }
 
-leasehold::work_context* rendezvous::wait_for_job(const std::stop_token& stop) {
+leasehold::internal::work_context*
+rendezvous::wait_for_job(const std::stop_token& stop) {
   std::unique_lock lock{mtx_};
   changed_.wait(lock, stop, [this] { return job_ != nullptr || answer_; });
   if (job_ == nullptr || stop.stop_requested()) {

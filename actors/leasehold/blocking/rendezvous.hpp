@@ -40,7 +40,7 @@ public:
 
   /// Waits for a job. Returns null if the run ends or is stopped first; later
   /// jobs are then declined.
-  leasehold::work_context* wait_for_job(const std::stop_token& stop);
+  leasehold::internal::work_context* wait_for_job(const std::stop_token& stop);
 
   /// Why wait_for_job has returned null.
   run_report refusal();
@@ -62,13 +62,13 @@ public:
 private:
   /// Hands `job` to the waiting thread, and blocks until that thread has
   /// finished or declined it.
-  work_result offer(leasehold::work_context& job);
+  work_result offer(leasehold::internal::work_context& job);
 
   std::mutex mtx_;
   std::condition_variable_any changed_;
   std::stop_source decided_;
   std::stop_source answered_;
-  leasehold::work_context* job_ = nullptr;
+  leasehold::internal::work_context* job_ = nullptr;
   bool left_ = false;
   bool was_offered_ = false;
   std::optional<work_result> done_;

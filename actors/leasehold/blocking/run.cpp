@@ -25,7 +25,7 @@ namespace actors = leasehold::internal;
 /// run_pool. After run_pool has returned, they must neither call the function
 /// nor destroy it, since it may own the client.
 struct pool_function {
-  work_result call(leasehold::work_context& job) {
+  work_result call(leasehold::internal::work_context& job) {
     std::shared_lock guard{calls};
     if (is_closed)
       return unused_result(job.found());
@@ -182,7 +182,8 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
   auto shared = std::make_shared<pool_function>();
   shared->fn = std::move(work);
   if (shared->fn)
-    real.work = run_function(std::bind_front(&pool_function::call, shared));
+    real.work = leasehold::internal::run_function(
+      std::bind_front(&pool_function::call, shared));
   real.timing = {options.idle,    options.rerun, options.backoff,
                  options.cleanup, options.grace, options.finish};
   real.failures = options.failures;

@@ -12,7 +12,7 @@ inline failure end_of_lease(const host& owner, const token& tok, ec code) {
   if (code == ec::none && !owner.closed())
     return {};
   return {owner.closed() ? ec::lease_expired : code, ec::none,
-          printable(tok.work_id()) + " with token "
+          leasehold::internal::printable(tok.work_id()) + " with token "
             + std::to_string(tok.number()) + ": "
             + (owner.closed()
                  ? "its client was closed, so nothing renews it; stop working"

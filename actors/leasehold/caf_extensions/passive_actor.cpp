@@ -30,8 +30,9 @@ private:
 
 } // namespace
 
-caf::actor reminder::make_relay(caf::actor_system& sys, caf::actor_addr to) {
-  return make_passive<relay, caf::actor>(sys, std::move(to));
+caf::actor internal::reminder::make_relay(caf::actor_system& sys,
+                                          caf::actor_addr to) {
+  return internal::make_passive<relay, caf::actor>(sys, std::move(to));
 }
 
 #endif

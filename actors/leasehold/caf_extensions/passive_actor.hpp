@@ -28,6 +28,8 @@ bool is_end_of_link(const caf::exit_msg& x);
 
 } // namespace detail
 
+namespace internal {
+
 /// The base of an actor that exists to be monitored. Any exit message ends it,
 /// except one that reports the normal end of a linked actor. It may answer one
 /// kind of request.
@@ -140,8 +142,6 @@ Handle make_passive(caf::actor_system& sys, Ts&&... xs) {
     sys.next_actor_id(), sys.node(), &sys, cfg, std::forward<Ts>(xs)...));
 }
 
-namespace internal {
-
 /// The object behind a handle; null unless that is a `Class` in this process.
 template <class Class, class Handle>
 Class* object_of(const Handle& whom) {
@@ -182,8 +182,6 @@ std::size_t references_to(const Handle& whom) {
   return caf::actor_cast<caf::abstract_actor*>(whom)->ctrl()->strong_refs;
 }
 
-} // namespace internal
-
 /// Sends delayed messages to one actor without keeping it alive.
 class reminder {
 public:
@@ -208,5 +206,7 @@ private:
 
   caf::actor relay_;
 };
+
+} // namespace internal
 
 } // namespace leasehold

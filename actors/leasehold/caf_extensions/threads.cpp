@@ -6,7 +6,7 @@
 
 #include <utility>
 
-namespace leasehold {
+namespace leasehold::internal {
 
 void forget_system() {
 #if LEASEHOLD_CAF_017
@@ -18,7 +18,7 @@ void forget_system() {
 
 #if LEASEHOLD_CAF_017
 
-void caller_runs::add(caf::resumable* job, internal::placement* home) {
+void caller_runs::add(caf::resumable* job, placement* home) {
   turn_->jobs_.emplace_back(job, home);
 }
 
@@ -26,7 +26,7 @@ void caller_runs::exec_later(caf::resumable* job) {
   if (takes_jobs(this))
     add(job);
   else
-    internal::schedule_job(system(), job);
+    schedule_job(system(), job);
 }
 
 caller_runs::turn::turn(caller_runs& unit, caf::scoped_actor& self)
@@ -66,9 +66,9 @@ void caller_runs::turn::leave() {
     if (home != nullptr)
       home->run(job, nullptr);
     else
-      internal::schedule_job(unit_->system(), job);
+      schedule_job(unit_->system(), job);
 }
 
 #endif
 
-} // namespace leasehold
+} // namespace leasehold::internal

@@ -8,11 +8,9 @@
 #include <deque>
 #include <utility>
 
-namespace leasehold {
+namespace leasehold::internal {
 
-namespace internal {
 class placement;
-} // namespace internal
 
 /// Makes the calling thread drop its reference to the actor system that it used
 /// last. CAF 0.17 keeps one for each thread, and the destructor of the system
@@ -39,7 +37,7 @@ public:
   /// Adds a job to those that this thread's current `turn` (see below) will
   /// run. If the turn ends before the job is done, `home` runs the rest, or
   /// CAF's scheduler if `home` is null.
-  static void add(caf::resumable* job, internal::placement* home = nullptr);
+  static void add(caf::resumable* job, placement* home = nullptr);
 
   /// A scope that collects the actors which `self` wakes, so that `run` can
   /// execute them on this thread.
@@ -72,7 +70,7 @@ public:
     caf::blocking_actor* waiter_ = nullptr;
     caf::execution_unit* context_;
     turn* outer_;
-    std::deque<std::pair<caf::resumable*, internal::placement*>> jobs_;
+    std::deque<std::pair<caf::resumable*, placement*>> jobs_;
   };
 
 private:
@@ -93,7 +91,7 @@ public:
     return false;
   }
 
-  static void add(caf::resumable*, internal::placement* = nullptr) {
+  static void add(caf::resumable*, placement* = nullptr) {
     // nop
   }
 
@@ -113,4 +111,4 @@ public:
 };
 #endif
 
-} // namespace leasehold
+} // namespace leasehold::internal

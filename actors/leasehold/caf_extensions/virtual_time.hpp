@@ -99,7 +99,7 @@ private:
     return cfg;
   }
 
-  config_base<Blocks...> cfg_;
+  internal::config_base<Blocks...> cfg_;
 
 public:
   caf::actor_system sys;
@@ -219,7 +219,7 @@ public:
   /// that makes `is_done` true. Returns false after `limit`.
   template <class Predicate>
   bool run_until(Predicate is_done, duration limit = std::chrono::hours{1}) {
-    return run_for(is_done, std::min(limit, max_duration));
+    return run_for(is_done, std::min(limit, internal::max_duration));
   }
 
 protected:

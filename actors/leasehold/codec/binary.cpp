@@ -27,7 +27,7 @@ std::uint64_t checksum(std::string_view bytes) {
 
 std::string header(std::string_view payload) {
   std::string result{magic};
-  result += static_cast<char>('0' + binary_format);
+  result += static_cast<char>('0' + leasehold::internal::binary_format);
   auto sum = checksum(payload);
   for (auto shift = 56; shift >= 0; shift -= 8)
     result += static_cast<char>((sum >> shift) & 0xffu);

@@ -35,7 +35,7 @@ struct binary {
   template <class T>
   codec_result<std::string> encode(const T& value) const {
     std::string payload;
-    if (!to_binary(value, payload))
+    if (!leasehold::internal::to_binary(value, payload))
       return codec_error{ec::invalid_argument,
                          "CAF cannot serialize the value: "
                          "does it contain an actor handle?"};
@@ -48,7 +48,7 @@ struct binary {
     if (!payload)
       return payload.error();
     T value{};
-    if (!from_binary(*payload, value))
+    if (!leasehold::internal::from_binary(*payload, value))
       return internal::misfit();
     return value;
   }

@@ -36,18 +36,9 @@ caf::expected<T> restore(const prior& found, const Codec& codec) {
   return std::move(*result);
 }
 
-/// Stores `value` and extends the lease, as work_context::checkpoint does with
-/// bytes. If the codec fails, its error comes back and nothing was stored.
-template <class T, codec_for<T> Codec>
-caf::error checkpoint(work_context& job, const T& value, const Codec& codec) {
-  auto bytes = encode(value, codec);
-  if (!bytes)
-    return internal::as_caf_error(bytes.error());
-  return job.checkpoint(std::move(*bytes));
-}
-
-/// The same for an actor, with the response handle of its `checkpoint` of
-/// bytes. If the codec fails, the request does, and nothing was stored.
+/// Stores `value` and extends the lease, with the response handle of the
+/// `checkpoint` of bytes. If the codec fails, the request does, and nothing was
+/// stored.
 template <class Self, class T, codec_for<T> Codec>
 auto checkpoint(Self* self, const assignment& job, const T& value,
                 const Codec& codec) {

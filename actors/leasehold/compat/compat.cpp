@@ -10,13 +10,13 @@
 
 namespace leasehold {
 
-std::string caf_version() {
+std::string internal::caf_version() {
   return std::to_string(CAF_MAJOR_VERSION) + '.'
          + std::to_string(CAF_MINOR_VERSION) + '.'
          + std::to_string(CAF_PATCH_VERSION);
 }
 
-caf::error shutdown_with(caf::message context) {
+caf::error internal::shutdown_with(caf::message context) {
 #if LEASEHOLD_CAF_017
   caf::error plain = caf::exit_reason::user_shutdown;
   return {plain.code(), plain.category(), std::move(context)};

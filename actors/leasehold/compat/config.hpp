@@ -53,6 +53,8 @@ caf::error apply_settings(caf::actor_system_config& cfg,
 
 } // namespace detail
 
+namespace internal {
+
 /// Base for an application's config: registers the message types of `Blocks`.
 template <class... Blocks>
 class config_base : private detail::type_setup<Blocks...>,
@@ -70,5 +72,7 @@ public:
     return detail::apply_settings(*this, settings);
   }
 };
+
+} // namespace internal
 
 } // namespace leasehold

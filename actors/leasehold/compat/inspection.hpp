@@ -103,10 +103,6 @@ constexpr const char* name_of() {
 
 } // namespace detail
 
-/// Whether an inspector writes to what it inspects.
-template <class Inspector>
-inline constexpr bool is_loading = Inspector::writes_state;
-
 /// The return type of `inspect`.
 template <class Inspector>
 using inspect_result = typename Inspector::result_type;
@@ -160,9 +156,6 @@ inspect_result<Inspector> fields(Inspector& f, T&, field_t<Ts>... xs) {
 #else
 
 template <class Inspector>
-inline constexpr bool is_loading = Inspector::is_loading;
-
-template <class Inspector>
 using inspect_result = bool;
 
 // CAF 1.x instantiates `inspect` only where the type is registered.
@@ -206,7 +199,15 @@ using leasehold::inspect;
 
 #endif
 
-// -- bytes: CAF's binary format, without an actor system ----------------------
+namespace internal {
+
+/// Whether an inspector writes to what it inspects.
+template <class Inspector>
+#if LEASEHOLD_CAF_017
+inline constexpr bool is_loading = Inspector::writes_state;
+#else
+inline constexpr bool is_loading = Inspector::is_loading;
+#endif
 
 /// The version of the binary format. It differs between CAF versions that
 /// cannot read each other's bytes.
@@ -247,5 +248,7 @@ bool from_binary(std::string_view bytes, T& x) {
   return source.apply(x) && source.remaining() == 0;
 #endif
 }
+
+} // namespace internal
 
 } // namespace leasehold

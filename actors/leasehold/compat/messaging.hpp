@@ -60,6 +60,8 @@ constexpr bool takes_message() {
 #  define LEASEHOLD_ERROR_CODE(type, category) CAF_ERROR_CODE_ENUM(type)
 #endif
 
+namespace internal {
+
 /// Returns the code if `x` is of category `E`.
 template <class E>
 std::optional<E> error_as(const caf::error& x) {
@@ -81,6 +83,8 @@ template <class T, class U>
 caf::error shutdown_with(T first, U second) {
   return shutdown_with(caf::make_message(std::move(first), std::move(second)));
 }
+
+} // namespace internal
 
 // -- messages: post(self, ...) is self->mail(...) of CAF 1.x ------------------
 
@@ -168,6 +172,8 @@ void post_anon(const Handle& to, Ts&&... xs) {
 
 // -- monitoring with a callback ----------------------------------------------
 
+namespace internal {
+
 /// Monitors actors for its owner, and runs a callback when one of them ends.
 /// Each monitored actor has one callback.
 class watches {
@@ -226,6 +232,8 @@ private:
   std::map<caf::actor_addr, caf::disposable> cbs_;
 #endif
 };
+
+} // namespace internal
 
 #if !LEASEHOLD_CAF_017
 namespace detail {

@@ -36,7 +36,11 @@ using executor = caf::scheduler;
 
 } // namespace detail
 
+namespace internal {
+
 /// The version of CAF that this was compiled with: "0.17.6".
 std::string caf_version();
+
+} // namespace internal
 
 } // namespace leasehold

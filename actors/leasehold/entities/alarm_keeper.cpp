@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/entities/alarm_keeper.hpp"
 
-#include "leasehold/fleet/overview.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/retry.hpp"
 

@@ -31,7 +31,8 @@ std::string type_problem(const std::string& type) {
   if (type.size() > max_type_bytes)
     return "is longer than " + std::to_string(max_type_bytes) + " bytes";
   if (type.find_first_of(":#") != type.npos || fleet::is_entity_record(type))
-    return "contains \":\" or \"#\", or begins with " + printable(entity_prefix)
+    return "contains \":\" or \"#\", or begins with "
+           + internal::printable(internal::entity_prefix)
            + ", which mark its records; choose another name";
   return {};
 }
@@ -51,15 +52,15 @@ std::string configure_region(const caf::actor_system& sys, entity_options& x) {
   auto positive = [](const char* name, duration value) {
     return value > duration::zero()
              ? std::string{}
-             : std::string{name} + " = " + format_duration(value)
+             : std::string{name} + " = " + internal::format_duration(value)
                  + " is invalid; it must be positive";
   };
   if (!x.lease || fleet::facts_of(x.lease) == nullptr)
     return "it needs a lease actor of this process, from open_lease or "
            "spawn_lease";
   for (auto& problem :
-       {range("shards", x.shards, max_shards),
-        range("weight", x.weight, fleet::max_weight),
+       {range("shards", x.shards, internal::max_shards),
+        range("weight", x.weight, internal::max_weight),
         range("max_pending", x.max_pending, UINT32_MAX),
         range("max_active", x.max_active, UINT32_MAX),
         positive("timeout", x.timeout), positive("idle", x.idle)})
@@ -69,12 +70,12 @@ std::string configure_region(const caf::actor_system& sys, entity_options& x) {
 }
 
 entity_options with_entity_defaults(entity_options x) {
-  x.timeout = std::min(x.timeout, max_duration);
-  x.idle = std::min(x.idle, max_duration);
+  x.timeout = std::min(x.timeout, internal::max_duration);
+  x.idle = std::min(x.idle, internal::max_duration);
   if (!x.observer)
     x.observer = log_events();
   if (!x.random)
-    x.random = system_random();
+    x.random = internal::system_random();
   return x;
 }
 
@@ -89,7 +90,7 @@ internal::host_facts& require_entity(const assignment& job) {
   auto* host = host_of(job);
   if (host == nullptr || !host->region)
     throw std::invalid_argument{
-      printable(job.tok.work_id())
+      internal::printable(job.tok.work_id())
       + " is no entity; only the workers of spawn_entities have alarms and can "
         "be deleted"};
   return *host;
@@ -109,7 +110,7 @@ void ask_alarm(const assignment& job, std::int64_t at_us) {
 
 spawned<region_actor> spawn_entities(caf::actor_system& sys,
                                      entity_options options) {
-  auto subject = "entity type " + printable(options.type);
+  auto subject = "entity type " + internal::printable(options.type);
   if (auto problem = type_problem(options.type); !problem.empty())
     return fail(ec::config_invalid, subject + " " + problem);
   if (auto problem = configure_region(sys, options); !problem.empty())
@@ -128,7 +129,7 @@ spawned<caf::actor> detail::singleton_handle(caf::actor_system& sys,
                                              const lease_actor& lease,
                                              std::string work_id,
                                              duration timeout) {
-  auto subject = "singleton " + printable(work_id);
+  auto subject = "singleton " + internal::printable(work_id);
   if (auto problem = fleet::work_id_problem(work_id); !problem.empty())
     return fail(ec::config_invalid, subject + " " + std::string{problem});
   entity_options options{std::move(work_id), lease};
@@ -145,7 +146,7 @@ caf::actor detail::entity_handle(const region_actor& whom, std::string id,
                                  duration timeout) {
   if (!whom
       || internal::shared_by<const internal::region_facts>(whom) == nullptr)
-    throw std::invalid_argument{"entity " + printable(id)
+    throw std::invalid_argument{"entity " + internal::printable(id)
                                 + " needs a region from spawn_entities"};
   return region::make_handle(whom->home_system(),
                              caf::actor_cast<caf::strong_actor_ptr>(whom),
@@ -156,9 +157,10 @@ caf::actor detail::entity_handle(const assignment& job, std::string id,
                                  duration timeout) {
   auto* host = host_of(job);
   if (host == nullptr || !host->region)
-    throw std::invalid_argument{printable(job.tok.work_id())
+    throw std::invalid_argument{internal::printable(job.tok.work_id())
                                 + " is no entity, so it needs a region from "
-                                + "spawn_entities to reach " + printable(id)};
+                                + "spawn_entities to reach "
+                                + internal::printable(id)};
   return region::make_handle(
     job.slot->home_system(),
     caf::actor_cast<caf::strong_actor_ptr>(host->region), std::move(id),
@@ -168,7 +170,7 @@ caf::actor detail::entity_handle(const assignment& job, std::string id,
 caf::actor detail::entity_handle(const assignment& job, const std::string& type,
                                  std::string id, duration timeout) {
   if (auto problem = type_problem(type); !problem.empty())
-    throw std::invalid_argument{"entity type " + printable(type) + " "
+    throw std::invalid_argument{"entity type " + internal::printable(type) + " "
                                 + problem};
   auto* host = host_of(job);
   if (host == nullptr || fleet::facts_of(job.lease) == nullptr
@@ -201,7 +203,7 @@ entity_time set_entity_alarm(const assignment& job, entity_time when) {
                   entity_time{duration{fleet::latest_alarm_us}});
   if (auto bytes = name_bytes(job); bytes > fleet::max_alarm_name_bytes)
     throw std::invalid_argument{
-      printable(internal::entity_name(job.tok.work_id()))
+      internal::printable(internal::entity_name(job.tok.work_id()))
       + " cannot have an alarm, because its type and ID have "
       + std::to_string(bytes) + " bytes; use at most "
       + std::to_string(fleet::max_alarm_name_bytes)};
@@ -211,7 +213,8 @@ entity_time set_entity_alarm(const assignment& job, entity_time when) {
 
 entity_time set_entity_alarm(const assignment& job, duration delay) {
   return set_entity_alarm(
-    job, entity_now(job) + std::clamp(delay, duration::zero(), max_duration));
+    job, entity_now(job)
+           + std::clamp(delay, duration::zero(), internal::max_duration));
 }
 
 std::optional<entity_time> next_entity_alarm(const assignment& job) {
@@ -219,7 +222,7 @@ std::optional<entity_time> next_entity_alarm(const assignment& job) {
   if (std::lock_guard guard{host.mtx};
       !host.options.reads_alarms && host.options.lease)
     throw std::invalid_argument{
-      printable(internal::entity_name(job.tok.work_id()))
+      internal::printable(internal::entity_name(job.tok.work_id()))
       + " does not know its alarm; set reads_alarms in the options of its "
         "type"};
   auto at_us = job.control->link->next_alarm();

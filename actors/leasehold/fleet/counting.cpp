@@ -326,7 +326,7 @@ void settle_missed(unit_standing& x, std::int64_t due_us,
 
 duration backoff_after(std::uint32_t failures, duration first,
                        const failure_policy& policy) {
-  auto most = std::clamp(policy.max_backoff, first, max_duration);
+  auto most = std::clamp(policy.max_backoff, first, internal::max_duration);
   for (; failures > 1 && first < most; --failures)
     first *= 2;
   return std::min(first, most);

@@ -46,13 +46,13 @@ duration slack_while_held(const unit_report& x, const run_note& expected,
   if (expected.next_us != 0)
     return duration{expected.next_us - expected.due_us} + least_lateness;
   if (may_be_service(expected) || !x.record)
-    return max_duration;
+    return internal::max_duration;
   auto& last = x.record->details;
   return std::max(
     {expected.rerun, expected.period, most_lateness,
      10
        * std::clamp(duration{last.success_ended_us - last.success_began_us},
-                    duration{0}, max_duration)});
+                    duration{0}, internal::max_duration)});
 }
 
 success_time timely_success(const unit_report& x, duration limit) {
@@ -140,7 +140,7 @@ std::int64_t waiting_since(const unit_report& x, const run_note& expected,
   // If the newest history entry records no run (`is_mark`), the unit waits only
   // if it repeats after a delay (`rerun`) and has no time set for its next run,
   // or if an operator has triggered it.
-  auto is_wanted = is_mark(last.ending)
+  auto is_wanted = internal::is_mark(last.ending)
                      ? expected.rerun.count() != 0 && x.due_us == 0
                      : expected.rerun.count() != 0 || expected.next_us != 0
                          || x.standing.attempts != 0

@@ -10,6 +10,14 @@
 
 namespace leasehold::fleet {
 
+/// Work is late a tenth of its interval after it was due, but never sooner than
+/// this.
+inline constexpr duration least_lateness = std::chrono::seconds{10};
+
+/// Work is late at most this long after it was due, however long its interval
+/// is, unless its pool sets `late_after`.
+inline constexpr duration most_lateness = std::chrono::hours{1};
+
 /// When a unit is due, and how long after that it is late.
 struct due_time {
   std::int64_t at_us = 0;

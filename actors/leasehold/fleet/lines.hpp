@@ -25,7 +25,7 @@ struct line_writer {
   }
 
   void operator()(std::string_view key, duration value) {
-    (*this)(key, format_duration(value));
+    (*this)(key, internal::format_duration(value));
   }
 
   template <class Number>
@@ -68,7 +68,7 @@ struct line_reader {
 
   void operator()(std::string_view name, duration& to) const {
     if (name == key)
-      to = parse_duration(value).value_or(to);
+      to = internal::parse_duration(value).value_or(to);
   }
 
   /// Ignores a negative value, since no valid record has one.

@@ -16,6 +16,13 @@
 #include <string_view>
 #include <vector>
 
+namespace leasehold::internal {
+
+inline constexpr std::uint32_t max_weight = 1000;
+inline constexpr std::uint32_t max_places = 1000;
+
+} // namespace leasehold::internal
+
 namespace leasehold::fleet {
 
 enum class share_mode : std::uint8_t {
@@ -34,9 +41,6 @@ enum class missed_mode : std::uint8_t {
   once,
   skip,
 };
-
-inline constexpr std::uint32_t max_weight = 1000;
-inline constexpr std::uint32_t max_places = 1000;
 
 /// The settings that decide when the units of a pool run. `rerun` and `backoff`
 /// are as in slot_timing, and the other fields as in `options`.

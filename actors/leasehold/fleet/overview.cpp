@@ -2,6 +2,7 @@
 #include "leasehold/fleet/overview.hpp"
 
 #include "leasehold/fleet/absent_units.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/support/enum_names.hpp"
 

@@ -12,16 +12,16 @@
 namespace leasehold::fleet {
 
 std::string semaphore_problem(const std::string& name, std::uint32_t places) {
-  constexpr auto longest = max_identifier_bytes - waiter_suffix_bytes;
-  auto title = "the name " + printable(name) + " of a semaphore ";
+  constexpr auto longest = internal::max_identifier_bytes - waiter_suffix_bytes;
+  auto title = "the name " + internal::printable(name) + " of a semaphore ";
   if (auto problem = work_id_problem(name); !problem.empty())
     return title.append(problem);
   if (name.size() > longest)
     return title + "is too long; use at most " + std::to_string(longest)
            + " bytes";
-  if (places > max_places)
+  if (places > internal::max_places)
     return "a semaphore cannot have " + std::to_string(places)
-           + " places; use 1 to " + std::to_string(max_places);
+           + " places; use 1 to " + std::to_string(internal::max_places);
   return {};
 }
 
@@ -102,7 +102,8 @@ place_choice choose_places(const std::string& name, std::uint32_t places,
 }
 
 std::string describe_other_form(const backend::row& held) {
-  return printable(held.work_id) + " is held by " + printable(held.holder_id)
+  return internal::printable(held.work_id) + " is held by "
+         + internal::printable(held.holder_id)
          + ", but a plain lock and a semaphore of one name do not exclude each "
            "other, so both run; use places with this name everywhere or "
            "nowhere";

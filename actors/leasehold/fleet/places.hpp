@@ -33,7 +33,7 @@ struct place_choice {
   /// The greatest token of a place.
   std::int64_t newest = 0;
   /// The time until the first place, or record of another waiter, expires.
-  duration left = max_duration;
+  duration left = internal::max_duration;
   /// The records of waiters that are gone.
   std::vector<token> lapsed;
 };

@@ -7,6 +7,7 @@
 #include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/row_finder.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 
 #include <algorithm>
 #include <memory>
@@ -114,7 +115,7 @@ private:
   static bool is_empty(const backend::row& x, std::int64_t now_us) {
     auto kind = kind_of(x);
     if (kind == record_kind::place && !x.state_bytes)
-      return std::ranges::all_of(lines_of(x, now_us), [](auto& line) {
+      return std::ranges::all_of(internal::lines_of(x, now_us), [](auto& line) {
         return line.ending == run_ending::crashed
                || line.ending == run_ending::lost;
       });
@@ -132,7 +133,7 @@ private:
   /// units, and the record either never belonged to a pool or was removed from
   /// it.
   bool is_unclaimed(const backend::row& x, std::int64_t now_us) const {
-    auto lines = lines_of(x, now_us);
+    auto lines = internal::lines_of(x, now_us);
     // Keep shards, and records that have a state but no history. Without a
     // history, the record shows only its last grant. If that grant was unused,
     // nothing tells whether a pool wrote the state.

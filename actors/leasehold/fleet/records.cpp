@@ -88,7 +88,7 @@ void each_key(transfer& x, F&& f) {
 std::string_view work_id_problem(std::string_view id) noexcept {
   if (is_fleet_record(id))
     return "begins with \"leasehold:\", which is reserved; choose another name";
-  return identifier_problem(id);
+  return internal::identifier_problem(id);
 }
 
 std::string record_id(const wish& x) {
@@ -148,10 +148,11 @@ std::optional<member> decode_member(const backend::row& record) {
     return std::nullopt;
   x.id = record.work_id;
   x.holder_id = record.holder_id;
-  x.weight = std::clamp(x.weight, 1u, max_weight);
+  x.weight = std::clamp(x.weight, 1u, internal::max_weight);
   // Cap the times, so that arithmetic on them cannot overflow.
   for (auto* time_us : {&x.due_us, &x.next_us})
-    *time_us = std::min<std::int64_t>(*time_us, 80 * max_duration.count());
+    *time_us
+      = std::min<std::int64_t>(*time_us, 80 * internal::max_duration.count());
   x.joined_us = record.acquired_us;
   x.updated_us = record.updated_us;
   return x;

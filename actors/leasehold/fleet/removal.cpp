@@ -38,14 +38,14 @@ list_status list_status_of(std::span<const run_record> lines) {
                 x.note.list};
       break;
     }
-    has_run = has_run || !(is_mark(x.ending) || x.note.is_lock);
+    has_run = has_run || !(internal::is_mark(x.ending) || x.note.is_lock);
   }
   return result;
 }
 
 bool list_status_needs_update(const backend::row& record, std::int64_t now_us,
                               bool is_removed) {
-  auto lines = lines_of(record, now_us);
+  auto lines = internal::lines_of(record, now_us);
   if (!record.history || lines.empty() || record.exit == exit_mode::retired)
     return false;
   auto x = list_status_of(lines);
@@ -80,7 +80,7 @@ backend::operation end_grant(const backend::row& record,
     return backend::operation::forget(tok);
   if (!mark)
     return backend::operation::release(
-      tok, is_declarable(found) ? found : exit_mode::abandoned,
+      tok, internal::is_declarable(found) ? found : exit_mode::abandoned,
       {.reason = release_reason::unused});
   // The new history entry gets the ending `scheduled`, which counts as no run.
   mark->ending = run_ending::scheduled;
@@ -90,7 +90,7 @@ backend::operation end_grant(const backend::row& record,
   // A release cannot store the exit mode `expired`. So for a lease that had
   // expired, only write the history entry, and let the lease expire again.
   return found == exit_mode::expired
-           ? backend::operation::annotate(tok, encode_note(*mark))
+           ? backend::operation::annotate(tok, internal::encode_note(*mark))
            : release_with_history_mark(tok, found, *mark);
 }
 

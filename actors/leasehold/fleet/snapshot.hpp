@@ -11,7 +11,7 @@ namespace leasehold::fleet {
 /// A point on the actor clock.
 using moment = duration;
 
-inline constexpr moment long_ago = -max_duration;
+inline constexpr moment long_ago = -internal::max_duration;
 inline constexpr moment not_planned = moment::max();
 
 /// One read of the fleet's records, which the pools and runners of a process

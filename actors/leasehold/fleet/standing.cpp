@@ -117,7 +117,7 @@ void note_end_of_round(unit_past& past, const run_record& line) {
 
 unit_past past_of(const backend::row& record, std::int64_t now_us) {
   unit_past past;
-  auto lines = lines_of(record, now_us);
+  auto lines = internal::lines_of(record, now_us);
   std::ranges::reverse(lines);
   auto success_us = record.details.success_began_us;
   std::vector<run_record> losses;
@@ -135,12 +135,12 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
     past.newest = run.number;
     if (run.note.standing) {
       past.standing = *run.note.standing;
-      take_back_losses(past, losses, is_mark(run.ending));
+      take_back_losses(past, losses, internal::is_mark(run.ending));
     }
     if ((run.ending == run_ending::scheduled && !run.note.pool.empty())
         || run.ending == run_ending::removed)
       past.pool = run.note.pool;
-    if (!is_mark(run.ending)) {
+    if (!internal::is_mark(run.ending)) {
       add_run(past, run, record);
     } else if (past.last) {
       past.found = predecessor(*past.last, record.previous_exit);
@@ -153,7 +153,7 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
       past.found.emplace();
     }
     note_end_of_round(past, run);
-    if (!is_mark(run.ending))
+    if (!internal::is_mark(run.ending))
       past.last = std::move(run);
   }
   if (!record.state_bytes)
@@ -189,14 +189,16 @@ veto refuse_if_done(const backend::row& record, std::int64_t due_us,
                     std::int64_t now_us) {
   if (auto run = success_for(record, due_us, now_us))
     return {ec::not_due,
-            printable(record.work_id) + " has already succeeded for "
-              + internal::due_text(due_us) + ", on " + printable(run->holder_id)
+            internal::printable(record.work_id) + " has already succeeded for "
+              + internal::due_text(due_us) + ", on "
+              + internal::printable(run->holder_id)
               + "; to repeat it, use run --again, or `again` in code"};
   return {};
 }
 
 bool awaits_first_run(const backend::row& record, std::int64_t now_us) {
-  return runs_of(record, now_us).empty() && !lines_of(record, now_us).empty();
+  return runs_of(record, now_us).empty()
+         && !internal::lines_of(record, now_us).empty();
 }
 
 backend::list_query past_query(std::string_view work_id) {
@@ -210,8 +212,8 @@ backend::operation release_with_history_mark(const token& tok, exit_mode found,
   // The release gets a reason, so that it counts as neither a success nor a
   // failure.
   return backend::operation::release(
-    tok, is_declarable(found) ? found : exit_mode::abandoned,
-    {.reason = release_reason::stop, .note = encode_note(note)});
+    tok, internal::is_declarable(found) ? found : exit_mode::abandoned,
+    {.reason = release_reason::stop, .note = internal::encode_note(note)});
 }
 
 bool was_unreleased(const run_record& run) {
@@ -229,7 +231,8 @@ bool has_only_locks(const backend::row& record, std::int64_t now_us) {
            || (is_unreleased && x.note == of_loss && x.seen_us == x.began_us);
   };
   return record.details.success_ended_us == 0
-         && std::ranges::all_of(lines_of(record, now_us), may_be_lock);
+         && std::ranges::all_of(internal::lines_of(record, now_us),
+                                may_be_lock);
 }
 
 } // namespace leasehold::fleet

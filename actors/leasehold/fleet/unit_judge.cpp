@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The condition of a unit, and the problems that members have published.
+#include "leasehold/fleet/unit_judge.hpp"
+
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/lateness.hpp"
-#include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/shards.hpp"
 #include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/schedule/due_text.hpp"
 
 #include <algorithm>
@@ -112,14 +114,15 @@ bool has_recovered(const std::vector<run_record>& runs,
   auto failure = std::ranges::find_if(runs, has_failed);
   if (failure == runs.end() || failure->ending != run_ending::failed)
     return false;
-  auto before = std::find_if(failure + 1, runs.end(),
-                             [](auto& x) { return !is_mark(x.ending); });
+  auto before = std::find_if(failure + 1, runs.end(), [](auto& x) {
+    return !internal::is_mark(x.ending);
+  });
   if (before != runs.end() && has_failed(*before)
       && duration{failure->ended_us - failure->began_us} < long_run)
     return false;
   auto left = record.state ? state_digest(record.state) : 0;
   for (auto x = runs.begin(); x != failure; ++x) {
-    auto is_run = !is_mark(x->ending);
+    auto is_run = !internal::is_mark(x->ending);
     auto found = is_run && x->note.standing ? x->note.standing->state : 0;
     if (is_run && x->state_bytes != 0
         && (found != 0 && left != 0 ? found != left
@@ -159,9 +162,11 @@ exit_before_idle_grant(const backend::row& record,
 
 member_problem overlap_problem(const std::string& work_id, const member& x,
                                const member& y) {
-  return {"the pools " + printable(x.pool) + " on " + printable(x.holder_id)
-            + " and " + printable(y.pool) + " on " + printable(y.holder_id)
-            + " both list " + printable(work_id)
+  return {"the pools " + internal::printable(x.pool) + " on "
+            + internal::printable(x.holder_id) + " and "
+            + internal::printable(y.pool) + " on "
+            + internal::printable(y.holder_id) + " both list "
+            + internal::printable(work_id)
             + ", so each takes the other's runs for its own; give them "
               "different work IDs, as with work.prefix",
           y.pool, work_id};
@@ -171,7 +176,8 @@ std::optional<run_progress> progress_of(const unit_report& x,
                                         const backend::row& record) {
   if (!x.runs.empty() && x.runs[0].note.progress)
     return x.runs[0].note.progress;
-  if (auto found = record.state ? progress_in(*record.state) : std::nullopt)
+  if (auto found
+      = record.state ? internal::progress_in(*record.state) : std::nullopt)
     return found;
   // A run inherits the progress of the unfinished runs before it.
   for (auto& run : x.runs) {
@@ -250,11 +256,11 @@ std::vector<member_problem> unit_judge::problems(
       result.push_back(x);
   for (auto& [what, holders] : found) {
     auto& [pool, text, work_id] = what;
-    auto title = printable(*holders.begin());
+    auto title = internal::printable(*holders.begin());
     if (holders.size() > 1)
       title += " and " + std::to_string(holders.size() - 1) + " more";
     if (!pool.empty())
-      title.insert(0, "pool " + printable(pool) + " on ");
+      title.insert(0, "pool " + internal::printable(pool) + " on ");
     result.push_back({title.append(": ").append(text), pool, work_id});
   }
   return result;
@@ -427,7 +433,7 @@ unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
   result.is_lock = !result.runs.empty() && !named_.contains(result.work_id)
                    && result.runs[0].note.is_lock
                    && has_only_locks(record, now_us);
-  auto lines = lines_of(record, now_us);
+  auto lines = internal::lines_of(record, now_us);
   auto listed = list_status_of(lines);
   auto before_idle = exit_before_idle_grant(record, lines, past);
   result.progress = progress_of(result, record);

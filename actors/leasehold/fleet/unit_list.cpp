@@ -15,7 +15,8 @@ namespace leasehold::fleet {
 backend::listing list_without_entities(
   backend::list_query query,
   const std::function<backend::listing(const backend::list_query&)>& list) {
-  if (!query.work_id.empty() || query.prefix.starts_with(entity_prefix))
+  if (!query.work_id.empty()
+      || query.prefix.starts_with(internal::entity_prefix))
     return list(query);
   auto is_entity
     = [](const backend::row& x) { return is_entity_record(x.work_id); };

@@ -2,6 +2,7 @@
 #include "leasehold/fleet/view.hpp"
 
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/support/enum_names.hpp"
 
@@ -35,19 +36,19 @@ std::string describe(const wish& x) {
                                        "triggered"}}
                 .to_string(x.kind);
   if (!x.by.empty())
-    text += " by " + printable(x.by);
-  text += " since " + rfc3339(x.since_us);
+    text += " by " + internal::printable(x.by);
+  text += " since " + internal::rfc3339(x.since_us);
   if (x.until_us != 0 && x.kind != wish_kind::handover
       && x.kind != wish_kind::trigger)
-    text += " until " + rfc3339(x.until_us);
+    text += " until " + internal::rfc3339(x.until_us);
   if (!x.reason.empty())
-    text += ": " + printable(x.reason);
+    text += ": " + internal::printable(x.reason);
   return text;
 }
 
 backend::list_query view_query() {
   backend::list_query query;
-  query.prefix = reserved_prefix;
+  query.prefix = internal::reserved_prefix;
   query.with_state = true;
   return query;
 }
@@ -88,13 +89,13 @@ const wish* pause_of(const view& all, std::string_view work_id) {
 
 std::string schedule_conflict(const view& all, const member& who) {
   auto words = [](const member& x) {
-    return printable(x.holder_id) + " has "
-           + (x.schedule.empty() ? "none" : printable(x.schedule));
+    return internal::printable(x.holder_id) + " has "
+           + (x.schedule.empty() ? "none" : internal::printable(x.schedule));
   };
   for (auto& x : all.members)
     if (x.schedule_id != who.schedule_id && are_peers(x, who) && !x.stopping
         && !who.stopping)
-      return "the members of pool " + printable(who.pool)
+      return "the members of pool " + internal::printable(who.pool)
              + " have different schedules: " + words(who) + ", " + words(x)
              + "; give them all the same";
   return {};

@@ -74,7 +74,7 @@ internal::look_request view_poller::terms_for(bool is_poll) const {
     return {false, last_serial_, fresh};
   // An actor that was delayed must not act on an old snapshot, so accept none
   // that is more than half a poll old.
-  return {prefix_ != wish_prefix, last_serial_,
+  return {prefix_ != internal::wish_prefix, last_serial_,
           std::max({fresh, poll_at_, io_.now() - poll_ / 2})};
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/wishes.hpp"
 
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/identifier.hpp"
 
 #include <algorithm>
@@ -95,9 +96,9 @@ veto veto_of(const wish* cause, std::string_view work_id) {
   if (cause == nullptr)
     return {};
   return {cause->kind == wish_kind::pause ? ec::paused : ec::handover,
-          printable(cause->kind == wish_kind::drain
-                      ? std::string_view{cause->subject}
-                      : work_id)
+          internal::printable(cause->kind == wish_kind::drain
+                                ? std::string_view{cause->subject}
+                                : work_id)
             + " is " + describe(*cause)};
 }
 

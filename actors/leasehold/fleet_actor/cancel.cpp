@@ -8,6 +8,8 @@
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 
@@ -50,7 +52,7 @@ class cancel_call {
 public:
   cancel_call(session steps, const cancel_request& request)
     : steps_(std::move(steps)), request_(request),
-      title_(printable(request.work_id)),
+      title_(internal::printable(request.work_id)),
       by_(name_or_operator(request.by)), wish_{wish_kind::handover,
                                                request.work_id, by_,
                                                "it is cancelled"} {
@@ -121,8 +123,8 @@ private:
       if (steps_.now_us() >= end_us)
         throw blocking::failure{
           ec::lease_held, ec::none,
-          printable(record.holder_id) + " has not released " + title_
-            + " within " + format_duration(request_.timeout)
+          internal::printable(record.holder_id) + " has not released " + title_
+            + " within " + internal::format_duration(request_.timeout)
             + ", so nothing is cancelled; cancel it again with a longer wait"};
       if (is_taken && is_open) {
         if (past.last->ended_us == 0)

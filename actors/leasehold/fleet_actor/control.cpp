@@ -5,6 +5,7 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 
 #include <condition_variable>

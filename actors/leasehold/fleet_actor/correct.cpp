@@ -12,7 +12,7 @@ namespace {
 
 [[noreturn]] void refuse_as_changed(const correction_request& request) {
   throw blocking::failure{ec::fenced, ec::none,
-                          printable(request.work_id)
+                          internal::printable(request.work_id)
                             + " is no longer released with token "
                             + std::to_string(request.number)
                             + ", so nothing was changed; look at it again"};
@@ -43,8 +43,8 @@ correction_report replace_state(session steps,
   // in case this call is cut off.
   auto early = note;
   early.detail = "the command was cut off, perhaps before it stored it";
-  auto got
-    = steps.apply(backend::operation::annotate(lease->tok, encode_note(early)));
+  auto got = steps.apply(
+    backend::operation::annotate(lease->tok, internal::encode_note(early)));
   if (got.ok())
     got = steps.apply(
       backend::operation::checkpoint(lease->tok, writer_ttl, request.state));

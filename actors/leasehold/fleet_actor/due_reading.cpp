@@ -4,6 +4,7 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 #include "leasehold/schedule/due_text.hpp"
 
@@ -151,7 +152,8 @@ bool was_time_of_schedule(std::int64_t midnight_us,
 std::string known_times(const backend::row& record, std::int64_t now_us) {
   std::map<std::int64_t, std::string> times;
   for (auto& run : runs_of(record, now_us))
-    if (run.note.due_us != 0 && !is_mark(run.ending) && times.size() < 10)
+    if (run.note.due_us != 0 && !internal::is_mark(run.ending)
+        && times.size() < 10)
       times.emplace(run.note.due_us, to_string(run.ending));
   if (auto x = past_of(record, now_us).standing; x.owed_us != 0)
     times.emplace(x.owed_us, x.owed_us > now_us  ? "not due yet"
@@ -182,7 +184,8 @@ reading read_named_time(const std::string& text, const view& all,
     return is_date ? time_on_day(text, all, runs) : plain;
   auto times = schedule::from_text(who.schedule);
   if (!times)
-    return "this machine cannot read the schedule " + printable(who.schedule)
+    return "this machine cannot read the schedule "
+           + internal::printable(who.schedule)
            + "; install its time zone (the package tzdata)";
   if (is_date)
     return time_on_day(text, *times, runs);
@@ -193,15 +196,15 @@ reading read_named_time(const std::string& text, const view& all,
 
 reading read_date(std::int64_t midnight_us, const view& all,
                   const backend::row& record) {
-  auto date = rfc3339(midnight_us).substr(0, 10);
+  auto date = internal::rfc3339(midnight_us).substr(0, 10);
   unit_judge judge{all};
-  auto listed = list_status_of(lines_of(record, all.now_us));
+  auto listed = list_status_of(internal::lines_of(record, all.now_us));
   auto runs = runs_of(record, all.now_us);
   if (listed.is_removed && !judge.named().contains(record.work_id)) {
     if (!was_time_of_schedule(midnight_us, runs))
       return midnight_us;
     return date + " would mean " + due_text(midnight_us) + ", for which "
-           + printable(record.work_id)
+           + internal::printable(record.work_id)
            + " has run in its pool, perhaps on another day; this once, name "
            + date + "T12:00:00Z instead";
   }
@@ -220,7 +223,7 @@ reading read_date(std::int64_t midnight_us, const view& all,
         ? is_daily_midnight(known.schedule)
         : last_us == 0 || internal::is_midnight(last_us) || !listed.is_of_pool)
     return midnight_us;
-  return printable(record.work_id)
+  return internal::printable(record.work_id)
          + " has its due times from a pool that is not running, so the time of "
          + date
          + " is unknown; start the pool, or name an exact time (if "

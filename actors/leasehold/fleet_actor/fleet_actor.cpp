@@ -4,6 +4,7 @@
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/fleet_call.hpp"
 
 #include <algorithm>
@@ -91,7 +92,7 @@ private:
   /// The subscribers of one work ID.
   struct watch {
     std::vector<caf::actor_addr> receivers;
-    duration poll = max_duration;
+    duration poll = internal::max_duration;
     std::optional<holder_info> last_sent;
     moment changed_at{0};
     moment valid_until = not_planned;
@@ -100,8 +101,8 @@ private:
 
   static caf::error check_id(const std::string& id) {
     if (auto problem = work_id_problem(id); !problem.empty())
-      return fail(ec::invalid_argument,
-                  "work ID " + printable(id) + " " + std::string{problem});
+      return fail(ec::invalid_argument, "work ID " + internal::printable(id)
+                                          + " " + std::string{problem});
     return {};
   }
 
@@ -213,10 +214,10 @@ spawned<fleet_actor> spawn_fleet(caf::actor_system& sys, backend_actor store,
     return fail(ec::nil_backend, {}, ec::config_invalid);
   if (store_timeout <= duration::zero())
     return fail(ec::config_invalid, "a store_timeout of "
-                                      + format_duration(store_timeout)
+                                      + internal::format_duration(store_timeout)
                                       + " is invalid; it must be positive");
   return fleet_actor{sys.spawn<fleet::fleet_server>(
-    std::move(store), std::min(store_timeout, max_duration))};
+    std::move(store), std::min(store_timeout, internal::max_duration))};
 }
 
 } // namespace leasehold

@@ -7,6 +7,7 @@
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/row_finder.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 #include "leasehold/support/enum_names.hpp"
 
@@ -82,7 +83,7 @@ private:
     find(request_.work_ids, [this](auto& id, auto* x) { add(id, x); });
     for (auto& [id, grant] : wish_.units)
       if (auto* paused = pause_of(all, id))
-        reject(printable(id) + " is " + describe(*paused)
+        reject(internal::printable(id) + " is " + describe(*paused)
                + ", so nobody could continue it; resume it first");
     auto drains = is_member(all, from);
     auto among_members = drains
@@ -92,13 +93,13 @@ private:
                                 }));
     if (among_members && !request_.to.empty() && !is_member(all, request_.to))
       reject(
-        "holder " + printable(request_.to)
+        "holder " + internal::printable(request_.to)
         + " runs no pool on this store; check its name, or name no successor");
     if (among_members && !request_.to.empty()
         && std::ranges::all_of(all.members, [this](const member& x) {
              return x.holder_id != request_.to || x.stopping;
            }))
-      reject("holder " + printable(request_.to)
+      reject("holder " + internal::printable(request_.to)
              + " is stopping; name another successor, or none");
     if (from.empty())
       return;
@@ -108,7 +109,7 @@ private:
       drain_ = {wish_kind::drain, from, request_.by, request_.reason};
       drain_.stop = request_.finish > 0s;
       drain_warning_
-        = "the drain of " + printable(from)
+        = "the drain of " + internal::printable(from)
           + " may be in force: repeat the handover, or resume that holder";
       steps_.write(drain_,
                    drain_.stop ? request_.finish + wish_life : request_.drain,
@@ -120,7 +121,7 @@ private:
     });
     if (!drains && wish_.units.empty())
       reject(
-        "holder " + printable(from)
+        "holder " + internal::printable(from)
         + " holds no lease and runs no pool on this store; check its name");
   }
 
@@ -170,7 +171,8 @@ private:
     wish_.subject = std::to_string(wish_.units.begin()->second.number) + '-'
                     + std::to_string(steps_.now_us());
     auto warning
-      = "the handover may be in force for up to " + format_duration(wish_life)
+      = "the handover may be in force for up to "
+        + internal::format_duration(wish_life)
         + ", and work that was asked to stop still does; "
         + (drain_warning_.empty() ? "check who holds it" : drain_warning_);
     steps_.write(wish_, wish_life, warning);
@@ -282,7 +284,7 @@ blocking::result<handover_report> hand_over(backend::store& store,
     check_period("period", request.drain);
     check_period("time to finish", request.finish);
     if (!request.to.empty() && request.to == request.from)
-      reject("holder " + printable(request.to)
+      reject("holder " + internal::printable(request.to)
              + " cannot hand over to itself; name another successor");
     return handover{{store, wait}, request}.run();
   });

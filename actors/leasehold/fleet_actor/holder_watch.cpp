@@ -46,8 +46,8 @@ spawned<holder_watch> holder_watch::start(const fleet_actor& control,
                    : fleet::work_id_problem(request.work_id);
   if (!problem.empty())
     return fail(ec::invalid_argument, "cannot watch "
-                                        + printable(request.work_id) + ": it "
-                                        + std::string{problem});
+                                        + internal::printable(request.work_id)
+                                        + ": it " + std::string{problem});
   holder_watch result;
   auto& own = result.own_ = std::make_shared<subscription>();
   own->control = control;

@@ -48,7 +48,7 @@ veto refuse_for_other_time(const std::string& title, const unit_past& past,
 veto name_time(const trigger_request& request, const view& all,
                const member* who, const std::string& work_id,
                const backend::row& record, transfer& call) {
-  auto title = printable(work_id);
+  auto title = internal::printable(work_id);
   if (who == nullptr) {
     auto last = past_of(record, all.now_us).last;
     auto due = internal::parse_due(request.due);

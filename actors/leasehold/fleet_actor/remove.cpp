@@ -3,10 +3,11 @@
 // Implements an operator's request to record that units no longer belong to
 // their pool.
 #include "leasehold/backend/operator_grant.hpp"
-#include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 
 namespace leasehold::fleet {
@@ -33,9 +34,10 @@ public:
     std::vector<removed_unit> result;
     std::size_t listed = 0;
     steps_.each_past({ids.begin(), ids.end()}, [&](auto& id, auto* record) {
-      auto found = record != nullptr
-                     ? list_status_of(lines_of(*record, steps_.now_us()))
-                     : list_status{};
+      auto found
+        = record != nullptr
+            ? list_status_of(internal::lines_of(*record, steps_.now_us()))
+            : list_status{};
       if (!named.contains(id) && !is_selected(record, found))
         return;
       const auto* lister = lister_of(id, record, found, all, judge);
@@ -43,9 +45,9 @@ public:
         result.push_back(remove(id, record, found, judge));
       else if (named.contains(id))
         result.push_back({id, ec::invalid_argument,
-                          printable(id) + " is still listed by "
-                            + printable(lister->holder_id) + " in pool "
-                            + printable(lister->pool)
+                          internal::printable(id) + " is still listed by "
+                            + internal::printable(lister->holder_id)
+                            + " in pool " + internal::printable(lister->pool)
                             + "; take it off that list"});
       else
         ++listed;
@@ -102,11 +104,12 @@ private:
                       const list_status& found, const unit_judge& judge) {
     if (record == nullptr)
       return {id, ec::invalid_argument,
-              "there is no record of " + printable(id) + "; check its name"};
+              "there is no record of " + internal::printable(id)
+                + "; check its name"};
     if (!record->history)
       reject("this store keeps no history, and so no removals; apply its "
              "schema, or forget "
-             + printable(id) + " instead");
+             + internal::printable(id) + " instead");
     auto now_us = steps_.now_us();
     if (!list_status_needs_update(*record, now_us, true))
       return {id};
@@ -115,7 +118,7 @@ private:
     if (got.also == ec::retire)
       return {id};
     removed_unit busy{id, ec::lease_held,
-                      printable(id)
+                      internal::printable(id)
                         + " is in use; take it off its list, or "
                           "try again when its run has ended"};
     if (got.code == ec::lease_held)

@@ -39,7 +39,8 @@ void write_reset(session& steps, run_note note, exit_mode found,
     return;
   if (got.code == ec::lease_held) {
     report.code = got.code;
-    report.detail = printable(id) + " is running on " + printable(got.holder_id)
+    report.detail = internal::printable(id) + " is running on "
+                    + internal::printable(got.holder_id)
                     + "; reset it when that run has ended";
     return;
   }
@@ -57,7 +58,7 @@ std::vector<reset_unit> reset_each(session steps,
   if (!request.prefix.empty())
     steps.each_unit(request.prefix, [&](auto& x) { ids.insert(x.work_id); });
   if (ids.empty())
-    reject("no work ID starts with " + printable(request.prefix)
+    reject("no work ID starts with " + internal::printable(request.prefix)
            + "; check the prefix");
   run_note note{.ending = run_ending::reset,
                 .by = name_or_operator(request.by),
@@ -69,13 +70,14 @@ std::vector<reset_unit> reset_each(session steps,
   std::vector<reset_unit> result;
   steps.each_past({ids.begin(), ids.end()}, [&](auto& id, auto* record) {
     if (record == nullptr)
-      return result.push_back(
-        {id, ec::invalid_argument,
-         "there is no record of " + printable(id) + "; check its name"});
+      return result.push_back({id, ec::invalid_argument,
+                               "there is no record of "
+                                 + internal::printable(id)
+                                 + "; check its name"});
     if (!record->history)
       reject(
         "this store keeps no count of failures; apply its schema, or trigger "
-        + printable(id) + " instead");
+        + internal::printable(id) + " instead");
     auto& report = result.emplace_back(reset_unit{id});
     if (cleared(*record, steps.now_us(), report))
       write_reset(steps, note, record->exit, report);

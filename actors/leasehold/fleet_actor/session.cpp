@@ -7,7 +7,9 @@
 #include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/unit_list.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/support/digest.hpp"
@@ -201,21 +203,21 @@ void reject(std::string detail) {
 }
 
 void check_text(const char* what, const std::string& text) {
-  if (auto problem = identifier_problem(text);
+  if (auto problem = internal::identifier_problem(text);
       !text.empty() && !problem.empty())
-    reject(std::string{what} + " " + printable(text) + " "
+    reject(std::string{what} + " " + internal::printable(text) + " "
            + std::string{problem});
 }
 
 void check_period(const char* what, duration x) {
-  if (x < 0s || x > max_duration)
-    reject(std::string{what} + " " + format_duration(x)
+  if (x < 0s || x > internal::max_duration)
+    reject(std::string{what} + " " + internal::format_duration(x)
            + " is out of range; use 0 to 100 years");
 }
 
 void check_work_id(std::string_view id) {
   if (auto problem = work_id_problem(id); !problem.empty())
-    reject("work ID " + printable(id) + " " + std::string{problem});
+    reject("work ID " + internal::printable(id) + " " + std::string{problem});
 }
 
 std::string trigger_subject(const wish& x) {
@@ -225,8 +227,9 @@ std::string trigger_subject(const wish& x) {
   for (auto& each : x.units)
     digest += internal::digest_of(each.first);
   auto rest = " and group " + internal::hex_digits(digest);
-  return std::string{internal::utf8_prefix(x.units.begin()->first,
-                                           max_identifier_bytes - rest.size())}
+  return std::string{
+           internal::utf8_prefix(x.units.begin()->first,
+                                 internal::max_identifier_bytes - rest.size())}
          + rest;
 }
 
@@ -237,7 +240,7 @@ const member* member_for(const view& all, const unit_judge& judge,
     return pos->second;
   if (record == nullptr)
     return nullptr;
-  auto listed = list_status_of(lines_of(*record, all.now_us));
+  auto listed = list_status_of(internal::lines_of(*record, all.now_us));
   auto pos = std::ranges::find(all.members, listed.pool, &member::pool);
   return listed.is_of_pool && pos != all.members.end() ? &*pos : nullptr;
 }

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "leasehold/fleet/control.hpp"
-#include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/row_finder.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
 
 #include <functional>
 #include <optional>

@@ -2,10 +2,11 @@
 //
 // An operator's call to run units now.
 #include "leasehold/fleet/control.hpp"
-#include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/named_time.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 #include "leasehold/fleet_actor/trigger_alarms.hpp"
@@ -66,7 +67,8 @@ public:
       result.push_back(std::move(x.report));
     std::ranges::sort(result, {}, &triggered_unit::work_id);
     if (result.empty())
-      reject("no entity that starts with " + printable(request_.prefix)
+      reject("no entity that starts with "
+             + internal::printable(request_.prefix)
              + " has a failing alarm; there is nothing to try");
     return result;
   }
@@ -102,7 +104,7 @@ private:
     }
     if (ids.empty() && !has_entities)
       reject("no running pool has a unit that starts with "
-             + printable(request_.prefix)
+             + internal::printable(request_.prefix)
              + "; check the prefix, or start its pool");
     if (ids.size() > most_triggered)
       reject(std::to_string(ids.size())
@@ -129,7 +131,7 @@ private:
   static triggered_unit check(const view& all, const unit_judge& judge,
                               const std::string& id,
                               const backend::row& record) {
-    auto title = printable(id);
+    auto title = internal::printable(id);
     if (auto* paused = pause_of(all, id))
       return {id, ec::paused,
               title + " is " + describe(*paused) + "; resume it first"};
@@ -158,8 +160,8 @@ private:
     for (auto& [id, x] : units_)
       if (x.awaits_start())
         x.report = {id, ec::deadline_exceeded,
-                    "no member started " + printable(id) + " within "
-                      + format_duration(request_.timeout)
+                    "no member started " + internal::printable(id) + " within "
+                      + internal::format_duration(request_.timeout)
                       + "; a single run or a lock may hold it, or its pool is "
                         "down, full or drained"};
   }
@@ -231,14 +233,15 @@ private:
         continue;
       if (run.ending == run_ending::cancelled && !x.awaits_start()) {
         report.ending = report.note.ending = run_ending::stopped;
-        report.note.detail = "it was cancelled by " + printable(run.note.by);
+        report.note.detail
+          = "it was cancelled by " + internal::printable(run.note.by);
         x.has_ended = true;
       }
       // Skip history entries without a run. Also skip a held lease with no
       // recorded start, since a pool may hold it only to check the unit. Such a
       // lease counts as a run after `longest_check`, unless the trigger names a
       // time, since such runs always record their start.
-      if (is_mark(run.ending)
+      if (internal::is_mark(run.ending)
           || (run.ended_us == 0 && !run.note.standing
               && (call.due_us != 0
                   || steps_.now_us() - run.began_us < longest_check.count())))
@@ -246,7 +249,7 @@ private:
       if (call.due_us != 0 && run.note.due_us != call.due_us) {
         if (x.awaits_start())
           report = {report.work_id, ec::lease_held,
-                    "another run of " + printable(report.work_id)
+                    "another run of " + internal::printable(report.work_id)
                       + " came first; try again when it has ended"};
         x.has_ended = true;
         continue;

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet_actor/trigger_alarms.hpp"
 
+#include "leasehold/fleet/unit_judge.hpp"
+
 namespace leasehold::fleet {
 
 namespace {
@@ -93,18 +95,21 @@ private:
       auto server
         = std::ranges::find(all.members, type_of_entity(name), &member::pool);
       if (x.times.empty() || x.marker.empty()) {
-        report.detail = "the entity " + printable(name)
+        report.detail = "the entity " + internal::printable(name)
                         + " has no alarm; to start it, send it a message";
       } else if (x.failures == 0) {
-        report.detail
-          = "the alarm of " + printable(name) + " has not failed, and comes at "
-            + rfc3339(x.times.front()) + "; only its entity can move it";
+        report.detail = "the alarm of " + internal::printable(name)
+                        + " has not failed, and comes at "
+                        + internal::rfc3339(x.times.front())
+                        + "; only its entity can move it";
       } else if (server == all.members.end()) {
-        report.detail = "no process serves " + printable(name) + "; start one";
+        report.detail
+          = "no process serves " + internal::printable(name) + "; start one";
       } else {
         report.code = ec::deadline_exceeded;
-        report.detail = "no server tried the alarm of " + printable(name)
-                        + " within " + format_duration(request_.timeout)
+        report.detail = "no server tried the alarm of "
+                        + internal::printable(name) + " within "
+                        + internal::format_duration(request_.timeout)
                         + "; its shard may be paused, or have no holder";
         wish_.units[x.marker.work_id()]
           = {x.marker.holder_id(), x.marker.number()};

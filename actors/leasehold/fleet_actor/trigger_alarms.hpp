@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/fleet/entity_records.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 
 #include <map>

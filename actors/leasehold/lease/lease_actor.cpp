@@ -349,7 +349,8 @@ spawned<lease_actor> spawn_lease(caf::actor_system& sys, backend_actor store,
   auto make_where
     = options.own_threads ? internal::own_thread_with_grouped_wakes : nullptr;
   return lease_actor{internal::spawn_placed<internal::lease>(
-    sys, make_where, std::move(store), completed(std::move(options)))};
+    sys, make_where, std::move(store),
+    internal::filled_in(std::move(options)))};
 }
 
 } // namespace leasehold

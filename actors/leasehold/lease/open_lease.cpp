@@ -54,7 +54,7 @@ caf::expected<lease_plan> default_plan(const caf::actor_system& sys,
 }
 
 spawned<backend_actor> spawn_prepared(caf::actor_system& sys,
-                                      const backend::prepared_store& store) {
+                                      const prepared_store& store) {
   if (!store.why.ok())
     return fail(store.why.code, store.why.detail, store.why.also);
   return store.sessions == 1 ? spawn_backend(sys, store.open())
@@ -62,7 +62,7 @@ spawned<backend_actor> spawn_prepared(caf::actor_system& sys,
 }
 
 spawned<lease_actor> spawn_prepared(caf::actor_system& sys,
-                                    const backend::prepared_store& store,
+                                    const prepared_store& store,
                                     const lease_options& options) {
   auto sessions = spawn_prepared(sys, store);
   if (!sessions)

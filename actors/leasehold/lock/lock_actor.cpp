@@ -39,25 +39,30 @@ caf::error invalid(std::string detail) {
 } // namespace
 
 caf::error check(std::string_view name, const lock_settings& settings) {
-  if (auto problem = identifier_problem(name); !problem.empty())
-    return invalid("lock name " + printable(name) + " " + std::string{problem});
-  if (settings.expiration < 10ms || settings.expiration > max_duration)
-    return invalid("an expiration of " + format_duration(settings.expiration)
+  if (auto problem = internal::identifier_problem(name); !problem.empty())
+    return invalid("lock name " + internal::printable(name) + " "
+                   + std::string{problem});
+  if (settings.expiration < 10ms
+      || settings.expiration > internal::max_duration)
+    return invalid("an expiration of "
+                   + internal::format_duration(settings.expiration)
                    + " is out of range; use 10ms to 100 years");
   if (settings.renew < duration::zero()
       || settings.renew >= settings.expiration)
     return invalid(
-      "a renewal interval of " + format_duration(settings.renew)
+      "a renewal interval of " + internal::format_duration(settings.renew)
       + " is invalid; it must be positive and below the expiration of "
-      + format_duration(settings.expiration) + ", or zero for a third of it");
+      + internal::format_duration(settings.expiration)
+      + ", or zero for a third of it");
   if (settings.acquire_timeout < duration::zero())
     return invalid("the acquire timeout is negative; use zero for no timeout");
   if (settings.release_timeout <= duration::zero())
     return invalid("a release timeout of "
-                   + format_duration(settings.release_timeout)
+                   + internal::format_duration(settings.release_timeout)
                    + " is invalid; it must be positive");
   if (settings.poll <= duration::zero())
-    return invalid("a poll interval of " + format_duration(settings.poll)
+    return invalid("a poll interval of "
+                   + internal::format_duration(settings.poll)
                    + " is invalid; it must be positive");
   return {};
 }

@@ -3,6 +3,7 @@
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/fleet/roster.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/member/own_problems.hpp"
 #include "leasehold/member/timetable.hpp"
 #include "leasehold/protocol/call_repeats.hpp"
@@ -63,7 +64,7 @@ agent::settings with_defaults(agent::settings how) {
 
 agent::agent(port& io, dispatcher& permits, settings how)
   : io_(io), permits_(permits), how_(with_defaults(std::move(how))),
-    view_poller_(io, reserved_prefix, how_.wanted.poll,
+    view_poller_(io, internal::reserved_prefix, how_.wanted.poll,
                  [this](const view_poller::news& x) { on_read(x); }),
     membership_(io,
                 std::clamp(how_.ttl, least_record_polls * how_.wanted.poll,
@@ -575,8 +576,8 @@ void agent::give_surplus() {
     x->given_in = plan_.epoch;
     gave_us_ = view_poller_.seen().now_us;
     interrupt(
-      *x, {ec::handover,
-           printable(*x->id) + " is being handed over to even out the shares"});
+      *x, {ec::handover, internal::printable(*x->id)
+                           + " is being handed over to even out the shares"});
   }
 }
 

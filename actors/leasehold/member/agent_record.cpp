@@ -2,6 +2,7 @@
 //
 // What an agent publishes about its pool, for the commands that show the fleet.
 #include "leasehold/fleet/roster.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/member/agent.hpp"
 #include "leasehold/member/own_problems.hpp"
 

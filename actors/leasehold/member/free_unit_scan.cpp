@@ -97,7 +97,7 @@ void free_unit_scan::classify(unit& x, const backend::row* record,
   if (record != nullptr) {
     auto expiry = now
                   + std::clamp(duration{record->expires_us - now_us},
-                               -max_duration, max_duration);
+                               -internal::max_duration, internal::max_duration);
     if (is_held(*record, now_us)) {
       permits_.step(x, unit_events::park{});
       x.seen = availability::elsewhere;
@@ -144,7 +144,8 @@ bool free_unit_scan::cannot_wait(const unit& x,
 
 void free_unit_scan::finish() {
   finder_.reset();
-  pause_ = found_.empty() ? std::min(pause_ * 2, max_duration) : how_.idle;
+  pause_
+    = found_.empty() ? std::min(pause_ * 2, internal::max_duration) : how_.idle;
   // Queue the free units in random order, or all members would race for the
   // same ones.
   for (; !found_.empty(); found_.pop_back()) {

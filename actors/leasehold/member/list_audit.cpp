@@ -39,7 +39,7 @@ list_audit::take(const backend::listing& page,
       if (list_status_needs_update(x, page.now_us, false))
         marked.push_back(x.work_id);
     } else if (x.exit != exit_mode::retired) {
-      auto lines = lines_of(x, page.now_us);
+      auto lines = internal::lines_of(x, page.now_us);
       auto found = list_status_of(lines);
       if (found.pool != self_.pool || found.list == 0 || found.is_removed)
         continue;
@@ -62,7 +62,7 @@ void list_audit::extend_span(const run_record& x) {
 }
 
 void list_audit::take_own(const backend::row& record, std::int64_t now_us) {
-  for (auto& x : lines_of(record, now_us)) {
+  for (auto& x : internal::lines_of(record, now_us)) {
     // A history has its times in milliseconds.
     if (x.note.list == 0 || x.note.pool != self_.pool
         || x.began_us / 1000 >= self_.started_us / 1000)

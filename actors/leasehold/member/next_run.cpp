@@ -110,8 +110,8 @@ private:
   run_note last_note() const {
     auto last = facts_.past.last.value_or(run_record{});
     if (last.note.detail.empty())
-      last.note.detail = "the run of " + printable(last.holder_id) + " "
-                         + to_string(last.ending);
+      last.note.detail = "the run of " + internal::printable(last.holder_id)
+                         + " " + to_string(last.ending);
     // A holder that has crashed right after its grant has noted no due time.
     if (auto& times = rules_.pool.schedule;
         times && last.note.due_us == 0 && owes_tried_time(x_)) {
@@ -414,7 +414,7 @@ private:
   bool give_up_at_deadline() {
     auto last = last_note();
     last.detail += "; gave up at its deadline of "
-                   + format_duration(rules_.pool.deadline);
+                   + internal::format_duration(rules_.pool.deadline);
     last.due_us = due_us_;
     last.next_us = next_us_;
     clear_attempts(x_);
@@ -494,11 +494,11 @@ private:
   bool move_to(std::int64_t time_us, const std::string& cause) {
     auto before = x_.owed_us;
     set_owed_time(x_, time_us);
-    return write_history_mark(run_ending::scheduled,
-                              cause + "; due at " + rfc3339(time_us)
-                                + (before == time_us
-                                     ? " as before"
-                                     : " instead of " + rfc3339(before)));
+    return write_history_mark(
+      run_ending::scheduled,
+      cause + "; due at " + internal::rfc3339(time_us)
+        + (before == time_us ? " as before"
+                             : " instead of " + internal::rfc3339(before)));
   }
 
   /// Handles a changed schedule by moving the unit's pending due time, normally
@@ -514,7 +514,7 @@ private:
                      ? x_.owed_us
                      : next_us_;
     return move_to(first_open(times, time_us),
-                   "the schedule is now " + printable(times.text()));
+                   "the schedule is now " + internal::printable(times.text()));
   }
 
   bool take_due_time(const schedule& times) {

@@ -24,7 +24,7 @@ struct unit_group {
   }
 
   std::string name() const {
-    return printable(*first)
+    return internal::printable(*first)
            + (count == 1 ? ""
                          : " (and " + std::to_string(count - 1) + " more)");
   }
@@ -41,8 +41,8 @@ std::string collision_text(const unit_group& units, const view& all,
          + (is_own_first_place(self, *units.first)
               ? " is refused, because its work ID is that of a place"
               : " shares its lease with a place")
-         + " of the semaphore " + printable(name) + " of pool "
-         + printable(pool) + "; give the semaphore another name";
+         + " of the semaphore " + internal::printable(name) + " of pool "
+         + internal::printable(pool) + "; give the semaphore another name";
 }
 
 } // namespace

@@ -3,6 +3,7 @@
 
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/row_finder.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/protocol/invariant.hpp"
 
 namespace leasehold::fleet {
@@ -33,7 +34,7 @@ constexpr duration most_report_time = 30s;
 /// process acquires the lease once without a run, which moves it into the
 /// history.
 bool has_unsaved_quarantine(const backend::row& record, std::int64_t now_us) {
-  auto lines = lines_of(record, now_us);
+  auto lines = internal::lines_of(record, now_us);
   return !lines.empty() && lines[0].number == record.number
          && record.exit != exit_mode::none
          && (lines[0].ending == run_ending::quarantined
@@ -198,9 +199,9 @@ void planner::tick() {
       queue_read(id);
   }
   if (!alarms_.empty())
-    io_.wake_at(
-      io_.now()
-      + std::min(duration{alarms_.begin()->first - store_now()}, max_duration));
+    io_.wake_at(io_.now()
+                + std::min(duration{alarms_.begin()->first - store_now()},
+                           internal::max_duration));
   if (!is_reading_ && !watched_.empty())
     io_.wake_at(watch_at_);
 }
@@ -361,7 +362,7 @@ void planner::take(unit& x, const backend::row* record) {
            !facts.has_history && !facts.has_trigger && left > 0s)
     plan = {.until_us = facts.now_us + left.count(),
             .is_watched = true,
-            .is_quarantined = left > max_duration / 2};
+            .is_quarantined = left > internal::max_duration / 2};
   known.offered_us = plan.offered_us;
   auto is_taken = record != nullptr && is_held(*record, facts.now_us);
   if (plan.act == action::wait) {

@@ -303,7 +303,7 @@ bool removals::needs_list_update(const std::string& work_id,
       && list_status_needs_update(*record, page.now_us, is_removed);
   if (is_needed && is_removed) {
     // Record no removal if another pool has taken the unit over.
-    auto found = list_status_of(lines_of(*record, page.now_us));
+    auto found = list_status_of(internal::lines_of(*record, page.now_us));
     is_needed = !found.is_of_pool || found.pool == how_.self.pool;
   }
   if (!is_needed) {

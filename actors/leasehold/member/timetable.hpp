@@ -15,13 +15,14 @@ namespace leasehold::fleet {
 inline timetable within_limits(timetable x) {
   constexpr auto zero = duration::zero();
   x.only_triggered = x.only_triggered && !x.schedule;
-  x.jitter = std::clamp(x.jitter, zero, max_duration);
-  x.deadline = std::clamp(x.deadline, zero, x.schedule ? max_duration : zero);
-  x.late_after
-    = std::clamp(x.late_after, zero, x.only_triggered ? zero : max_duration);
+  x.jitter = std::clamp(x.jitter, zero, internal::max_duration);
+  x.deadline
+    = std::clamp(x.deadline, zero, x.schedule ? internal::max_duration : zero);
+  x.late_after = std::clamp(x.late_after, zero,
+                            x.only_triggered ? zero : internal::max_duration);
   for (auto* pause : {&x.rerun, &x.backoff})
-    *pause
-      = *pause <= zero ? timetable{}.rerun : std::min(*pause, max_duration);
+    *pause = *pause <= zero ? timetable{}.rerun
+                            : std::min(*pause, internal::max_duration);
   return x;
 }
 

@@ -23,7 +23,7 @@ std::vector<endpoint> parse_endpoints(const std::vector<std::string>& names) {
   result.reserve(names.size());
   for (auto& name : names)
     if (result.emplace_back(parse_endpoint(name)).port == 0)
-      throw std::runtime_error{printable(name).append(
+      throw std::runtime_error{internal::printable(name).append(
         " has port 0; use the port that the node logged at startup")};
   return result;
 }
@@ -46,9 +46,11 @@ node_list::node_list(const std::vector<std::string>& names,
   if (options.spread == 0s)
     return;
   if (options.spread < 1s || options.spread > 24h)
-    throw std::runtime_error{"the spread of " + format_duration(options.spread)
+    throw std::runtime_error{"the spread of "
+                             + internal::format_duration(options.spread)
                              + " is not between 1s and 24h"};
-  recommended = preferred = system_random()->next() % endpoints.size();
+  recommended = preferred
+    = internal::system_random()->next() % endpoints.size();
 }
 
 std::optional<tls_session> node_list::start_tls(const endpoint& to) {
@@ -101,7 +103,7 @@ void client::reset_link_state() {
   since_ = limit_clock::now();
   if (auto spread = nodes_->options.spread; spread > duration::zero())
     lifetime_ = std::chrono::duration_cast<limit_clock::duration>(
-      spread * (0.5 + system_random()->fraction()));
+      spread * (0.5 + internal::system_random()->fraction()));
 }
 
 void client::shake_hands(deadline end) {
@@ -121,7 +123,7 @@ void client::spread(deadline end) {
   leave();
   addresses_ = dialer{};
   picks_at_random_ = true;
-  connect(system_random()->next(), end);
+  connect(internal::system_random()->next(), end);
 }
 
 void client::leave() {
@@ -220,7 +222,7 @@ bool client::exchange(deadline end) {
   auto now = limit_clock::now();
   if (!link_->receive() && now - link_->last_heard() > max_silence)
     throw std::runtime_error{"it sent no heartbeat for "
-                             + format_duration(max_silence)};
+                             + internal::format_duration(max_silence)};
   return state != internal::readiness::stopped && now < end;
 }
 

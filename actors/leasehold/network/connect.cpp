@@ -37,14 +37,15 @@ connect_options take_parameters(internal::url_reader& in) {
   tls = {take("ssl-ca"), take("ssl-cert"), take("ssl-key")};
   result.server_name = take("ssl-name");
   if (auto text = take("spread"); !text.empty()) {
-    auto spread = parse_duration(text);
+    auto spread = internal::parse_duration(text);
     if (!spread)
-      in.refuse("has spread=" + printable(text)
+      in.refuse("has spread=" + internal::printable(text)
                 + ", which is no duration; use one such as spread=1m");
     result.spread = *spread;
   }
   if (!in.query.empty())
-    in.refuse("has an unknown parameter " + printable(in.query.front().first)
+    in.refuse("has an unknown parameter "
+              + internal::printable(in.query.front().first)
               + "; use ssl-ca, ssl-cert, ssl-key, ssl-name and spread, and set "
                 "everything else on the node");
   if (!tls.empty()
@@ -65,7 +66,7 @@ internal::source_parts read_node_url(const std::string& text,
   if (!path.empty())
     in.refuse("has a path, but the node chooses the database; remove it");
   if (options.table != backend::store_options{}.table)
-    throw internal::invalid_url{"table " + printable(options.table)
+    throw internal::invalid_url{"table " + internal::printable(options.table)
                                 + " cannot be chosen by a client of a node; "
                                   "set it on the node"};
   auto settings = take_parameters(in);
@@ -108,7 +109,7 @@ spawned<backend_actor> connect(caf::actor_system& sys,
   } catch (const std::runtime_error& error) {
     return fail(ec::config_invalid, error.what());
   }
-  return spawn_backends(
+  return internal::spawn_backends(
     sys, [&] { return network::open_remote_store(nodes); }, 2);
 }
 

@@ -76,8 +76,8 @@ descriptor dialer::dial(deadline& end, int stop) {
     if (is_random_)
       std::rotate(addresses_.begin(),
                   addresses_.begin()
-                    + static_cast<std::ptrdiff_t>(system_random()->next()
-                                                  % addresses_.size()),
+                    + static_cast<std::ptrdiff_t>(
+                      internal::system_random()->next() % addresses_.size()),
                   addresses_.end());
     else
       address_ranks::instance().sort(addresses_);

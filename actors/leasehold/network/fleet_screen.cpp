@@ -5,6 +5,7 @@
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/roster.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/support/digest.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -22,7 +23,8 @@ constexpr std::size_t max_member_bytes = std::size_t{32} * 1024;
 constexpr std::size_t max_wish_bytes = mebibyte;
 
 bool needs_only_wishes(const backend::list_query& x) {
-  return (x.work_id.empty() ? x.prefix : x.work_id).starts_with(wish_prefix);
+  return (x.work_id.empty() ? x.prefix : x.work_id)
+    .starts_with(internal::wish_prefix);
 }
 
 bool selects(const backend::list_query& x, const std::string& work_id) {
@@ -59,10 +61,10 @@ std::string fleet_screen::admit(backend::operation& op) const {
            + " bytes is too large for this node; shorten the pool's name";
   auto x = fleet::decode_member(row_written_by(op));
   if (!x)
-    return "the state for " + printable(op.work_id)
+    return "the state for " + internal::printable(op.work_id)
            + " describes no member; leave these records to pools";
   if (!names_only_own_work(*x))
-    return "pool " + printable(x->pool)
+    return "pool " + internal::printable(x->pool)
            + " has work that this node does not serve; remove that work from "
              "the pool, or use another node";
   *op.state += fleet::group_lines(*x, group_,
@@ -76,11 +78,11 @@ std::string fleet_screen::refusal_of_wish(const backend::operation& op) const {
            + " bytes is too large for this node; name fewer units";
   auto x = fleet::decode_wish(row_written_by(op));
   if (!x || x->units.empty() || x->until_us == 0)
-    return "the state for " + printable(op.work_id)
+    return "the state for " + internal::printable(op.work_id)
            + " describes no trigger; leave these records to leasehold";
   for (auto& [work_id, what] : x->units) {
     if (!rules_.may_see(work_id))
-      return "this node does not serve work " + printable(work_id)
+      return "this node does not serve work " + internal::printable(work_id)
              + "; name only the work of its group";
     // The only handover allowed here is a cancel, which hands the unit over to
     // the operator who has asked for it.
@@ -99,20 +101,23 @@ void fleet_screen::conceal(backend::outcome& got) {
 }
 
 void fleet_screen::conceal(std::string& work_id) {
-  work_id = fleet::is_member_record(work_id) ? member_prefix : wish_prefix;
+  work_id = fleet::is_member_record(work_id) ? internal::member_prefix
+                                             : internal::wish_prefix;
 }
 
 std::optional<backend::list_query>
 fleet_screen::source_for(const backend::list_query& wanted) {
   auto& start = wanted.work_id.empty() ? wanted.prefix : wanted.work_id;
-  auto is_within = start.starts_with(reserved_prefix);
-  auto is_around = wanted.work_id.empty() && reserved_prefix.starts_with(start);
+  auto is_within = start.starts_with(internal::reserved_prefix);
+  auto is_around
+    = wanted.work_id.empty() && internal::reserved_prefix.starts_with(start);
   if (!(is_within || is_around) || wanted.work_id == probe_query().work_id
-      || wanted.after.substr(0, reserved_prefix.size()) > reserved_prefix)
+      || wanted.after.substr(0, internal::reserved_prefix.size())
+           > internal::reserved_prefix)
     return std::nullopt;
   auto result = fleet::view_query();
   if (needs_only_wishes(wanted))
-    result.prefix = wish_prefix;
+    result.prefix = internal::wish_prefix;
   result.with_details = wanted.with_details;
   result.with_history = wanted.with_history;
   return result;

@@ -94,7 +94,8 @@ public:
     report_.note_connections(0);
     options_.max_state_bytes
       = std::min(options_.max_state_bytes, 512 * mebibyte);
-    options_.max_silence = std::min(options_.max_silence, max_duration);
+    options_.max_silence
+      = std::min(options_.max_silence, internal::max_duration);
     if (!options_.tls.empty())
       tls_.emplace(options_.tls, tls_role::server);
     basp_session::prepare();
@@ -436,8 +437,9 @@ private:
             && now - x.accepted > max_handshake_time)
           throw std::runtime_error{"it did not complete the handshake in time"};
         if (now - x.link.last_heard() > options_.max_silence)
-          throw std::runtime_error{"it sent no heartbeat for "
-                                   + format_duration(options_.max_silence)};
+          throw std::runtime_error{
+            "it sent no heartbeat for "
+            + internal::format_duration(options_.max_silence)};
       });
     }
   }
@@ -491,7 +493,8 @@ public:
 };
 
 node::node(caf::actor_system& sys, backend_actor store, node_options options) {
-  auto start = "cannot serve leases on " + printable(options.listen) + ": ";
+  auto start
+    = "cannot serve leases on " + internal::printable(options.listen) + ": ";
   try {
     impl_ = std::make_unique<impl>(sys, store, std::move(options));
   } catch (const std::runtime_error& error) {

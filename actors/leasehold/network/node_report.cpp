@@ -94,7 +94,7 @@ void node_report::note_fence(const std::string& peer,
     broken_.insert(op.work_id);
   options_.on_break(
     peer, internal::token_access::make(op.work_id, op.holder_id, op.number, 0),
-    decode_note(op.note));
+    internal::decode_note(op.note));
 }
 
 void node_report::note_refusal(const std::string& peer, node_refusal kind,

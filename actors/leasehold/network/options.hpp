@@ -148,7 +148,11 @@ struct connect_options {
   duration spread{0};
 };
 
+namespace internal {
+
 inline constexpr std::uint16_t default_peer_port = 4801;
+
+} // namespace internal
 
 struct peer_options {
   /// "ADDRESS:PORT"; port 0 picks a free one. Empty in a process that only

@@ -64,7 +64,7 @@ public:
       return;
     if (client_tls_)
       server_tls_.emplace(options_.tls, tls_role::server);
-    where = parse_endpoint(options_.listen, default_peer_port);
+    where = parse_endpoint(options_.listen, internal::default_peer_port);
     listener_ = listen_on(
       *where, server_tls_ || options_.trusted_network
                 ? nullptr
@@ -126,7 +126,7 @@ private:
     try {
       auto to = std::exchange(x.addresses, dialer{});
       if (!to.has_more())
-        to = dialer{parse_endpoint(contact, default_peer_port)};
+        to = dialer{parse_endpoint(contact, internal::default_peer_port)};
       dial_in_background(contact, x.attempt, to, x.end);
     } catch (const std::runtime_error& error) {
       refuse(contact, x.attempt, error.what());
@@ -138,7 +138,7 @@ private:
              [this, contact, id = x.attempt] {
                refuse(contact, id,
                       "it did not answer within "
-                        + format_duration(peer_limit));
+                        + internal::format_duration(peer_limit));
              });
   }
 
@@ -235,7 +235,8 @@ private:
       x->problems += (x->problems.empty() ? "" : "; ") + why;
     if (x->addresses.has_more())
       return try_next_address(contact, *x);
-    auto error = fail(ec::unavailable, printable(contact) + ": " + x->problems);
+    auto error = fail(ec::unavailable,
+                      internal::printable(contact) + ": " + x->problems);
     auto callers = std::move(x->callers);
     peers_.erase(contact);
     for (auto& then : callers)
@@ -367,9 +368,10 @@ spawned<peers_ptr> open_peers(caf::actor_system& sys, peer_options options) {
               {"server-name", &options.server_name},
               {"trusted-network", &options.trusted_network}}))
     return why;
-  auto start = options.listen.empty() ? std::string{"cannot connect to peers: "}
-                                      : "cannot listen for peers on "
-                                          + printable(options.listen) + ": ";
+  auto start = options.listen.empty()
+                 ? std::string{"cannot connect to peers: "}
+                 : "cannot listen for peers on "
+                     + internal::printable(options.listen) + ": ";
   try {
     return peers_ptr{
       std::make_shared<network::socket_peers>(sys, std::move(options))};

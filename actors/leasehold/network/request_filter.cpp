@@ -28,7 +28,7 @@ Result unanswered(ec code) {
 /// Keeps a relative time limit, and drops an absolute one, because a point on
 /// the client's clock means nothing on the node.
 actor_time relative_only(actor_time limit) {
-  return limit >= within(max_duration) ? limit : 0;
+  return limit >= within(internal::max_duration) ? limit : 0;
 }
 
 listing unless_stale(listing answer) {
@@ -93,14 +93,14 @@ struct request_filter::partial_list {
     if (rows.size() < request.query.limit)
       return;
     prefixes.clear();
-    if (cursor < reserved_prefix)
+    if (cursor < internal::reserved_prefix)
       fleet.reset();
   }
 
   void add_fleet(std::vector<backend::row> shown) {
     fleet.reset();
-    auto pos = std::ranges::lower_bound(rows, std::string{reserved_prefix}, {},
-                                        &backend::row::work_id);
+    auto pos = std::ranges::lower_bound(
+      rows, std::string{internal::reserved_prefix}, {}, &backend::row::work_id);
     rows.insert(pos, std::make_move_iterator(shown.begin()),
                 std::make_move_iterator(shown.end()));
     rows.resize(std::min<std::size_t>(rows.size(), request.query.limit));
@@ -181,8 +181,8 @@ void request_filter::handle(packet request, const on_reply& reply) {
   } else if (auto* wanted = content_as<list_request>(content)) {
     list(std::move(*wanted), reply);
   } else if (auto* since = content_as<changes_request>(content)) {
-    if (since->query.prefix != reserved_prefix
-        && since->query.prefix != wish_prefix)
+    if (since->query.prefix != internal::reserved_prefix
+        && since->query.prefix != internal::wish_prefix)
       return refuse(ec::invalid_argument,
                     "only the changes of the fleet's records can be listed");
     list_changes(since->query, since->not_after, reply);
@@ -194,7 +194,8 @@ void request_filter::handle(packet request, const on_reply& reply) {
                     "this node's clients cannot sweep; use the database, or a "
                     "node without prefixes");
     auto& retention = sweep->query.retention;
-    retention = std::clamp(retention, -max_duration, max_duration);
+    retention
+      = std::clamp(retention, -internal::max_duration, internal::max_duration);
     sweep->not_after = relative_only(sweep->not_after);
     ask(*sweep, unanswered<sweep_result>(ec::unknown_outcome), reply);
   } else {

@@ -53,17 +53,20 @@ std::size_t batch_length(std::span<const backend::operation> ops,
 access_rules::access_rules(node_rights rights) : rights_(std::move(rights)) {
   auto all = rights_.work_prefixes;
   for (auto& prefix : all)
-    if (auto why = identifier_problem(prefix); !why.empty())
+    if (auto why = internal::identifier_problem(prefix); !why.empty())
       throw std::runtime_error{
-        ("the work prefix " + printable(prefix)).append(" ").append(why)};
+        ("the work prefix " + internal::printable(prefix))
+          .append(" ")
+          .append(why)};
   if (all.empty())
     all.emplace_back();
   work_ = disjoint_prefixes(all);
   for (auto& prefix : all)
-    if (prefix.starts_with(entity_prefix))
+    if (prefix.starts_with(internal::entity_prefix))
       entities_.push_back(prefix);
-    else if (entity_prefix.size() + prefix.size() <= max_identifier_bytes)
-      entities_.push_back(std::string{entity_prefix} + prefix);
+    else if (internal::entity_prefix.size() + prefix.size()
+             <= internal::max_identifier_bytes)
+      entities_.push_back(std::string{internal::entity_prefix} + prefix);
   entities_ = disjoint_prefixes(std::move(entities_));
   all.insert(all.end(), entities_.begin(), entities_.end());
   visible_ = disjoint_prefixes(std::move(all));
@@ -98,16 +101,18 @@ std::string access_rules::refusal_of(const backend::operation& op) const {
   if (!may_see(op.work_id) && !fleet::is_member_record(op.work_id)) {
     std::string known;
     for (auto& prefix : rights_.work_prefixes)
-      known.append(known.empty() ? "" : " or ").append(printable(prefix));
-    return "this node does not serve work " + printable(op.work_id)
+      known.append(known.empty() ? "" : " or ")
+        .append(internal::printable(prefix));
+    return "this node does not serve work " + internal::printable(op.work_id)
            + "; use a work ID that starts with " + known;
   }
   auto is_operator = hides_work() && !fleet::is_member_record(op.work_id)
                      && internal::operator_in(op.holder_id);
   if (!op.holder_id.starts_with(rights_.holder_prefix) && !is_operator)
-    return "this node does not serve holder " + printable(op.holder_id)
+    return "this node does not serve holder "
+           + internal::printable(op.holder_id)
            + "; use a holder ID that starts with "
-           + printable(rights_.holder_prefix);
+           + internal::printable(rights_.holder_prefix);
   return {};
 }
 

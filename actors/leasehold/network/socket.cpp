@@ -76,7 +76,7 @@ endpoint parse_endpoint(std::string_view text, std::uint16_t default_port) {
     ok = ok && (internal::is_alphanumeric(c) || signs.find(c) != signs.npos);
   // A bare number would be taken for an IPv4 address.
   if (!ok || result.host.find_first_not_of("0123456789") == std::string::npos)
-    throw std::runtime_error{printable(text)
+    throw std::runtime_error{internal::printable(text)
                              + " is not a host and a port, as in "
                                "127.0.0.1:4800, [::1]:4800 or node-a:4800"};
   return result;

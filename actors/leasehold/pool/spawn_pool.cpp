@@ -19,15 +19,16 @@ caf::error bad(ec code, std::string detail = {}) {
 }
 
 caf::error check(const fleet::options& x, const lease_actor& lease) {
-  if (auto problem = identifier_problem(x.name);
+  if (auto problem = internal::identifier_problem(x.name);
       !x.name.empty() && !problem.empty())
+    return bad(ec::pool_config_invalid, "pool name "
+                                          + internal::printable(x.name) + " "
+                                          + std::string{problem});
+  if (x.weight > internal::max_weight)
     return bad(ec::pool_config_invalid,
-               "pool name " + printable(x.name) + " " + std::string{problem});
-  if (x.weight > fleet::max_weight)
-    return bad(ec::pool_config_invalid, "a weight of "
-                                          + std::to_string(x.weight)
-                                          + " is out of range; use 1 to "
-                                          + std::to_string(fleet::max_weight));
+               "a weight of " + std::to_string(x.weight)
+                 + " is out of range; use 1 to "
+                 + std::to_string(internal::max_weight));
   if (auto problem = fleet::semaphore_problem(
         x.semaphore.empty() ? x.name : x.semaphore, x.places);
       x.places != 0 && !problem.empty())
@@ -39,7 +40,7 @@ caf::error check(const fleet::options& x, const lease_actor& lease) {
   if (x.deadline > duration::zero() && (!x.schedule || x.deadline <= x.jitter))
     return bad(
       ec::pool_config_invalid,
-      "a deadline of " + format_duration(x.deadline)
+      "a deadline of " + internal::format_duration(x.deadline)
         + " needs a schedule with a shorter jitter; set one, or remove it");
   if ((x.schedule || x.only_triggered || x.places != 0 || x.weight != 0
        || x.share != fleet::share_mode::greedy)
@@ -60,7 +61,7 @@ caf::error check_work_ids(const std::vector<std::string>& work_ids) {
   for (auto& work_id : work_ids) {
     if (!seen.insert(work_id).second)
       return bad(ec::pool_duplicate_work_id,
-                 "duplicate work ID " + printable(work_id));
+                 "duplicate work ID " + internal::printable(work_id));
   }
   return {};
 }
@@ -71,8 +72,9 @@ caf::error
 internal::check_each_work_id(const std::vector<std::string>& work_ids) {
   for (auto& work_id : work_ids) {
     if (auto problem = fleet::work_id_problem(work_id); !problem.empty())
-      return bad(ec::pool_empty_work_id,
-                 "work ID " + printable(work_id) + " " + std::string{problem});
+      return bad(ec::pool_empty_work_id, "work ID "
+                                           + internal::printable(work_id) + " "
+                                           + std::string{problem});
   }
   return {};
 }

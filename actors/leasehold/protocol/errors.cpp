@@ -28,7 +28,8 @@ bool has_retirement(const caf::error& err) {
 
 bool has_our_context(const caf::error& err) {
   return has_due_time(err) || has_retirement(err)
-         || ((error_as<ec>(err) || err == caf::exit_reason::user_shutdown)
+         || ((internal::error_as<ec>(err)
+              || err == caf::exit_reason::user_shutdown)
              && err.context().match_elements<std::string, std::uint8_t>());
 }
 
@@ -37,7 +38,7 @@ bool has_our_context(const caf::error& err) {
 bool is_foreign_answer(const caf::error& err) {
   auto is_like
     = [&](const caf::error& x) { return err.category() == x.category(); };
-  if (!err || error_as<ec>(err) || is_like(caf::exit_reason::kill))
+  if (!err || internal::error_as<ec>(err) || is_like(caf::exit_reason::kill))
     return false;
   return !is_like(caf::sec::request_timeout)
          || err == caf::sec::invalid_argument
@@ -52,7 +53,7 @@ caf::error fail(ec code, std::string detail, ec also) {
                                     static_cast<std::uint8_t>(also));
 }
 
-caf::error to_error(const backend::outcome& x) {
+caf::error internal::to_error(const backend::outcome& x) {
   if (x.code == ec::not_due && x.also == ec::retire)
     return internal::make_named_error(x.code, x.detail,
                                       static_cast<std::uint8_t>(x.also),
@@ -79,8 +80,9 @@ std::optional<token> internal::retired_with(const caf::error& err,
                             err.context().get_as<std::int64_t>(2), 0);
 }
 
-caf::error stop_for(ec why, std::string detail) {
-  return shutdown_with(std::move(detail), static_cast<std::uint8_t>(why));
+caf::error internal::stop_for(ec why, std::string detail) {
+  return internal::shutdown_with(std::move(detail),
+                                 static_cast<std::uint8_t>(why));
 }
 
 bool matches(const caf::error& err, ec code) {
@@ -91,7 +93,7 @@ bool matches(const caf::error& err, ec code) {
 ec code_of(const caf::error& err) {
   if (!err)
     return ec::none;
-  if (auto code = error_as<ec>(err))
+  if (auto code = internal::error_as<ec>(err))
     return *code;
   return ec::unknown_outcome;
 }
@@ -122,7 +124,7 @@ std::string render(const caf::error& err) {
   if (err == caf::sec::runtime_error)
     return "unknown_outcome: the actor has thrown an exception, or failed ("
            + caf::to_string(err) + ")";
-  auto code = error_as<ec>(err);
+  auto code = internal::error_as<ec>(err);
   if (!code)
     return "unknown_outcome: no answer (" + caf::to_string(err) + ")";
   return render(*code, also_of(err), detail_of(err));

@@ -39,7 +39,7 @@ inspect_result<Inspector> inspect(Inspector& f, token& x) {
                   field("expires_us", expires_us));
   };
   // Saving must not write to `x`, which other threads may be reading.
-  if constexpr (is_loading<Inspector>) {
+  if constexpr (internal::is_loading<Inspector>) {
     auto result = apply();
     x = internal::token_access::make(std::move(work_id), std::move(holder_id),
                                      number, expires_us);
@@ -164,12 +164,9 @@ LEASEHOLD_INSPECT(release_request, field("tok", x.tok), field("exit", x.exit),
                   field("reason", x.reason), field("note", x.note))
 LEASEHOLD_INSPECT(forget_request, field("tok", x.tok))
 LEASEHOLD_INSPECT(confirmation, field("expires_us", x.expires_us))
-LEASEHOLD_INSPECT(drop, field("number", x.number), field("cause", x.cause),
-                  field("also", x.also), field("detail", x.detail))
 LEASEHOLD_INSPECT(work_result, field("code", x.code), field("detail", x.detail),
                   field("state", x.state), field("reason", x.reason),
                   field("note", x.note), field("exit", x.exit))
-LEASEHOLD_INSPECT(slot_stop, field("how", x.how))
 LEASEHOLD_INSPECT(run_work, field("work_id", x.work_id), field("wait", x.wait),
                   field("poll", x.poll), field("timeout", x.timeout),
                   field("ticket", x.ticket),
@@ -297,6 +294,9 @@ namespace internal {
 
 LEASEHOLD_INSPECT(flush)
 LEASEHOLD_INSPECT(wake)
+LEASEHOLD_INSPECT(drop, field("number", x.number), field("cause", x.cause),
+                  field("also", x.also), field("detail", x.detail))
+LEASEHOLD_INSPECT(slot_stop, field("how", x.how))
 LEASEHOLD_INSPECT(remove_work, field("work_ids", x.work_ids))
 LEASEHOLD_INSPECT(slot_recall, field("code", x.code), field("detail", x.detail))
 LEASEHOLD_INSPECT(slot_is, field("index", x.index), field("phase", x.phase))

@@ -11,21 +11,21 @@ namespace {
 using std::chrono::milliseconds;
 
 caf::error check_ttl(duration ttl) {
-  if (ttl < milliseconds{1} || ttl > max_duration)
+  if (ttl < milliseconds{1} || ttl > internal::max_duration)
     return fail(ec::ttl_invalid,
-                "a ttl of " + format_duration(ttl)
+                "a ttl of " + internal::format_duration(ttl)
                   + " is out of range; use 1ms to 100 years",
                 ec::config_invalid);
   return {};
 }
 
-lease_terms complete_terms(duration ttl, duration renew,
-                           std::optional<duration> margin,
-                           std::optional<duration> warn_below) {
-  lease_terms result;
+internal::lease_terms complete_terms(duration ttl, duration renew,
+                                     std::optional<duration> margin,
+                                     std::optional<duration> warn_below) {
+  internal::lease_terms result;
   result.ttl = ttl;
-  result.renew
-    = std::min(renew > duration::zero() ? renew : ttl / 2, max_duration);
+  result.renew = std::min(renew > duration::zero() ? renew : ttl / 2,
+                          internal::max_duration);
   result.margin = std::clamp(margin.value_or(ttl / 100 + milliseconds{10}),
                              duration::zero(), ttl / 4);
   auto spare = result.window() - result.renew;
@@ -39,49 +39,54 @@ lease_terms complete_terms(duration ttl, duration renew,
 caf::error check(const lease_options& options) {
   if (auto err = check_ttl(options.ttl))
     return err;
-  if (auto problem = identifier_problem(options.holder_id); !problem.empty())
+  if (auto problem = internal::identifier_problem(options.holder_id);
+      !problem.empty())
     return fail(ec::holder_invalid,
-                "holder ID " + printable(options.holder_id) + " "
+                "holder ID " + internal::printable(options.holder_id) + " "
                   + std::string{problem}
                   + "; give this process a name, such as that of its host",
                 ec::config_invalid);
-  if (auto problem = identifier_problem(options.contact);
+  if (auto problem = internal::identifier_problem(options.contact);
       !options.contact.empty() && !problem.empty())
-    return fail(ec::config_invalid, "contact " + printable(options.contact)
+    return fail(ec::config_invalid, "contact "
+                                      + internal::printable(options.contact)
                                       + " " + std::string{problem});
   if (options.peers)
     if (auto contact = options.peers->contact(options.contact); !contact)
       return contact.error();
   if (options.store_timeout <= duration::zero())
-    return fail(ec::config_invalid, "a store_timeout of "
-                                      + format_duration(options.store_timeout)
-                                      + " is invalid; it must be positive");
+    return fail(ec::config_invalid,
+                "a store_timeout of "
+                  + internal::format_duration(options.store_timeout)
+                  + " is invalid; it must be positive");
   return {};
 }
 
-lease_options completed(lease_options options) {
+lease_options internal::filled_in(lease_options options) {
   auto terms = complete_terms(options.ttl, options.renew, options.margin,
                               options.warn_below);
   options.renew = terms.renew;
   options.margin = terms.margin;
   options.warn_below = terms.warn_below;
-  options.store_timeout = std::min(options.store_timeout, max_duration);
-  options.retry = normalized(options.retry);
+  options.store_timeout
+    = std::min(options.store_timeout, internal::max_duration);
+  options.retry = internal::normalized(options.retry);
   if (options.peers)
     if (auto contact = options.peers->contact(options.contact))
       options.contact = std::move(*contact);
   if (!options.observer)
     options.observer = stream_events_to({});
   if (!options.random)
-    options.random = system_random();
+    options.random = internal::system_random();
   return options;
 }
 
-lease_terms default_terms(const lease_options& options) {
+internal::lease_terms internal::default_terms(const lease_options& options) {
   return {options.ttl, options.renew, *options.margin, *options.warn_below};
 }
 
-caf::expected<lease_terms> own_terms(duration ttl, duration renew) {
+caf::expected<internal::lease_terms> internal::own_terms(duration ttl,
+                                                         duration renew) {
   if (auto err = check_ttl(ttl))
     return err;
   return complete_terms(ttl, renew, std::nullopt, std::nullopt);

@@ -44,7 +44,7 @@ std::string problem_in(const event_view& x) {
     case event_kind::sweep:
       return call("a sweep failed");
     case event_kind::window_low:
-      return "will be lost in " + approximate(x.window_left)
+      return "will be lost in " + internal::approximate(x.window_left)
              + " unless the store confirms a renewal";
     case event_kind::lost:
       return "is no longer held";
@@ -62,7 +62,7 @@ std::string problem_in(const event_view& x) {
                ? "is quarantined until it is triggered or reset"
                : "gets no further attempt";
     case event_kind::slot_stuck:
-      return "did not stop within " + format_duration(x.span)
+      return "did not stop within " + internal::format_duration(x.span)
              + ", so its lease is left to lapse; make its work look at its "
                "stop token";
     case event_kind::entity_failed:
@@ -134,7 +134,7 @@ public:
     if (!note)
       return;
     if (!x.work_id.empty())
-      line = printable(x.work_id) + ' ' + line;
+      line = internal::printable(x.work_id) + ' ' + line;
     // Append the error. A detail that starts with the name of the code is a
     // rendered error already, so it is used as it is.
     if (auto& got = x.result; got.code != ec::none)

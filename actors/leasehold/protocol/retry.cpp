@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-namespace leasehold {
+namespace leasehold::internal {
 
 namespace {
 
@@ -39,4 +39,4 @@ duration jittered(duration base, double fraction) {
   return lengthened(base, 0.2 * fraction);
 }
 
-} // namespace leasehold
+} // namespace leasehold::internal

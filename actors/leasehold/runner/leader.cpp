@@ -99,7 +99,7 @@ spawned<leader_actor> spawn_leader(caf::actor_system& sys,
   if (!options.observer)
     options.observer = stream_events_to({});
   if (!options.random)
-    options.random = system_random();
+    options.random = internal::system_random();
   runner_options terms{options.lease, options.work,   options.cleanup,
                        options.grace, options.random, options.obeys_wishes,
                        options.policy};

@@ -5,6 +5,7 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/view_poller.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/fleet_actor/due_reading.hpp"
 #include "leasehold/lease_actor.hpp"

@@ -46,10 +46,10 @@ using follower_ptr = std::shared_ptr<internal::list_follower>;
 follower_ptr follow_with(pool_options& options, lease_service::unit_source list,
                          duration every) {
   auto result = std::make_shared<internal::list_follower>(
-    internal::list_follower::settings{options.fleet.name, std::move(list),
-                                      every > duration::zero()
-                                        ? std::min(every, max_duration)
-                                        : service_pause});
+    internal::list_follower::settings{
+      options.fleet.name, std::move(list),
+      every > duration::zero() ? std::min(every, internal::max_duration)
+                               : service_pause});
   options.work_ids.clear();
   options.outlives_units = true;
   // The pool must not keep the user's function alive beyond the service.

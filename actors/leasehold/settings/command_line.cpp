@@ -2,8 +2,8 @@
 #include "leasehold/compat/options.hpp"
 #include "leasehold/input/text_file.hpp"
 #include "leasehold/lease_config.hpp"
-#include "leasehold/nearest.hpp"
 #include "leasehold/settings/overrides.hpp"
+#include "leasehold/support/nearest.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <cstdio>
@@ -35,7 +35,7 @@ std::string parse_problem(const caf::error& why) {
   option = option.substr(0, option.find_first_of("=:\" "));
   return option.starts_with(our_option)
            ? internal::option_problem(option.substr(our_option.size()))
-           : printable(option)
+           : internal::printable(option)
                + " is no option, or has a wrong value; see --long-help";
 }
 
@@ -49,7 +49,7 @@ std::string read_config_file(const std::string& path) {
               + "; give --config-file a configuration of CAF");
   std::vector<std::string> lines;
   try {
-    lines = internal::lines_in(printable(path), std::move(text));
+    lines = internal::lines_in(internal::printable(path), std::move(text));
   } catch (const std::runtime_error& x) {
     exit_with(x.what());
   }
@@ -75,14 +75,15 @@ void check_our_group(const std::string& path, const std::string& text) {
   }
   auto is_there = groups->count("leasehold") > 0;
   if (count > (is_there ? 1 : 0))
-    exit_with(printable(path)
+    exit_with(internal::printable(path)
               + " needs one group `leasehold { ... }` at its top level; join "
                 "several, and check the closing braces");
   for (auto& [name, value] : *groups)
     if (!is_there
-        && !nearest(std::vector<std::string>{"leasehold"}, name).empty())
-      exit_with(printable(path) + " has a group " + printable(name)
-                + "; did you mean leasehold?");
+        && !internal::nearest(std::vector<std::string>{"leasehold"}, name)
+              .empty())
+      exit_with(internal::printable(path) + " has a group "
+                + internal::printable(name) + "; did you mean leasehold?");
 }
 
 caf::error parse_with_file(caf::actor_system_config& cfg, int argc,
@@ -116,7 +117,7 @@ std::vector<std::string> detail::parse_or_exit(caf::actor_system_config& cfg,
   auto rest = internal::remainder_of(cfg);
   for (auto& x : rest)
     if (x.starts_with(our_option) || x.starts_with(file_option))
-      exit_with(printable(x.substr(0, x.find('=')))
+      exit_with(internal::printable(x.substr(0, x.find('=')))
                 + " comes too late; put it before the other arguments");
   if (internal::has_printed_help(cfg)) {
     caf::config_option_set ours;

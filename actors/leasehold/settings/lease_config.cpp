@@ -2,9 +2,9 @@
 #include "leasehold/lease_config.hpp"
 
 #include "leasehold/compat/options.hpp"
-#include "leasehold/nearest.hpp"
 #include "leasehold/settings/overrides.hpp"
 #include "leasehold/settings/schema_names.hpp"
+#include "leasehold/support/nearest.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
@@ -57,8 +57,8 @@ std::string unknown_setting(const std::string& name) {
   std::vector<std::string> names;
   for (const auto& x : all_settings)
     names.emplace_back(x.name);
-  auto meant = nearest(names, name);
-  return "there is no option " + printable("leasehold." + name) + "; "
+  auto meant = internal::nearest(names, name);
+  return "there is no option " + internal::printable("leasehold." + name) + "; "
          + (meant.empty() ? "use one of " + internal::join(names)
                           : "did you mean leasehold." + meant + "?");
 }
@@ -73,15 +73,16 @@ std::string setting_problem(const std::string& name,
   if (!value)
     return "leasehold." + name + " has several values; give it one, in quotes";
   std::string wanted;
-  if (known->takes == setting::span && !parse_duration(*value))
-    wanted = duration_hint;
+  if (known->takes == setting::span && !internal::parse_duration(*value))
+    wanted = internal::duration_hint;
   if (known->takes == setting::flag && *value != "true" && *value != "false")
     wanted = "true or false";
   if (known->takes == setting::schema && !internal::schema_named(*value))
     wanted = "check, apply or off";
-  return wanted.empty() ? wanted
-                        : "leasehold." + name + " = " + printable(*value)
-                            + " is invalid; use " + wanted;
+  return wanted.empty()
+           ? wanted
+           : "leasehold." + name + " = " + internal::printable(*value)
+               + " is invalid; use " + wanted;
 }
 
 template <class Texts>
@@ -102,7 +103,7 @@ void set_field(bool* field, const std::string& text) {
 
 template <class Duration>
 void set_field(Duration* field, const std::string& text) {
-  *field = *parse_duration(text);
+  *field = *internal::parse_duration(text);
 }
 
 } // namespace

@@ -16,13 +16,14 @@ caf::error check(const vacuum_options& options) {
   if (options.retention <= duration::zero())
     return fail(
       ec::retention_required,
-      "a retention of " + format_duration(options.retention)
+      "a retention of " + internal::format_duration(options.retention)
         + " would delete records that may still be needed; it must be positive",
       ec::config_invalid);
   for (auto& prefix : options.all_under)
     if (auto why = fleet::sweep_prefix_problem(prefix); !why.empty())
       return fail(ec::invalid_argument,
-                  "the prefix " + printable(prefix) + " " + std::string{why},
+                  "the prefix " + internal::printable(prefix) + " "
+                    + std::string{why},
                   ec::config_invalid);
   return {};
 }

@@ -31,7 +31,7 @@ void worker_family::begin_drain(std::unique_lock<std::mutex> guard) {
   is_draining_ = is_decided_ = true;
   guard.unlock();
   watch_handlers();
-  if (grace_ < max_duration)
+  if (grace_ < internal::max_duration)
     internal::call_after(*sys_, grace_, [weak = weak_from_this()] {
       if (auto self = weak.lock(); self && self->is_draining())
         self->end_children(caf::exit_reason::user_shutdown);

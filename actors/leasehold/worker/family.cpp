@@ -34,7 +34,7 @@ bool is_own_failure(const caf::error& reason) {
 }
 
 std::string describe_exit(const caf::error& reason) {
-  if (error_as<ec>(reason))
+  if (internal::error_as<ec>(reason))
     return render(reason);
   if (reason != caf::sec::runtime_error)
     return to_string(reason);
@@ -130,7 +130,8 @@ void worker_family::on_child_end(const child& x) {
     drain_failure_
       = "a child failed while it handled its last messages: " + detail;
   else if (x.failure)
-    dropped_work_ = "a child failed after the result: " + printable(detail);
+    dropped_work_
+      = "a child failed after the result: " + internal::printable(detail);
   guard.unlock();
   if (has_failed)
     end_children(caf::exit_reason::user_shutdown);
@@ -152,14 +153,15 @@ void worker_family::note_failure(const child& x) {
                             && (own == nullptr || !own->is_success);
   if (!has_thrown && (reason_ || was_ended || may_have_inherited))
     return;
-  auto text = printable(describe_exit(reason));
+  auto text = internal::printable(describe_exit(reason));
   auto count = ++failures_;
   if (count == 1)
     first_failure_ = text;
   guard.unlock();
   if (std::has_single_bit(count))
     internal::log_line(
-      "a child of the worker of " + printable(work_id_) + " has failed: " + text
+      "a child of the worker of " + internal::printable(work_id_)
+      + " has failed: " + text
       + "; to make that fail the run, spawn the child with caf::linked"
       + (count == 1 ? ""
                     : " (" + std::to_string(count) + " in this run so far)"));

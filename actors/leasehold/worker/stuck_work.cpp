@@ -73,7 +73,7 @@ void detail::exit_if_work_is_stuck(const caf::actor_system& sys) noexcept {
   auto count = all.work_ids.count(&sys);
   internal::log_line(
     "the process ends with 1, because the work on "
-    + printable(all.work_ids.lower_bound(&sys)->second)
+    + internal::printable(all.work_ids.lower_bound(&sys)->second)
     + (count == 1 ? "" : " (and " + std::to_string(count - 1) + " more)")
     + " was given up and still runs; make it end when it is asked to stop");
   // Flushing all streams could wait for one from which the work reads.

@@ -16,7 +16,8 @@ namespace {
 /// Hosts one call of a worker function. Detached, because the call blocks.
 class function_worker : public caf::event_based_actor {
 public:
-  function_worker(caf::actor_config& cfg, assignment job, work_function fn)
+  function_worker(caf::actor_config& cfg, assignment job,
+                  internal::work_function fn)
     : caf::event_based_actor(cfg), job_(std::move(job)), fn_(std::move(fn)) {
     // nop
   }
@@ -52,7 +53,7 @@ private:
 
   work_result run() {
     try {
-      work_context context{system(), job_};
+      internal::work_context context{system(), job_};
       return fn_(context);
     } catch (const std::exception& x) {
       return {ec::work_threw, x.what(), std::nullopt};
@@ -62,7 +63,7 @@ private:
   }
 
   assignment job_;
-  work_function fn_;
+  internal::work_function fn_;
 };
 
 } // namespace
@@ -128,12 +129,13 @@ internal::repeats_ptr work_control::repeats() {
   return repeats_;
 }
 
-work_context::work_context(caf::actor_system& sys, assignment job)
+internal::work_context::work_context(caf::actor_system& sys, assignment job)
   : job_(std::move(job)), self_(sys) {
   // nop
 }
 
-caf::error work_context::checkpoint(std::optional<std::string> state) {
+caf::error
+internal::work_context::checkpoint(std::optional<std::string> state) {
   caf::error result;
   auto repeats = job_.control ? job_.control->repeats() : nullptr;
   post(self_,
@@ -144,14 +146,14 @@ caf::error work_context::checkpoint(std::optional<std::string> state) {
   return result;
 }
 
-worker_factory run_function(work_function fn) {
+worker_factory internal::run_function(internal::work_function fn) {
   return [fn = std::move(fn)](caf::actor_system& sys, assignment job) {
-    return spawn_worker<function_worker, caf::detached>(sys, std::move(job),
-                                                        fn);
+    return internal::spawn_worker<function_worker, caf::detached>(
+      sys, std::move(job), fn);
   };
 }
 
-namespace work_results {
+namespace internal::work_results {
 
 work_result succeeded(std::optional<std::string> state) {
   return {ec::none, {}, std::move(state)};
@@ -176,7 +178,9 @@ work_result failed_for_good(std::string detail,
   return {ec::work_permanent, std::move(detail), std::move(state)};
 }
 
-work_result used_as_lock(work_result result, exit_mode found) {
+} // namespace internal::work_results
+
+work_result internal::used_as_lock(work_result result, exit_mode found) {
   auto is_new = found == exit_mode::none;
   result.exit = is_new ? exit_mode::finished : internal::unused_exit(found);
   // The release reason `unused` tells the successor to ignore this run. Use it
@@ -190,7 +194,5 @@ work_result used_as_lock(work_result result, exit_mode found) {
   result.note.is_lock = true;
   return result;
 }
-
-} // namespace work_results
 
 } // namespace leasehold

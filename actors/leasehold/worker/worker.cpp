@@ -49,7 +49,7 @@ void log_missing_gate(const std::type_info& type, const assignment& job) {
   std::unique_ptr<char, void (*)(void*)> name{
     abi::__cxa_demangle(type.name(), nullptr, nullptr, nullptr), std::free};
   internal::log_line(
-    "the work on " + printable(job.tok.work_id())
+    "the work on " + internal::printable(job.tok.work_id())
     + " may go on after its lease is lost, because leasehold cannot derive "
       "from the class "
     + (name ? name.get() : type.name())
@@ -63,8 +63,9 @@ lease_actor failing_lease(caf::actor_system& sys, caf::error why) {
 caf::actor spawn_function(
   caf::actor_system& sys, assignment job,
   std::function<caf::behavior(caf::event_based_actor*, assignment)> fn) {
-  return spawn_worker<function_actor<caf::event_based_actor, assignment>>(
-    sys, std::move(job), std::move(fn));
+  return internal::spawn_worker<
+    function_actor<caf::event_based_actor, assignment>>(sys, std::move(job),
+                                                        std::move(fn));
 }
 
 } // namespace leasehold::detail

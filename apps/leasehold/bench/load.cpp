@@ -87,7 +87,7 @@ public:
                const load_options& options, const std::string& holder_id)
     : store_(source.single_writer()
                ? spawn_backend(sys, source.open())
-               : spawn_backends(
+               : internal::spawn_backends(
                  sys, [&source] { return source.open(); }, options.sessions)) {
     lease_options terms;
     terms.holder_id = holder_id;

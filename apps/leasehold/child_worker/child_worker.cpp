@@ -308,7 +308,7 @@ private:
     if (left <= 0s) {
       // The time limit has passed. Tell the slot actor to stop at once, or the
       // release would wait another minute for the store.
-      return post_anon(job_.slot, slot_stop{stop_mode::now});
+      return post_anon(job_.slot, internal::slot_stop{stop_mode::now});
     }
     if (plan_.on_state_waits)
       plan_.on_state_waits();
@@ -341,7 +341,7 @@ private:
     request.query.work_id = job_.tok.work_id();
     request.query.with_details = request.query.with_history = true;
     post(this, std::move(request))
-      .request(plan_.store, checkpoint_answer_limit)
+      .request(plan_.store, internal::checkpoint_answer_limit)
       .then(
         [this](const backend::listing& got) {
           if (is_outage(got.code) && !job_.control->repeats()->is_given_up)
@@ -443,7 +443,7 @@ private:
     if (plan_.on_lost && !is_held)
       plan_.on_lost(job_);
     if (plan_.is_lock && is_held)
-      result_ = used_as_lock(std::move(result_), job_.found.exit);
+      result_ = internal::used_as_lock(std::move(result_), job_.found.exit);
     finish(this, job_, std::move(result_));
   }
 
@@ -551,7 +551,7 @@ private:
     // a value in the run's history entry. So once that entry has one, keep it
     // up to date from each new state.
     if (!progress && note_.progress && state)
-      progress = progress_in(*state);
+      progress = internal::progress_in(*state);
     auto digest = state_tracker::digest_of(state);
     tracker_.begin_put();
     ask_lease(
@@ -573,7 +573,7 @@ private:
   assignment job_;
   child_plan plan_;
   process::supervisor& children_;
-  watches watches_;
+  internal::watches watches_;
   worker_state state_;
   state_tracker tracker_;
   process::child_id child_{};

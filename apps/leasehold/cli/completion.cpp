@@ -5,6 +5,7 @@
 #include "leasehold/cli/words.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/unit_list.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/text/escape.hpp"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/cli/words.hpp"
-#include "leasehold/nearest.hpp"
+#include "leasehold/support/nearest.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 
@@ -34,7 +34,7 @@ std::vector<std::string> option_names(const parsed_words& at) {
 std::string did_you_mean(const std::vector<std::string>& known,
                          const std::string& typed,
                          const std::string& otherwise) {
-  auto near = nearest(known, typed);
+  auto near = internal::nearest(known, typed);
   return near.empty() ? otherwise : fmt::format("did you mean \"{}\"?", near);
 }
 

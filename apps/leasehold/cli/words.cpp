@@ -32,9 +32,9 @@ std::string number_problem(std::string& text) {
   auto* end = text.data() + text.size();
   auto got = std::from_chars(text.data(), end, number);
   if (got.ec == std::errc::result_out_of_range)
-    return fmt::format("{} is too large", printable(text));
+    return fmt::format("{} is too large", internal::printable(text));
   if (got.ec != std::errc{} || got.ptr != end)
-    return fmt::format("{} is not a whole number", printable(text));
+    return fmt::format("{} is not a whole number", internal::printable(text));
   // CLI11 would read a leading zero as octal.
   text = std::to_string(number);
   return {};

@@ -46,7 +46,8 @@ void check_prefix(const backend::store_source& source,
     fail(exit_code::refused,
          fmt::format("{} already contains {}, which bench must not touch; "
                      "choose another --prefix or omit it",
-                     source.display(), printable(got.rows.front().work_id)));
+                     source.display(),
+                     internal::printable(got.rows.front().work_id)));
 }
 
 std::vector<load_kind> kinds_of(const std::vector<std::string>& operations) {

@@ -71,7 +71,7 @@ backend::listing await_end(found_lease& found, const globals& flags,
     if (!std::exchange(waited, true) && !flags.quiet)
       print_diagnostic(fmt::format(
         "{} may still be running, for up to {}; waiting for it to stop",
-        fleet::holder_in_words(before.holder_id), approximate(left)));
+        fleet::holder_in_words(before.holder_id), internal::approximate(left)));
     std::this_thread::sleep_for(pause);
     got = list_one(*found.session, before.work_id);
   }
@@ -111,7 +111,8 @@ int end_quarantine(const globals& flags, const found_lease& found,
       runs.empty() || runs.front().number != options.number)
     require_token(flags, found, options.number);
   auto& id = found.lease().work_id;
-  confirm(flags, printable(id) + " is quarantined; this will let it run again");
+  confirm(flags, internal::printable(id)
+                   + " is quarantined; this will let it run again");
   auto by = operator_name();
   require_value(found.source,
                 fleet::reset(*found.session, {id, by, options.reason}));
@@ -133,21 +134,23 @@ int break_lease(const globals& flags, const break_options& options) {
   if (x.exit != exit_mode::none)
     fail(exit_code::no,
          fmt::format("{} is {} in {}; there is nothing to break",
-                     printable(x.work_id), describe_lease(x, now),
+                     internal::printable(x.work_id), describe_lease(x, now),
                      found.source.display()));
   auto holder = fleet::holder_in_words(x.holder_id);
-  auto work = printable(x.work_id);
+  auto work = internal::printable(x.work_id);
   auto store = found.source.display();
   confirm(flags, fmt::format("{} in {} is {}; this will revoke the lease of {}",
                              work, store, describe_lease(x, now), holder));
   auto left = std::max(duration{x.expires_us - now}, duration{0});
   // Keep others out for longer than the time that was left, since a renewal may
   // be in flight. The store caps the time at the actual expiry.
-  auto reach = std::min<duration>(left + std::chrono::hours{1}, max_duration);
+  auto reach
+    = std::min<duration>(left + std::chrono::hours{1}, internal::max_duration);
   auto by = operator_name();
-  execute(found, backend::operation::fence(
-                   found.tok(), reach,
-                   encode_note({.by = by, .reason = options.reason})));
+  execute(found,
+          backend::operation::fence(
+            found.tok(), reach,
+            internal::encode_note({.by = by, .reason = options.reason})));
   // The audit line ignores --quiet.
   logger{log_level::info,
          flags.log_format == "json" ? log_format::json : log_format::text}

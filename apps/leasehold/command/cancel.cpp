@@ -27,9 +27,10 @@ void tell_cancelled(const std::string& work_id,
   print_stderr(
     got.holder_id.empty()
       ? fmt::format("cancelled the run of {}{}; it is not tried again",
-                    printable(work_id), due)
+                    internal::printable(work_id), due)
       : fmt::format("stopped the run of {}{} on {}; it is not tried again",
-                    printable(work_id), due, printable(got.holder_id)));
+                    internal::printable(work_id), due,
+                    internal::printable(got.holder_id)));
 }
 
 int cancel_unit(const globals& flags, const cancel_options& options) {
@@ -37,8 +38,8 @@ int cancel_unit(const globals& flags, const cancel_options& options) {
   require_unit(request.work_id);
   require_text("--reason", request.reason);
   request.by = operator_name();
-  request.timeout = duration_flag("--wait", options.wait,
-                                  std::chrono::seconds{1}, max_duration);
+  request.timeout = duration_flag(
+    "--wait", options.wait, std::chrono::seconds{1}, internal::max_duration);
   auto source = choose_store(flags);
   require_leases(source, "cancel");
   auto store = source.open();
@@ -56,13 +57,15 @@ int cancel_unit(const globals& flags, const cancel_options& options) {
       flags,
       {{"work_id", request.work_id},
        {"changed", got.is_changed},
-       {"due_at", text_or_null(got.due_us == 0 ? "" : rfc3339(got.due_us))},
+       {"due_at",
+        text_or_null(got.due_us == 0 ? "" : internal::rfc3339(got.due_us))},
        {"holder_id", text_or_null(got.holder_id)}});
   else if (!got.is_changed)
-    print_diagnostic(fmt::format(
-      "{} has no run to cancel, or it has just ended by "
-      "itself; see: {}",
-      printable(request.work_id), unit_command("history", request.work_id)));
+    print_diagnostic(
+      fmt::format("{} has no run to cancel, or it has just ended by "
+                  "itself; see: {}",
+                  internal::printable(request.work_id),
+                  unit_command("history", request.work_id)));
   else if (!flags.quiet)
     tell_cancelled(request.work_id, got);
   return got.is_changed ? exit_code::ok : exit_code::no;

@@ -9,6 +9,7 @@
 #include "leasehold/fleet/absent_units.hpp"
 #include "leasehold/fleet/lateness.hpp"
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/session/source_parts.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/fleet.hpp"
@@ -54,7 +55,7 @@ fleet::unit_report judge_row(const fleet::unit_judge& judge,
 bool is_only_probed(const fleet::unit_report& x,
                     const fleet::unit_judge& judge) {
   return x.runs.empty() && x.condition == fleet::unit_condition::idle
-         && x.record && !is_declarable(x.record->previous_exit)
+         && x.record && !internal::is_declarable(x.record->previous_exit)
          && !judge.named().contains(x.work_id);
 }
 
@@ -84,9 +85,10 @@ class plugin_check {
 public:
   explicit plugin_check(const check_options& options) {
     auto read = [](const char* flag, const std::string& value) {
-      return value.empty() ? duration{0}
-                           : duration_flag(flag, threshold_of(value),
-                                           duration{1000}, max_duration);
+      return value.empty()
+               ? duration{0}
+               : duration_flag(flag, threshold_of(value), duration{1000},
+                               internal::max_duration);
     };
     within_ = read("--within", options.within);
     warn_ = read("--warn", options.warn);
@@ -372,11 +374,12 @@ int answer_unknown(std::string_view why) {
 /// Limits the time of the whole check. The store's timeout is not enough: it
 /// applies to each call, and not to reading files or resolving names.
 void limit_check_time(const std::string& text) {
-  auto limit
-    = duration_flag("-t", with_seconds(text), duration{1000}, max_duration);
+  auto limit = duration_flag("-t", with_seconds(text), duration{1000},
+                             internal::max_duration);
   internal::start_thread([limit] {
     std::this_thread::sleep_for(limit);
-    fail_at_once(plugin_unknown, "no result within " + format_duration(limit)
+    fail_at_once(plugin_unknown, "no result within "
+                                   + internal::format_duration(limit)
                                    + "; check the store, or raise -t");
   }).detach();
 }
@@ -457,9 +460,10 @@ void check_all(const backend::store_source& source, const std::string& prefix,
   result.take_problems(judge, prefix.empty() || result.total() == 0);
   if (!has_work && result.total() == 0 && result.code() == plugin_ok)
     fail(exit_code::no,
-         fmt::format(
-           "store {} has no work{}", source.display(),
-           prefix.empty() ? "" : " that starts with " + printable(prefix)));
+         fmt::format("store {} has no work{}", source.display(),
+                     prefix.empty()
+                       ? ""
+                       : " that starts with " + internal::printable(prefix)));
 }
 
 int check_units(const globals& flags, const check_options& options) {
@@ -496,7 +500,7 @@ void name_plugin_options(std::vector<std::string>& words) {
       = at->substr(std::min(is_short ? 1 : at->find('='), at->size() - 1) + 1);
     auto value = joined.empty() && at + 1 != words.end() ? at[1] : joined;
     auto rest = joined.empty() ? "" : '=' + joined;
-    if (is_short && parse_duration(threshold_of(value))
+    if (is_short && internal::parse_duration(threshold_of(value))
         && access(value.c_str(), F_OK) != 0)
       *at = "--within" + rest;
     else if (!is_short && with_seconds(value) != value)

@@ -92,7 +92,8 @@ void check_put(const globals& flags, const found_lease& found,
          fmt::format(
            "{} is {}, and its next checkpoint would overwrite this\n  stop the "
            "holder first, break the lease, or override with --holder {}",
-           printable(x.work_id), describe_lease(x, now), as_name(x.holder_id)));
+           internal::printable(x.work_id), describe_lease(x, now),
+           as_name(x.holder_id)));
 }
 
 int put_released(const globals& flags, const found_lease& found,
@@ -106,13 +107,13 @@ int put_released(const globals& flags, const found_lease& found,
   auto got = require_value(found.source, std::move(answer));
   if (got.is_spent)
     print_diagnostic(
-      printable(work_id)
+      internal::printable(work_id)
       + " runs afresh and its last run has succeeded, so its next run "
         "will not find this checkpoint");
   if (!flags.quiet)
     print_stderr(fmt::format(
-      "replaced the checkpoint of {} (now token {}){}", printable(work_id),
-      got.number,
+      "replaced the checkpoint of {} (now token {}){}",
+      internal::printable(work_id), got.number,
       got.due_us == 0 ? ""
                       : "; to finish its run, use trigger or run with --due "
                           + internal::due_text(got.due_us)));
@@ -128,8 +129,8 @@ int put_stored(const globals& flags, const put_options& options) {
   if (found.lease().exit != exit_mode::none)
     return put_released(flags, found, options, std::move(state));
   // A time in the past: the state changes, and the expiry stays as it is.
-  execute(found, backend::operation::checkpoint(found.tok(), -max_duration,
-                                                std::move(state)));
+  execute(found, backend::operation::checkpoint(
+                   found.tok(), -internal::max_duration, std::move(state)));
   return exit_code::ok;
 }
 

@@ -6,12 +6,12 @@
 #include "leasehold/exit_code.hpp"
 #include "leasehold/globals.hpp"
 #include "leasehold/identifier.hpp"
-#include "leasehold/nearest.hpp"
 #include "leasehold/store/certificates.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/config_file.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
+#include "leasehold/support/nearest.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/output.hpp"
@@ -133,12 +133,13 @@ int check(const globals& flags, bool connect) {
                     connect ? ", which is reachable" : ""));
   for (auto& pool : settings->pools)
     if (auto& x = pool.schedule; !x.cron.empty())
-      print(fmt::format(
-        "pool {}: {}{}\n", printable(pool.name),
-        schedule_text(fleet::schedule{x.cron, x.timezone}.text(),
-                      system_store_clock()()),
-        x.jitter.count() == 0 ? ""
-                              : "; plus up to " + format_duration(x.jitter)));
+      print(
+        fmt::format("pool {}: {}{}\n", internal::printable(pool.name),
+                    schedule_text(fleet::schedule{x.cron, x.timezone}.text(),
+                                  system_store_clock()()),
+                    x.jitter.count() == 0
+                      ? ""
+                      : "; plus up to " + internal::format_duration(x.jitter)));
   return exit_code::ok;
 }
 
@@ -157,11 +158,12 @@ int explain_option(const std::string& name) {
     return exit_code::ok;
   }
   if (found == nullptr) {
-    auto near = nearest(known, name);
-    print_diagnostic(fmt::format(
-      "unknown option {}.{}\n  `leasehold config explain` "
-      "lists them all",
-      printable(name), near.empty() ? "" : " Did you mean " + near + "?"));
+    auto near = internal::nearest(known, name);
+    print_diagnostic(
+      fmt::format("unknown option {}.{}\n  `leasehold config explain` "
+                  "lists them all",
+                  internal::printable(name),
+                  near.empty() ? "" : " Did you mean " + near + "?"));
     return exit_code::usage;
   }
   print(explain(*found));

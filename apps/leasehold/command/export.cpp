@@ -119,7 +119,8 @@ private:
     last_id_ = x.work_id;
     auto is_held = x.rec.is_held(now_us);
     if (is_held && is_move_)
-      refuse_held(printable(x.rec.holder_id) + " holds " + printable(last_id_));
+      refuse_held(internal::printable(x.rec.holder_id) + " holds "
+                  + internal::printable(last_id_));
     ++end_.records;
     end_.last_token = std::max(end_.last_token, x.rec.number);
     write_export_line(text_, exported_record{std::move(x), is_held});
@@ -129,7 +130,7 @@ private:
     fail(exit_code::bad_data,
          fmt::format("the record of {} cannot be exported: {}; correct or "
                      "delete it in the database",
-                     printable(last_id_), e.what()));
+                     internal::printable(last_id_), e.what()));
   }
 
   void flush() {
@@ -155,8 +156,8 @@ private:
 };
 
 int export_store(const globals& flags, const export_options& options) {
-  auto patience
-    = duration_flag("--wait", options.wait, duration{0}, max_duration);
+  auto patience = duration_flag("--wait", options.wait, duration{0},
+                                internal::max_duration);
   if (options.moves && isatty(STDOUT_FILENO) != 0)
     fail(exit_code::usage, "--move would write the records to this terminal; "
                            "add `> FILE` or `| leasehold import -s URL`");

@@ -31,17 +31,17 @@ int forget(const globals& flags, const forget_options& options) {
     fail(exit_code::not_acquired,
          fmt::format("the entity {} is {}; try again once it has ended as "
                      "idle, or let it call delete_entity",
-                     printable(work_id), describe_lease(x, now)));
+                     internal::printable(work_id), describe_lease(x, now)));
   if (state_of(x, now) == "held")
     fail(exit_code::not_acquired,
          fmt::format("{} is {}; stop the holder or, if it is dead, run: "
                      "leasehold break {} --expect-token {} --reason WHY{}",
-                     printable(work_id), describe_lease(x, now),
+                     internal::printable(work_id), describe_lease(x, now),
                      shell_word(as_name(work_id)), number, store_flags(flags)));
   confirm(flags, fmt::format("{} in {} is {}; forgetting it deletes its record "
                              "and its checkpoint ({})",
-                             printable(work_id), found.source.display(),
-                             describe_lease(x, now),
+                             internal::printable(work_id),
+                             found.source.display(), describe_lease(x, now),
                              short_size(x.state_bytes.value_or(0))));
   // Read the entity's alarm before its record is deleted. If a successor sets a
   // new alarm, that has another token and is not deleted below.
@@ -59,7 +59,8 @@ int forget(const globals& flags, const forget_options& options) {
   if (wants_document(flags))
     print_document(flags, {{"forgotten", to_json(x, now)}});
   else if (!flags.quiet)
-    print_stderr(fmt::format("{} was deleted from {}", printable(work_id),
+    print_stderr(fmt::format("{} was deleted from {}",
+                             internal::printable(work_id),
                              found.source.display()));
   return exit_code::ok;
 }

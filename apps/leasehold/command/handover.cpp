@@ -122,7 +122,7 @@ int judge_handover(const fleet::handover_report& got,
       problems[why].emplace_back(x.work_id);
   for (auto& [why, ids] : problems)
     print_diagnostic(fmt::format(
-      "{}{}: {}", printable(ids.front()),
+      "{}{}: {}", internal::printable(ids.front()),
       ids.size() > 1 ? fmt::format(" and {} more", ids.size() - 1) : "", why));
   return problems.empty() ? exit_code::ok : exit_code::no;
 }
@@ -138,11 +138,13 @@ fleet::handover_request checked_handover(const handover_options& options) {
   require_text("--to", request.to);
   require_text("--reason", request.reason);
   request.by = operator_name();
-  request.timeout = duration_flag("--wait", options.wait, 1s, max_duration);
-  request.drain = duration_flag("--for", options.drain, 1s, max_duration);
+  request.timeout
+    = duration_flag("--wait", options.wait, 1s, internal::max_duration);
+  request.drain
+    = duration_flag("--for", options.drain, 1s, internal::max_duration);
   if (!options.finish.empty())
     request.finish
-      = duration_flag("--finish", options.finish, 1ms, max_duration);
+      = duration_flag("--finish", options.finish, 1ms, internal::max_duration);
   return request;
 }
 
@@ -177,7 +179,8 @@ int hand_over_work(const globals& flags, const handover_options& options) {
       print_stderr(fmt::format(
         "{} leaves its work to others for {}, or until it restarts\n"
         "  end that with: leasehold resume --holder {}{}",
-        printable(x.subject), format_duration(request.drain),
+        internal::printable(x.subject),
+        internal::format_duration(request.drain),
         shell_word(as_name(x.subject)), store_flags(flags)));
   return code;
 }

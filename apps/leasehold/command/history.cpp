@@ -40,8 +40,8 @@ public:
   run_collector(const history_options& options, std::size_t limit)
     : options_(options), limit_(limit) {
     if (!options.since.empty())
-      since_
-        = duration_flag("--since", options.since, duration{1000}, max_duration);
+      since_ = duration_flag("--since", options.since, duration{1000},
+                             internal::max_duration);
   }
 
   void take(backend::listing& page) {
@@ -82,7 +82,7 @@ private:
 
   const history_options& options_;
   std::size_t limit_;
-  duration since_ = max_duration;
+  duration since_ = internal::max_duration;
   std::vector<unit_run> runs_;
 };
 
@@ -144,14 +144,14 @@ int show_history(const globals& flags, const history_options& options) {
   if (is_one_unit && got.rows.empty()) {
     if (auto why = awaited_text(source, *session, options.work_id);
         !why.empty())
-      fail(exit_code::no,
-           fmt::format("{} has no history in {}; {}",
-                       printable(options.work_id), source.display(), why));
+      fail(exit_code::no, fmt::format("{} has no history in {}; {}",
+                                      internal::printable(options.work_id),
+                                      source.display(), why));
     fail(exit_code::no,
          fmt::format("{} has no history in {}; it never ran, or its record was "
                      "deleted\n  for all work that starts with it: leasehold "
                      "history --prefix {}{}",
-                     printable(options.work_id), source.display(),
+                     internal::printable(options.work_id), source.display(),
                      shell_word(as_name(options.work_id)), store_flags(flags)));
   }
   found.take(got);

@@ -115,7 +115,7 @@ void tell_rehearsed(const globals& flags, const backend::store_source& source,
 
 int import_store(const globals& flags, const import_options& options) {
   auto is_input = options.file == "-";
-  auto name = is_input ? "standard input" : printable(options.file);
+  auto name = is_input ? "standard input" : internal::printable(options.file);
   if (is_input && isatty(STDIN_FILENO) != 0)
     fail(exit_code::usage, "no export given; name its file, or pipe `leasehold "
                            "export` into this command");

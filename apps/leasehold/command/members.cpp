@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/text/document.hpp"
@@ -45,20 +46,21 @@ void print_members(const globals& flags, const fleet::view& all) {
   auto or_dash
     = [](const std::string& x) { return cell{x.empty() ? "-" : shown_id(x)}; };
   for (auto& x : all.members)
-    lines.push_back({or_dash(x.pool),
-                     or_dash(x.holder_id),
-                     x.stopping            ? cell{"stopping", tone::attention}
-                     : x.drained           ? cell{"drained", tone::attention}
-                     : x.own_failures != 0 ? cell{"failing", tone::bad}
-                     : !x.problems.empty() ? cell{"troubled", tone::attention}
-                                           : cell{"active"},
-                     {std::to_string(x.held)},
-                     {std::to_string(x.units)},
-                     {std::to_string(x.weight)},
-                     {x.max_held == 0 ? "-" : std::to_string(x.max_held)},
-                     {approximate(duration{all.now_us - x.started_us})},
-                     or_dash(x.version),
-                     or_dash(x.contact)});
+    lines.push_back(
+      {or_dash(x.pool),
+       or_dash(x.holder_id),
+       x.stopping            ? cell{"stopping", tone::attention}
+       : x.drained           ? cell{"drained", tone::attention}
+       : x.own_failures != 0 ? cell{"failing", tone::bad}
+       : !x.problems.empty() ? cell{"troubled", tone::attention}
+                             : cell{"active"},
+       {std::to_string(x.held)},
+       {std::to_string(x.units)},
+       {std::to_string(x.weight)},
+       {x.max_held == 0 ? "-" : std::to_string(x.max_held)},
+       {internal::approximate(duration{all.now_us - x.started_us})},
+       or_dash(x.version),
+       or_dash(x.contact)});
   constexpr std::array<std::size_t, 4> minor{8, 6, 7, 9};
   print(to_table(lines, minor, {}, canvas_of(flags)));
   for (auto& [pool, text] : schedule_conflicts(all))

@@ -102,12 +102,14 @@ int pause_work(const globals& flags, const pause_options& options) {
   require_prefix("pause", request.prefix, options.all);
   require_text("--reason", request.reason);
   request.by = operator_name();
-  request.timeout = duration_flag("--wait", options.wait, 1ms, max_duration);
+  request.timeout
+    = duration_flag("--wait", options.wait, 1ms, internal::max_duration);
   if (!options.finish.empty())
     request.finish
-      = duration_flag("--finish", options.finish, 1ms, max_duration);
+      = duration_flag("--finish", options.finish, 1ms, internal::max_duration);
   if (!options.period.empty())
-    request.period = duration_flag("--for", options.period, 1s, max_duration);
+    request.period
+      = duration_flag("--for", options.period, 1s, internal::max_duration);
   auto source = choose_store(flags);
   require_leases(source, "pause");
   auto store = source.open();
@@ -134,7 +136,7 @@ void reject_drained_holder(const globals& flags, const fleet::view& all,
       fail(exit_code::usage,
            fmt::format("{} is a drained holder, not a paused prefix; use: "
                        "leasehold resume{} --holder {}",
-                       printable(prefix), store_flags(flags),
+                       internal::printable(prefix), store_flags(flags),
                        shell_word(as_name(prefix))));
 }
 
@@ -161,7 +163,7 @@ int resume_work(const globals& flags, const resume_options& options) {
               + (got.withdrawn.empty() ? paused_text(
                    {.subject = prefix, .is_exact = options.is_exact})
                                        : paused_text(got.withdrawn.front()))
-          : "drain of " + printable(holder);
+          : "drain of " + internal::printable(holder);
     print_stderr(got.withdrawn.empty() ? "there was no " + what
                                        : "ended the " + what);
     for (auto& x : got.remaining)

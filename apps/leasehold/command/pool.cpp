@@ -102,7 +102,7 @@ int run_service(const globals& flags,
   std::string clock_problem;
   auto ready = run_interruptibly([&] {
     auto result = prepare_within(
-      max_duration, restart_allowance(source, longest_ttl(settings)),
+      internal::max_duration, restart_allowance(source, longest_ttl(settings)),
       flags.quiet, [&] { return source.prepare_schema(policy); });
     // Only ask a store that has just responded.
     if (result.ok() && policy != backend::schema_policy::off)
@@ -140,9 +140,9 @@ int run_pool_command(const globals& flags,
   if (flags.config.empty())
     fail(exit_code::usage, "no configuration file given; use --config FILE");
   if (holder) {
-    if (auto problem = identifier_problem(*holder); !problem.empty())
-      fail(exit_code::usage,
-           "--holder " + printable(*holder) + " " + std::string{problem});
+    if (auto problem = internal::identifier_problem(*holder); !problem.empty())
+      fail(exit_code::usage, "--holder " + internal::printable(*holder) + " "
+                               + std::string{problem});
   }
   require_text("--contact", contact);
   auto read = [&] {
@@ -166,7 +166,7 @@ std::string http_address(const std::string& given) {
   if (!internal::parse_number<std::uint16_t>(*port)
       || host.find('/') != host.npos)
     fail(exit_code::usage,
-         "--http " + printable(given)
+         "--http " + internal::printable(given)
            + ": expected ADDRESS:PORT, such as 127.0.0.1:9470");
   return fmt::format(
     "{}:{}", host.empty() || host == "localhost" ? "127.0.0.1" : host, *port);

@@ -44,7 +44,7 @@ int remove_units(const globals& flags, const fleet::removal_request& options) {
     done.push_back({{"work_id", x.work_id}, {"changed", x.is_changed}});
     changed += x.is_changed ? 1 : 0;
     if (tells && (x.is_changed || !request.work_ids.empty()))
-      print_stderr(printable(x.work_id)
+      print_stderr(internal::printable(x.work_id)
                    + (x.is_changed ? " is recorded as removed"
                                    : " is not expected to run anyway"));
   }

@@ -70,15 +70,16 @@ struct run_words {
 class duration_reader {
 public:
   duration read(std::string_view flag, const std::string& text, duration least,
-                duration most = max_duration) {
-    auto got = parse_duration(text);
+                duration most = internal::max_duration) {
+    auto got = internal::parse_duration(text);
     if (got && *got >= least && *got <= most)
       return *got;
     good_ = false;
     print_diagnostic(fmt::format(
-      "{} {}: expected {}{}", flag, text.empty() ? "\"\"" : text, duration_hint,
-      got ? fmt::format(", from {} to {}", format_duration(least),
-                        format_duration(most))
+      "{} {}: expected {}{}", flag, text.empty() ? "\"\"" : text,
+      internal::duration_hint,
+      got ? fmt::format(", from {} to {}", internal::format_duration(least),
+                        internal::format_duration(most))
           : ""));
     return least;
   }
@@ -119,8 +120,8 @@ std::string explain_taken_work(const run_words& words) {
     if (!value.empty() && !internal::is_digit(with_seconds(value)[0]))
       return fmt::format("{} took {} as its duration; write: leasehold {} {} "
                          "{} 1m -- COMMAND...",
-                         flag, printable(value), words.verb, shell_word(value),
-                         flag);
+                         flag, internal::printable(value), words.verb,
+                         shell_word(value), flag);
   return {};
 }
 
@@ -136,12 +137,13 @@ std::string explain_flock_option(const globals& flags) {
   if (is_file_given(flags) && access(flags.config.c_str(), F_OK) != 0)
     return fmt::format("-c {}: no such configuration file; put the command "
                        "after --: leasehold lock NAME -- \"$SHELL\" -c {}",
-                       printable(flags.config), shell_word(flags.config));
+                       internal::printable(flags.config),
+                       shell_word(flags.config));
   if (store_origin(flags) == "--store"
       && flags.store.find(':') == std::string::npos)
     return fmt::format(
       "-s {}: not a store URL; for a shared lock write --shared instead of -s",
-      printable(flags.store));
+      internal::printable(flags.store));
   return {};
 }
 
@@ -176,8 +178,8 @@ std::string explain_usage(const globals& flags, const run_words& words) {
                        "-- before it; to hold both, nest them in sorted order: "
                        "leasehold {0} {3} "
                        "-- leasehold lock -s URL {4} -- COMMAND...",
-                       words.verb, printable(work),
-                       printable(words.stray.front()),
+                       words.verb, internal::printable(work),
+                       internal::printable(words.stray.front()),
                        shell_word(std::min(work, words.stray.front())),
                        shell_word(std::max(work, words.stray.front())));
   if (!words.stray.empty())
@@ -284,7 +286,7 @@ backend::store_source open_for(const globals& flags, run_settings& settings,
   settings.store_timeout = timeout_of(flags, timeout_for(settings));
   if (flags.config.empty()) {
     auto mine = flags;
-    mine.timeout = format_duration(settings.store_timeout);
+    mine.timeout = internal::format_duration(settings.store_timeout);
     return choose_store(mine);
   }
   auto loaded
@@ -320,7 +322,7 @@ backend::failure prepare_in_time(const backend::store_source& source,
                                  run_settings& settings, bool has_wait_option) {
   using std::chrono::steady_clock;
   auto begin = steady_clock::now();
-  auto limit = settings.wait.value_or(max_duration);
+  auto limit = settings.wait.value_or(internal::max_duration);
   auto allowance
     = has_wait_option ? limit : restart_allowance(source, settings.ttl);
   auto ready = prepare_within(limit, allowance, settings.quiet,
@@ -333,7 +335,7 @@ backend::failure prepare_in_time(const backend::store_source& source,
 int run_words_of(const globals& flags, const run_words& words) {
   auto passed = process::take_inherited();
   auto settings = check(flags, words);
-  if (auto limit = parse_duration(flags.timeout);
+  if (auto limit = internal::parse_duration(flags.timeout);
       words.verb == "run" && limit >= (isatty(STDERR_FILENO) != 0 ? 0min : 1min)
       && words.time_limit.empty() && !flags.quiet
       && !is_exported("LEASEHOLD_TIMEOUT", flags.timeout))
@@ -416,7 +418,7 @@ CLI::Option* add_places(CLI::App& cmd, run_words& words) {
       "Let this many commands run under the name at once; each holds a lease "
       "NAME#1, NAME#2 and so on, and those that wait are served in order. "
       "A plain lock or run of the same name is separate, and runs beside them")
-    ->check(CLI::Range(1u, fleet::max_places));
+    ->check(CLI::Range(1u, internal::max_places));
 }
 
 void add_spare_children(CLI::App& cmd, run_words& words) {

@@ -88,7 +88,7 @@ void require_column(std::string_view option, const std::string& name) {
     fail(exit_code::usage,
          fmt::format("{} {} is not a column name: use at most 63 letters, "
                      "digits and underscores, not starting with a digit",
-                     option, printable(name)));
+                     option, internal::printable(name)));
 }
 
 void print_transaction(const globals& flags,
@@ -127,7 +127,7 @@ dialect guard_dialect(const globals& flags, const std::string& name) {
     fail(exit_code::usage,
          fmt::format(
            "--dialect {} is unknown; use postgresql, mariadb, mysql or sqlite",
-           printable(name)));
+           internal::printable(name)));
   }
   auto source = choose_store(flags, store_use::describe);
   if (!has_fencing_tokens(source))

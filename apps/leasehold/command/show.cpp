@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/process/base64.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/store/entities.hpp"
@@ -40,7 +42,8 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
     // Lock tables do not record times.
     if (when == 0)
       return std::string{"-"};
-    return fmt::format("{} ({})", rfc3339(when), time_ago(when, now_us));
+    return fmt::format("{} ({})", internal::rfc3339(when),
+                       time_ago(when, now_us));
   };
   line("work", shown_id(x.work_id));
   line("state", to_text(state_cell(state_of(unit, now_us), on), on));
@@ -56,15 +59,16 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
   if (unit.standing.failures != 0)
     line("failures", fmt::format("{} in a row", unit.standing.failures));
   if (unit.standing.owed_us != 0 && unit.due_us != 0)
-    line("due", rfc3339(unit.due_us));
+    line("due", internal::rfc3339(unit.due_us));
   if (unit.shard || unit.progress)
     line(unit.shard ? "entities" : "progress", activity_text(unit));
   if (!alarm.times.empty()) {
     auto at_us = alarm.times.front();
-    line("alarm", at_us <= now_us
-                    ? ago(at_us)
-                    : fmt::format("{} (in {})", rfc3339(at_us),
-                                  approximate(duration{at_us - now_us})));
+    line("alarm",
+         at_us <= now_us
+           ? ago(at_us)
+           : fmt::format("{} (in {})", internal::rfc3339(at_us),
+                         internal::approximate(duration{at_us - now_us})));
     if (alarm.failures != 0)
       line("  failures", fmt::format("{} in a row since {}", alarm.failures,
                                      ago(alarm.due_us)));
@@ -100,8 +104,8 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
     line("  reason", wish->reason.empty() ? "-" : on_one_line(wish->reason));
     line("  since", ago(wish->since_us));
     if (wish->kind == fleet::wish_kind::pause) {
-      line("  until",
-           wish->until_us == 0 ? "it is resumed" : rfc3339(wish->until_us));
+      line("  until", wish->until_us == 0 ? "it is resumed"
+                                          : internal::rfc3339(wish->until_us));
       line("  applies to", paused_text(*wish));
     }
   }
@@ -136,7 +140,7 @@ int show_lease(const globals& flags, const show_options& options) {
     if (has_readers(unit))
       document["readers"] = readers;
     if (!alarm.times.empty())
-      document["alarm"] = {{"at", rfc3339(alarm.times.front())},
+      document["alarm"] = {{"at", internal::rfc3339(alarm.times.front())},
                            {"failures", alarm.failures},
                            {"error", text_or_null(alarm.error)}};
     document["state_base64"]

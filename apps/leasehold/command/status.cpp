@@ -60,7 +60,7 @@ http::endpoint choose_target(const globals& flags,
     fail(exit_code::usage,
          fmt::format("{}: expected http://ADDRESS:PORT, with the port from "
                      "the http_listening log line",
-                     printable(url)));
+                     internal::printable(url)));
   // What a pool that listens everywhere answers to.
   if (where->host == "0.0.0.0")
     where->host = "127.0.0.1";
@@ -77,7 +77,7 @@ std::string text_at(const json& x, const char* key) {
 }
 
 std::string span_at(const json& x, const char* key,
-                    std::string (*format)(duration) = approximate) {
+                    std::string (*format)(duration) = internal::approximate) {
   if (!x.value(key, json{}).is_number())
     return "-";
   return format(std::chrono::duration_cast<duration>(

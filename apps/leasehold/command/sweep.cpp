@@ -75,12 +75,12 @@ backend::sweep_result sweep_all(const globals& flags, backend::store& from,
 }
 
 int sweep(const globals& flags, const sweep_options& options) {
-  auto retention = parse_duration(options.older);
+  auto retention = internal::parse_duration(options.older);
   if (!retention || *retention <= duration{0})
     fail(exit_code::usage,
          fmt::format("--older {}: expected {}, above 0",
                      options.older.empty() ? "\"\"" : options.older,
-                     duration_hint));
+                     internal::duration_hint));
   auto& prefix = options.prefix;
   require_text("--prefix", prefix);
   fleet::sweep_plan plan{.query = {*retention, options.include_expired},
@@ -90,8 +90,8 @@ int sweep(const globals& flags, const sweep_options& options) {
                          .dry_run = options.dry_run};
   if (options.takes_all) {
     if (auto why = fleet::sweep_prefix_problem(prefix); !why.empty())
-      fail(exit_code::usage,
-           fmt::format("--all with --prefix {} {}", printable(prefix), why));
+      fail(exit_code::usage, fmt::format("--all with --prefix {} {}",
+                                         internal::printable(prefix), why));
     plan.all_under = {prefix};
   }
   auto source = choose_store(flags);
@@ -101,7 +101,7 @@ int sweep(const globals& flags, const sweep_options& options) {
     return show_swept(flags, source, std::move(plan));
   if (auto why = options.takes_all ? seal_warning(source) : ""; !why.empty())
     return report(source, ec::store_failed, ec::none, why);
-  auto under = prefix.empty() ? "" : " under " + printable(prefix);
+  auto under = prefix.empty() ? "" : " under " + internal::printable(prefix);
   confirm(flags,
           options.takes_all
             ? fmt::format("sweeping {} will delete leases{} that have not "

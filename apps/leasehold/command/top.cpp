@@ -34,7 +34,7 @@ int show_top(const globals& flags, const top_options& options) {
                              + " use leasehold list, history or members");
   auto source = choose_store(flags);
   overview_reader reader{source, options.prefix, true};
-  auto first = reader.get({}, max_duration);
+  auto first = reader.get({}, internal::max_duration);
   require_ok(source, first.failure);
   top::screen view{source.display()};
   view.update(std::move(first));

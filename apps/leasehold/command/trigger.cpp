@@ -3,6 +3,7 @@
 // `trigger` and `reset`.
 #include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"
 #include "leasehold/schedule/due_text.hpp"
@@ -70,7 +71,8 @@ nlohmann::ordered_json unit_document(const fleet::triggered_unit& x) {
     {"holder_id", x.holder_id},
     {"token", x.number},
     {"was_running", x.was_running},
-    {"due_at", text_or_null(x.note.due_us == 0 ? "" : rfc3339(x.note.due_us))},
+    {"due_at",
+     text_or_null(x.note.due_us == 0 ? "" : internal::rfc3339(x.note.due_us))},
     {"ending", to_string(x.ending)},
     {"why", text_or_null(x.note.detail)},
     {"stderr", text_or_null(x.note.output)}};
@@ -85,8 +87,9 @@ nlohmann::ordered_json unit_document(const fleet::reset_unit& x) {
 void tell_result(const fleet::triggered_unit& x,
                  const fleet::trigger_request& request) {
   print_stderr(fmt::format(
-    "{} {} on {}{}{}", printable(x.work_id),
-    x.was_running ? "was running already" : "started", printable(x.holder_id),
+    "{} {} on {}{}{}", internal::printable(x.work_id),
+    x.was_running ? "was running already" : "started",
+    internal::printable(x.holder_id),
     x.number == 0 ? "" : fmt::format(" (token {})", x.number),
     x.note.due_us == 0 ? "" : ", for " + internal::due_text(x.note.due_us)));
   if (x.note.discarded_us != 0)
@@ -107,7 +110,7 @@ void tell_result(const fleet::triggered_unit& x,
 void tell_result(const fleet::reset_unit& x,
                  const fleet::reset_request& request) {
   if (x.is_changed || request.prefix.empty())
-    print_stderr(printable(x.work_id)
+    print_stderr(internal::printable(x.work_id)
                  + (x.is_changed
                       ? " is reset, and runs when it is due or triggered"
                       : " has no failures to clear"));
@@ -155,8 +158,9 @@ void add_unit_choice(CLI::App& cmd, Request& request) {
 
 int trigger_units(const globals& flags, const trigger_options& options) {
   auto request = options.request;
-  request.timeout = duration_flag("--start-within", options.start_within,
-                                  std::chrono::seconds{1}, max_duration);
+  request.timeout
+    = duration_flag("--start-within", options.start_within,
+                    std::chrono::seconds{1}, internal::max_duration);
   auto source = sign_and_open(flags, request, "trigger");
   auto store = source.open();
   // The URL may be wrong, so this first wait is announced.

@@ -52,7 +52,7 @@ int verify_with_runner(const globals& flags, const std::string& work_id,
                   !got.ok() ? got.message
                   : is_own  ? "the lease has lapsed"
                             : fmt::format("{} is held under a different token",
-                                          printable(work_id))));
+                                          internal::printable(work_id))));
   return exit_code::no;
 }
 
@@ -79,7 +79,8 @@ int verify(const globals& flags, const verify_options& options) {
     print_document(flags, document);
   } else if (!current && !flags.quiet) {
     print_diagnostic(fmt::format("token {} is not current: {} is {}", number,
-                                 printable(work_id), describe_lease(x, now)));
+                                 internal::printable(work_id),
+                                 describe_lease(x, now)));
   }
   return current ? exit_code::ok : exit_code::no;
 }

@@ -23,7 +23,7 @@ void add_version(CLI::App& app, globals& flags, chosen& run) {
     nlohmann::ordered_json document;
     document["leasehold"] = LEASEHOLD_VERSION;
     document["caf"] = LEASEHOLD_BUILT_ON_CAF;
-    for (auto& [name, version] : backend::library_versions())
+    for (auto& [name, version] : internal::library_versions())
       document[name] = version;
     // Scripts read the lines above by position, and all values as strings.
     if (wants_document(flags))

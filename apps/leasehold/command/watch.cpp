@@ -57,7 +57,7 @@ public:
   watcher(const globals& flags, backend::store& from,
           const watch_options& options)
     : flags_(flags), canvas_(canvas_of(flags)), quiet_(options.changes_only),
-      hides_reserved_(!options.prefix.starts_with(reserved_prefix)),
+      hides_reserved_(!options.prefix.starts_with(internal::reserved_prefix)),
       changes_(from, options.prefix, std::bind_front(&watcher::take, this)) {
     // nop
   }
@@ -97,8 +97,9 @@ private:
       return;
     }
     if (!wants_document(flags_)) {
-      print(fmt::format("{} {:<9} {}  {}  token {}  {}\n", rfc3339(now_us_),
-                        event, on_one_line(x.work_id),
+      print(fmt::format("{} {:<9} {}  {}  token {}  {}\n",
+                        internal::rfc3339(now_us_), event,
+                        on_one_line(x.work_id),
                         holder_of(x).empty() ? "-" : on_one_line(holder_of(x)),
                         x.number, text_of(what)));
       return;

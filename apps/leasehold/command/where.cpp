@@ -41,7 +41,7 @@ int print_contact(const globals& flags, const where_options& options) {
   } else if (!x.contact.empty()) {
     print(as_name(x.contact) + '\n');
   } else if (!flags.quiet) {
-    auto work = printable(options.work_id);
+    auto work = internal::printable(options.work_id);
     print_diagnostic(
       x.held() ? fmt::format("{} is held by {}, which has published no "
                              "address; start it with --contact",

@@ -51,7 +51,7 @@ private:
       spec.output = process::output_mode::prefix;
     // The command holds no lease, but it is killed when its `window` (normally
     // the time left on a lease) ends. So a fixed window serves as its timeout.
-    auto& clock = system_window_clock();
+    auto& clock = internal::system_window_clock();
     spec.window
       = std::make_shared<lease_window>(clock, clock.now() + on_failure_limit);
     process::child_events events;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/daemon/fleet_watch.hpp"
 
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/text/fleet.hpp"
 
@@ -22,12 +23,13 @@ void log_wishes(logger& log, const std::vector<fleet::wish>& some,
     known.emplace(x.kind, x.subject, x.since_us);
   for (auto& x : some)
     if (!known.contains({x.kind, x.subject, x.since_us}))
-      log.write(log_level::info, in_force ? "wish" : "wish_ended",
-                {{"kind", to_string(x.kind)},
-                 {"subject", subject_of(x)},
-                 {"by", x.by},
-                 {"reason", x.reason.empty() ? "-" : x.reason},
-                 {"until", x.until_us == 0 ? "-" : rfc3339(x.until_us)}});
+      log.write(
+        log_level::info, in_force ? "wish" : "wish_ended",
+        {{"kind", to_string(x.kind)},
+         {"subject", subject_of(x)},
+         {"by", x.by},
+         {"reason", x.reason.empty() ? "-" : x.reason},
+         {"until", x.until_us == 0 ? "-" : internal::rfc3339(x.until_us)}});
 }
 
 } // namespace
@@ -53,7 +55,7 @@ struct fleet_watch::pool_reader {
       board->note_next_due(next_due_us);
       if (schedule)
         log.write(log_level::info, "scheduled",
-                  {{"pool", pool}, {"next", rfc3339(next_due_us)}});
+                  {{"pool", pool}, {"next", internal::rfc3339(next_due_us)}});
     } else if (x.kind == event_kind::fleet_warning
                && x.result.code == ec::config_invalid) {
       log.write(log_level::warning, "schedules_differ",

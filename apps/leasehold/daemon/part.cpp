@@ -118,7 +118,7 @@ run_policy election_policy(duration rerun, duration backoff, logger& log,
     log.write(failures->on_failure(name, got.detail), "backoff",
               {{"election", name},
                {"reason", render(got.code, got.also, got.detail)},
-               {"again_in", approximate(term_gap + backoff)}});
+               {"again_in", internal::approximate(term_gap + backoff)}});
     return term_gap + backoff;
   };
   return policy;

@@ -81,7 +81,7 @@ running_pools::running_pools(const config::file& settings, pool_context context)
   auto open = [this] { return context_.watch.watch(context_.source.open()); };
   store_ = context_.source.single_writer()
              ? spawn_backend(*sys_, open())
-             : spawn_backends(*sys_, open, settings.store.sessions);
+             : internal::spawn_backends(*sys_, open, settings.store.sessions);
   context_.log.write(log_level::info, "starting",
                      {{"holder", context_.watch.holder_id()},
                       {"store", context_.source.display()},
@@ -127,7 +127,7 @@ void running_pools::stop(bool now) {
         !now && limit > duration::zero())
       context_.log.write(log_level::info, "finishing",
                          {{"pool", each.name},
-                          {"within", format_duration(limit)},
+                          {"within", internal::format_duration(limit)},
                           {"hint", "a second signal ends its runs at once"}});
   for (auto* each : parts())
     each->stop(now ? stop_mode::now : stop_mode::stop);
@@ -312,7 +312,7 @@ lease_actor running_pools::add_lease(const config::pool& x,
        {"detail", text},
        {"hint",
         "a second stop signal ends the wait, and so does the end of cleanup ("
-          + format_duration(cleanup) + ")"}});
+          + internal::format_duration(cleanup) + ")"}});
   };
   options.on_name_clash
     = [this, name = x.name, last = std::string{}](auto& text) mutable {
@@ -453,10 +453,10 @@ void running_pools::drop_foreign(const std::string& pool,
     problem.work_id = dropped.front();
     problem.text = fmt::format(
       "{}{} is left out, because {} has the same work ID; set work.prefix",
-      printable(dropped.front()),
+      internal::printable(dropped.front()),
       dropped.size() == 1 ? ""
                           : fmt::format(" (and {} more)", dropped.size() - 1),
-      printable(others.at(dropped.front())));
+      internal::printable(others.at(dropped.front())));
   }
   context_.problems.set(problem_source::overlap, std::move(problem));
   // Warn when the set of dropped work IDs changes, and not for every list.

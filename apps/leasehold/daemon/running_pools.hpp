@@ -77,8 +77,8 @@ public:
   }
 
 private:
-  using program_config
-    = config_base<caf::id_block::leasehold, caf::id_block::leasehold_app>;
+  using program_config = internal::config_base<caf::id_block::leasehold,
+                                               caf::id_block::leasehold_app>;
 
   struct member {
     std::string name;

@@ -165,9 +165,10 @@ struct service::impl {
       return {400, http::plain_text,
               "name a unit or an election, as in /holds?id=web\n"};
     if (held.has(work_id))
-      return {200, http::plain_text, "holds " + printable(work_id) + '\n'};
+      return {200, http::plain_text,
+              "holds " + internal::printable(work_id) + '\n'};
     return {503, http::plain_text,
-            "does not hold " + printable(work_id) + '\n'};
+            "does not hold " + internal::printable(work_id) + '\n'};
   }
 
   http::response answer(const http::request& x) {

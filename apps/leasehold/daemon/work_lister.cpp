@@ -86,7 +86,7 @@ private:
     withhold_variables(spec, options_.run);
     // The command holds no lease, but it is killed when its `window` (normally
     // the time left on a lease) ends. So a fixed window serves as its timeout.
-    auto& window_clock = system_window_clock();
+    auto& window_clock = internal::system_window_clock();
     spec.window = std::make_shared<lease_window>(
       window_clock, window_clock.now() + list_timeout);
     process::child_events events;
@@ -144,8 +144,8 @@ private:
     for (auto& id : got.units) {
       id.insert(0, options_.source.prefix);
       if (auto why = config::work_id_problem(id); !why.empty())
-        got.problem
-          = fmt::format("with work.prefix, work {} {}", printable(id), why);
+        got.problem = fmt::format("with work.prefix, work {} {}",
+                                  internal::printable(id), why);
     }
   }
 

@@ -51,11 +51,12 @@ child_plan plan_of(const pool_context& context, const settings_ptr& settings,
   result.has_tokens = has_fencing_tokens(context.source);
   result.is_stopping = [&context] { return context.is_stopping.load(); };
   result.on_stalled = [&context, settings](const assignment& job) {
-    context.log.write(log_level::error, "no_progress",
-                      {{"pool", settings->name},
-                       {"work", job.tok.work_id()},
-                       {"token", std::to_string(job.tok.number())},
-                       {"within", format_duration(settings->progress_within)}});
+    context.log.write(
+      log_level::error, "no_progress",
+      {{"pool", settings->name},
+       {"work", job.tok.work_id()},
+       {"token", std::to_string(job.tok.number())},
+       {"within", internal::format_duration(settings->progress_within)}});
   };
   result.on_killed = [&context, settings](const assignment& job) {
     context.log.write(
@@ -63,7 +64,7 @@ child_plan plan_of(const pool_context& context, const settings_ptr& settings,
       {{"pool", settings->name},
        {"work", job.tok.work_id()},
        {"token", std::to_string(job.tok.number())},
-       {"grace", format_duration(settings->stop.grace)},
+       {"grace", internal::format_duration(settings->stop.grace)},
        {"hint", "the next run resumes at the last stored checkpoint; raise "
                 "stop.grace if the command needs longer"}});
   };

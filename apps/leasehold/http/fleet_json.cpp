@@ -38,7 +38,7 @@ ordered_json schedules_json(const fleet::view& all) {
     auto next = ordered_json::array();
     if (auto times = fleet::schedule::from_text(text))
       for (auto due_us : next_due_times(*times, all.now_us))
-        next.push_back(rfc3339(due_us));
+        next.push_back(internal::rfc3339(due_us));
     result.push_back({{"pool", pool},
                       {"schedule", text},
                       {"next_due_at", std::move(next)},

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/fleet_page.hpp"
 
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/http/document.hpp"
 #include "leasehold/http/fleet_parts.hpp"
 #include "leasehold/http/timeline.hpp"
@@ -306,7 +307,7 @@ private:
              && x.condition != unit_condition::paused
              && x.condition != unit_condition::quarantined)
       text += markup("<br>next run in {}",
-                     approximate(duration{next_us - now_us_}));
+                     internal::approximate(duration{next_us - now_us_}));
     return markup("<div class=\"soft small\">{}</div>", text);
   }
 

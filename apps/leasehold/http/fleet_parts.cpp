@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/fleet_parts.hpp"
 
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/http/page_query.hpp"
 #include "leasehold/process/output/output_tail.hpp"
 #include "leasehold/support/text.hpp"

@@ -141,7 +141,7 @@ void add_pool(html& to, const pool_status& pool, steady_time now) {
   to += markup(
     "<section class=card><div class=top><h2>{}<small>pool, ttl {}</small></h2>"
     "<dl>{}{}{}{}</dl></div>\n",
-    pool.name, format_duration(pool.ttl),
+    pool.name, internal::format_duration(pool.ttl),
     figure("units", std::to_string(pool.units.size())),
     figure("held here", held),
     figure("held elsewhere", std::to_string(counts.in(shown_phase::elsewhere))),

@@ -35,7 +35,7 @@ page_query page_query::parse(std::string_view query) {
         field = value;
     });
     if (key == "span")
-      result.span = parse_duration(value).value_or(duration{0});
+      result.span = internal::parse_duration(value).value_or(duration{0});
     if (key == "page")
       std::from_chars(value.data(), value.data() + value.size(), result.page);
     result.is_searching = result.is_searching || key == "find";
@@ -56,7 +56,7 @@ std::string page_query::link() const {
         .append(internal::percent_encode(value));
   };
   each_query_text(*this, add);
-  add("span", span.count() == 0 ? "" : format_duration(span));
+  add("span", span.count() == 0 ? "" : internal::format_duration(span));
   add("page", page == 1 ? "" : std::to_string(page));
   add("find", is_searching ? "1" : "");
   return result;

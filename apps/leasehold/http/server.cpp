@@ -289,7 +289,7 @@ private:
           421,
           fmt::format(
             "this pool does not accept the host name {}; add it to http.hosts",
-            printable(name)));
+            internal::printable(name)));
       // Perhaps it is ours with a domain. That may take a name server.
       return std::call_once(
         looks_up_, [this] { documents_.post([this] { find_full_name(); }); });

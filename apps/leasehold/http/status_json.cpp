@@ -91,7 +91,7 @@ json to_json(const process_status& x) {
   result["version"] = x.version;
   result["holder_id"] = x.holder_id;
   result["pid"] = x.pid;
-  result["started_at"] = rfc3339(x.started_us);
+  result["started_at"] = internal::rfc3339(x.started_us);
   result["uptime_seconds"] = to_seconds(x.now - x.started);
   result["ready"] = is_ready(checks);
   auto& reasons = result["not_ready_because"] = json::array();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/timeline.hpp"
 
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/runs.hpp"
 
@@ -88,9 +89,10 @@ html timeline::choices() const {
   auto other = query_;
   for (auto span : timeline_spans) {
     other.span = span;
-    result += span == span_ ? markup("<b>{}</b>", format_duration(span))
-                            : markup("<a href=\"{}#timeline\">{}</a>",
-                                     other.link(), format_duration(span));
+    result += span == span_
+                ? markup("<b>{}</b>", internal::format_duration(span))
+                : markup("<a href=\"{}#timeline\">{}</a>", other.link(),
+                         internal::format_duration(span));
   }
   return result + markup("</span>");
 }
@@ -153,11 +155,11 @@ html timeline::draw(const fleet::unit_report& x) const {
     if (!run.is_detached && gap_us != 0 && next_us - gap_us > 1'000'000)
       bars = bar(gap_us, next_us, "gap",
                  "nobody worked on it for "
-                   + approximate(duration{next_us - gap_us}))
+                   + internal::approximate(duration{next_us - gap_us}))
              + bars;
     auto title = run_text(run, now_us_);
     if (run.began_us != 0)
-      title += "; took " + approximate(length_of(run, now_us_));
+      title += "; took " + internal::approximate(length_of(run, now_us_));
     bars += bar(run.began_us, work_end_us, "run " + colors_.of(run.holder_id),
                 title);
     if (is_failure(run.ending) && work_end_us >= now_us_ - span_.count())

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/unit_page.hpp"
 
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/http/document.hpp"
 #include "leasehold/http/fleet_parts.hpp"
 #include "leasehold/http/timeline.hpp"
@@ -49,7 +50,7 @@ html past_runs(const fleet::unit_report& x, std::int64_t now_us,
       "data-label=state>{}</div><div class=why>{}</div></div>\n",
       local_time(run.began_us), run.note.due_us == 0 ? "–" : due_time_text(run),
       run.note.attempt == 0 ? "–" : std::to_string(run.note.attempt),
-      run.began_us == 0 ? "-" : approximate(length_of(run, now_us)),
+      run.began_us == 0 ? "-" : internal::approximate(length_of(run, now_us)),
       badge(ending_text(run.ending), tone_of(run.ending)),
       colors.label(run.holder_id), run.number,
       run.state_bytes == 0 ? "–" : short_size(run.state_bytes),

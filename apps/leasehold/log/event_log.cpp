@@ -69,7 +69,7 @@ void event_log::read(const event_view& x) {
                    {pool_,
                     work_field(x),
                     {"attempt", std::to_string(x.attempt)},
-                    {"left", approximate(x.window_left)},
+                    {"left", internal::approximate(x.window_left)},
                     code_field(x, "error"),
                     detail_field(x)});
       return;
@@ -79,7 +79,7 @@ void event_log::read(const event_view& x) {
                          work_field(x),
                          token_field(x),
                          code_field(x, "reason"),
-                         {"unconfirmed_for", approximate(x.span)},
+                         {"unconfirmed_for", internal::approximate(x.span)},
                          {"attempts", std::to_string(x.attempt)},
                          detail_field(x, "last_error"),
                          {"detail", explain_loss(x, ttl_)}});
@@ -123,9 +123,11 @@ void event_log::read(const event_view& x) {
          detail_field(x),
          {"next", unit_command("trigger", x.work_id)}});
     case kind::slot_stuck:
-      return log_.write(
-        log_level::error, "stuck",
-        {pool_, work_field(x), token_field(x), {"for", approximate(x.span)}});
+      return log_.write(log_level::error, "stuck",
+                        {pool_,
+                         work_field(x),
+                         token_field(x),
+                         {"for", internal::approximate(x.span)}});
     case kind::elected:
       return log_.write(failures_.level_of(x.work_id), "elected",
                         {work_field(x, "election"),
@@ -177,14 +179,14 @@ void event_log::write_window(const event_view& x) {
                "window_low",
                {pool_,
                 work_field(x),
-                {"left", approximate(x.window_left)},
+                {"left", internal::approximate(x.window_left)},
                 {"attempts", std::to_string(x.attempt)},
                 detail_field(x, "last_error"),
                 {"leases", std::to_string(count.low)}});
   else if (x.kind == event_kind::window_safe)
-    log_.write(count.is_named ? log_level::info : log_level::debug,
-               "window_safe",
-               {pool_, work_field(x), {"left", approximate(x.window_left)}});
+    log_.write(
+      count.is_named ? log_level::info : log_level::debug, "window_safe",
+      {pool_, work_field(x), {"left", internal::approximate(x.window_left)}});
   if (count.needs_sum)
     log_.write(log_level::info, "windows_settled",
                {{"low", std::to_string(count.low)},
@@ -193,12 +195,12 @@ void event_log::write_window(const event_view& x) {
 
 void event_log::note_lost_run(const token& tok) {
   std::lock_guard guard{mtx_};
-  lost_runs_.insert(lease_key_of(tok));
+  lost_runs_.insert(internal::lease_key_of(tok));
 }
 
 bool event_log::take_lost_run(const token& tok) {
   std::lock_guard guard{mtx_};
-  return lost_runs_.erase(lease_key_of(tok)) > 0;
+  return lost_runs_.erase(internal::lease_key_of(tok)) > 0;
 }
 
 void event_log::write_refusal(const event_view& x) {
@@ -236,7 +238,7 @@ void event_log::write_backoff(const event_view& x) {
               token_field(x),
               code_field(x, "reason"),
               detail_field(x),
-              {"again_in", approximate(x.span)}});
+              {"again_in", internal::approximate(x.span)}});
 }
 
 void event_log::write_stopped(const event_view& x, ec cause) {
@@ -255,7 +257,7 @@ std::string explain_loss(const event_view& loss, duration ttl) {
       && loss.span < ttl - ttl / 4)
     return "the store confirmed a renewal only after the command had to be "
            "stopped; a longer ttl tolerates such delays";
-  auto time = approximate(loss.span);
+  auto time = internal::approximate(loss.span);
   // `attempt` counts failed and unanswered renewals alike, so 0 means that none
   // was sent.
   if (loss.attempt == 0)

@@ -65,7 +65,7 @@ private:
   std::atomic<bool> logged_not_due_{false};
   std::atomic<std::uint32_t> members_{1};
   std::mutex mtx_;
-  std::set<lease_key> lost_runs_;
+  std::set<internal::lease_key> lost_runs_;
 };
 
 /// Explains to operators why a lease was lost (event_kind::lost), and what to

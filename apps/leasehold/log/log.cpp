@@ -37,7 +37,7 @@ bool is_plain(std::string_view text) {
   for (std::size_t i = 0; i < text.size(); ++i) {
     auto c = text[i];
     if (static_cast<unsigned char>(c) <= 0x20 || c == '"' || c == '='
-        || c == '\\' || hidden_start(text.substr(i)).size > 0)
+        || c == '\\' || internal::hidden_start(text.substr(i)).size > 0)
       return false;
   }
   return !text.empty();

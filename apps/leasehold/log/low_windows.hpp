@@ -36,8 +36,8 @@ public:
       ++counts_.low;
       counts_.is_named
         = counts_.low <= always_named || std::has_single_bit(counts_.low);
-      leases_[lease_key_of(x.tok)] = counts_.is_named;
-    } else if (auto node = leases_.extract(lease_key_of(x.tok))) {
+      leases_[internal::lease_key_of(x.tok)] = counts_.is_named;
+    } else if (auto node = leases_.extract(internal::lease_key_of(x.tok))) {
       counts_.safe += x.kind == window_safe ? 1 : 0;
       counts_.is_named = node.mapped();
     }
@@ -51,7 +51,7 @@ private:
 
   std::mutex mtx_;
   /// The leases that are low, each with its `is_named`.
-  std::map<lease_key, bool> leases_;
+  std::map<internal::lease_key, bool> leases_;
   std::atomic<bool> has_any_{false};
   tally counts_;
 };

@@ -2,6 +2,7 @@
 #include "leasehold/metrics/metrics.hpp"
 
 #include "leasehold/caf.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/metrics/node_metrics.hpp"
 #include "leasehold/metrics/process_stats.hpp"
@@ -276,7 +277,7 @@ void add_certificates(families& to, const process_status& now) {
 void add_program(families& to, const process_status& now) {
   auto& build
     = family(to, "leasehold_build_info", "Build information; always 1.");
-  add(build, 1, {{"caf", caf_version()}, {"version", now.version}});
+  add(build, 1, {{"caf", internal::caf_version()}, {"version", now.version}});
   add_single(to, "leasehold_draining",
              "1 while the process is stopping and accepts no new work.",
              now.draining ? 1 : 0);
@@ -309,7 +310,7 @@ void add_process(families& to, const process_status& now) {
 /// Escapes the name of a pool or election. A long one is cut, and kept apart
 /// from others by a hash.
 std::string name_label(const std::string& name) {
-  if (name.size() <= max_identifier_bytes)
+  if (name.size() <= internal::max_identifier_bytes)
     return on_one_line(name);
   return on_one_line(name.substr(0, 64)) + "..."
          + std::to_string(std::hash<std::string>{}(name));
@@ -513,7 +514,7 @@ private:
     if (auto* handoff = handoff_of(x.found))
       takeovers_[handoff].Increment();
     std::lock_guard guard{mtx_};
-    runs_.try_emplace(lease_key_of(x.tok));
+    runs_.try_emplace(internal::lease_key_of(x.tok));
   }
 
   void note_loss(const event_view& x) {
@@ -522,13 +523,14 @@ private:
                                                : "window"]
       .Increment();
     std::lock_guard guard{mtx_};
-    if (auto run = runs_.find(lease_key_of(x.tok)); run != runs_.end())
+    if (auto run = runs_.find(internal::lease_key_of(x.tok));
+        run != runs_.end())
       run->second = steady_clock::now();
   }
 
   void note_end(const token& tok, bool is_lost) {
     std::lock_guard guard{mtx_};
-    auto run = runs_.extract(lease_key_of(tok));
+    auto run = runs_.extract(internal::lease_key_of(tok));
     auto now = steady_clock::now();
     // LEASE and slot report independently. If the work ended before the loss
     // was reported, stopping it took no time.
@@ -557,7 +559,7 @@ private:
   series<pm::Counter> exits_;
   std::mutex mtx_;
   /// The runs that have not ended, each with the time of its loss, if any.
-  std::map<lease_key, std::optional<steady_time>> runs_;
+  std::map<internal::lease_key, std::optional<steady_time>> runs_;
 };
 
 } // namespace

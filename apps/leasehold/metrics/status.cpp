@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/metrics/status.hpp"
 
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/text/fleet.hpp"
 
 #include <algorithm>
@@ -27,7 +28,7 @@ health_check check_store(const process_status& x) {
   if (x.outage)
     return {"store", false, "lease requests are failing; see the log"};
   auto age = std::chrono::duration_cast<duration>(x.now - store.at);
-  return {"store", true, "answered " + approximate(age) + " ago"};
+  return {"store", true, "answered " + internal::approximate(age) + " ago"};
 }
 
 health_check check_schema(const store_status& x) {

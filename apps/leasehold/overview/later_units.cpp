@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/overview/later_units.hpp"
 
+#include "leasehold/fleet/unit_judge.hpp"
+
 #include <utility>
 
 namespace leasehold::app {

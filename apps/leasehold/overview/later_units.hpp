@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/fleet/absent_units.hpp"
-#include "leasehold/fleet/overview.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
 
 #include <cstddef>
 #include <string>

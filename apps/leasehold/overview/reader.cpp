@@ -3,6 +3,7 @@
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/run_lines.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/overview/later_units.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/query.hpp"
@@ -141,7 +142,7 @@ overview_reading read_overview(const backend::store_source& source,
   got.rows = std::move(rows);
   auto view = fleet::to_view(got);
   if (got.code == ec::none && has_fencing_tokens(source)
-      && (!is_complete || !reserved_prefix.starts_with(prefix)
+      && (!is_complete || !internal::reserved_prefix.starts_with(prefix)
           || lacks_states(got))) {
     ++result.statements;
     auto records = from.list(fleet::view_query());

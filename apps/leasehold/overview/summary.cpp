@@ -90,8 +90,9 @@ std::string load_text(const holder_load& x, std::int64_t now_us) {
                               : "; ";
   }
   auto& first = *x.pools.front();
-  return fmt::format("{}version {}, up {}", result, first.version,
-                     approximate(duration{now_us - first.started_us}));
+  return fmt::format(
+    "{}version {}, up {}", result, first.version,
+    internal::approximate(duration{now_us - first.started_us}));
 }
 
 std::array<std::size_t, fleet::unit_condition_count>

@@ -27,7 +27,7 @@ launched launch_into(const descriptor& output,
   plan.environment = merge_environment({"LEASEHOLD_STORE"}, {});
   plan.input = plan.error = nothing.get();
   plan.output = output.get();
-  return launch(plan, system_window_clock().now() + limit);
+  return launch(plan, internal::system_window_clock().now() + limit);
 }
 
 /// Reads one message from the guard, the command's parent process. Returns
@@ -39,7 +39,7 @@ std::optional<std::string> read_ending(const descriptor& line, duration limit) {
     return "could not be started, or its guard was killed";
   if (got.what == guard_message::out_of_reach
       || (got.what == guard_message::ended && got.time != 0))
-    return "did not end within " + format_duration(limit);
+    return "did not end within " + internal::format_duration(limit);
   if (got.what != guard_message::ended)
     return std::nullopt;
   if (got.code != CLD_EXITED)

@@ -48,7 +48,7 @@ std::string explain_execution(int code, const std::string& path) {
   auto name = line.substr(begin, line.find_first_of(" \t\r", begin) - begin);
   return fmt::format(
     "its interpreter {}, named on its first line, was not found{}",
-    printable(name),
+    internal::printable(name),
     line.ends_with('\r') ? ": the file has Windows line ends (CRLF); convert "
                            "it with sed -i 's/\\r$//'"
                          : "");

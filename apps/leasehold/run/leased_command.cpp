@@ -81,8 +81,9 @@ process::child_spec leased_command::begin_term(const assignment& job) {
     spec.stop_command = {"/bin/sh", "-c", settings_.stop_command};
   set_limits(spec, settings_.ttl, settings_.grace);
   if (settings_.is_election && !settings_.quiet && isatty(STDERR_FILENO) != 0)
-    print_diagnostic(fmt::format(
-      "leading {} (token {})", printable(settings_.work_id), job.tok.number()));
+    print_diagnostic(fmt::format("leading {} (token {})",
+                                 internal::printable(settings_.work_id),
+                                 job.tok.number()));
   return spec;
 }
 

@@ -15,14 +15,14 @@ void warn_of_held_place(wait_display& display, const backend_actor& store,
   auto done = std::make_shared<std::promise<void>>();
   auto answer = done->get_future();
   auto is_place = [name](const backend::row& x) {
-    return fleet::is_place_of({{name, fleet::max_places}}, x.work_id)
+    return fleet::is_place_of({{name, internal::max_places}}, x.work_id)
            && (!x.history
                || fleet::kind_of(x, {}) == fleet::record_kind::place);
   };
   internal::ask_then<backend::listing>(
     store,
     list_request{{.prefix = fleet::semaphore_prefix(name),
-                  .limit = fleet::max_places,
+                  .limit = internal::max_places,
                   .with_history = true}},
     [=, &display](const caf::expected<backend::listing>& got) {
       for (std::size_t i = 0; got && i < got->rows.size(); ++i)

@@ -74,10 +74,10 @@ process::supervisor_options supervisor_options_for(const run_settings& settings,
   options.owns_all_children = true;
   if (!settings.quiet && isatty(STDERR_FILENO) != 0)
     options.on_rest_waits = [](const std::string& label, duration left) {
-      print_diagnostic(
-        fmt::format("the command for {} has exited; waiting up to {} for the "
-                    "processes it left behind (Ctrl-C stops them)",
-                    printable(label), format_duration(left)));
+      print_diagnostic(fmt::format(
+        "the command for {} has exited; waiting up to {} for the "
+        "processes it left behind (Ctrl-C stops them)",
+        internal::printable(label), internal::format_duration(left)));
     };
   log_supervisor_problems(options, log);
   return options;
@@ -216,7 +216,7 @@ private:
   backend_actor spawn_store(caf::actor_system& sys) {
     auto open = [this] { return source_.open(); };
     return source_.single_writer() ? spawn_backend(sys, open())
-                                   : spawn_backends(sys, open, 1);
+                                   : internal::spawn_backends(sys, open, 1);
   }
 
   template <class Handle>
@@ -248,7 +248,7 @@ private:
     plan.store = store;
     plan.on_state_waits = [this] {
       tell_of_wait("waiting for the store, to store --state-out and release "
-                   + printable(settings_.work_id));
+                   + internal::printable(settings_.work_id));
     };
     plan.events.on_stopped = [this](int number) {
       loop_.post([this, number] { terminal_.follow_child(number); });
@@ -428,7 +428,7 @@ private:
     spec.removed_environment = {"LEASEHOLD_STORE"};
     // The hook holds no lease, but it is killed when its `window` (normally the
     // time left on a lease) ends. So a fixed window serves as its timeout.
-    auto& clock = system_window_clock();
+    auto& clock = internal::system_window_clock();
     spec.window
       = std::make_shared<lease_window>(clock, clock.now() + hook_timeout);
     process::child_events events;
@@ -479,7 +479,8 @@ private:
   // These members start threads that use all members above, so they are
   // declared last.
   process::supervisor children_;
-  config_base<caf::id_block::leasehold, caf::id_block::leasehold_app> cfg_;
+  internal::config_base<caf::id_block::leasehold, caf::id_block::leasehold_app>
+    cfg_;
   std::optional<caf::actor_system> sys_;
   std::vector<caf::actor> actors_;
   lease_actor lease_;

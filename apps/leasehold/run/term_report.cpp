@@ -66,7 +66,7 @@ std::string loss_message(const term_report& x, const process::child_exit& end,
 /// these messages.
 void print_notice(const term_report& x, const run_settings& settings) {
   auto cause = cause_of(x);
-  auto work = printable(settings.work_id);
+  auto work = internal::printable(settings.work_id);
   auto argument = shell_word(as_name(settings.work_id));
   auto wait = settings.wait.value_or(duration{0});
   auto has_waited = wait > duration{0};
@@ -74,7 +74,8 @@ void print_notice(const term_report& x, const run_settings& settings) {
     print_diagnostic(fmt::format(
       "{}\n  wait {} with --wait {}, or inspect it with: leasehold {} {}{}",
       x.detail, has_waited ? "longer" : "for it",
-      format_duration(has_waited ? wait * 2 : std::chrono::minutes{1}),
+      internal::format_duration(has_waited ? wait * 2
+                                           : std::chrono::minutes{1}),
       settings.places == 0 ? "show" : "list", argument, settings.store_flags));
   else if (cause == "already_retired")
     print_diagnostic(fmt::format(
@@ -131,7 +132,7 @@ bool should_repeat(const term_report& x, const run_settings& settings) {
 void print_outcome(const term_report& x, const run_settings& settings,
                    const backend::store_source& source) {
   auto cause = cause_of(x);
-  auto work = printable(settings.work_id);
+  auto work = internal::printable(settings.work_id);
   if (cause == "lost" && x.child) {
     print_diagnostic(loss_message(x, *x.child, work));
   } else if (cause == "lost") {

@@ -50,7 +50,7 @@ void wait_display::update(const backend::listing& record) {
   std::lock_guard guard{mtx_};
   if (cause_ != ec::lease_held || record.rows.empty())
     return;
-  text_ = fmt::format("{} is {}", printable(work_id_),
+  text_ = fmt::format("{} is {}", internal::printable(work_id_),
                       describe_lease(record.rows.front(), record.now_us));
   show();
 }
@@ -75,8 +75,8 @@ void wait_display::end() {
   if (terminal_)
     put("\r\x1b[K");
   else
-    print_diagnostic(
-      fmt::format("waited {} for {}", elapsed(took), printable(work_id_)));
+    print_diagnostic(fmt::format("waited {} for {}", elapsed(took),
+                                 internal::printable(work_id_)));
 }
 
 void wait_display::show() const {

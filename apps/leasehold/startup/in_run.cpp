@@ -67,12 +67,12 @@ std::string read_input(std::size_t limit, bool may_be_empty,
 
 int put(const checkpoint_client& runner, bool may_be_empty,
         const std::string& progress_flag) {
-  auto progress = parse_progress(progress_flag);
+  auto progress = internal::parse_progress(progress_flag);
   if (!progress && !progress_flag.empty())
     fail(exit_code::usage,
          fmt::format("--progress {}: expected DONE/TOTAL or DONE in whole "
                      "numbers, such as 40/5000; nothing was stored",
-                     printable(progress_flag)));
+                     internal::printable(progress_flag)));
   // Ask the runner before reading the input, so that endless input or a run
   // that is over fails early.
   auto limit = ask_window(runner).max_state_bytes;

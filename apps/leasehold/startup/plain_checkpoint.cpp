@@ -29,7 +29,7 @@ std::optional<int> plain_put(std::span<char* const> options) {
     else
       return {};
   }
-  if (progress && !parse_progress(*progress))
+  if (progress && !internal::parse_progress(*progress))
     return {};
   return in_run::put(own_runner(), may_be_empty, progress.value_or(""));
 }

@@ -49,7 +49,7 @@ std::vector<change_finder::id_range> change_finder::suspect_ranges() {
   // Avoid ranges that span the records of entities: the server would read all
   // those records to compute the digest.
   auto spans_entities = [](std::string_view after, std::string_view last) {
-    return after < entity_prefix && entity_prefix < last;
+    return after < internal::entity_prefix && internal::entity_prefix < last;
   };
   while (std::next(pos) != blocks_.end()) {
     std::vector<std::string> bounds{pos->first};

@@ -18,7 +18,7 @@ namespace {
 constexpr std::chrono::seconds password_command_limit{10};
 
 std::string run_password_command(const std::vector<std::string>& argv) {
-  auto name = "store.password-command " + printable(argv.front());
+  auto name = "store.password-command " + internal::printable(argv.front());
   auto got = process::capture_output(argv, password_command_limit,
                                      internal::max_secret_bytes);
   if (!got.problem.empty())
@@ -62,7 +62,7 @@ backend::credentials read_login_again(const std::string& path,
                                       const internal::url& running) {
   auto renewed = renewed_credential(path);
   const auto& used = renewed.empty() ? path : renewed;
-  auto name = "store.url-file " + printable(used);
+  auto name = "store.url-file " + internal::printable(used);
   auto fresh = internal::parts_of(
     internal::url_in(name, internal::read_again("store.url-file", used)));
   if (fresh.scheme.empty())

@@ -5,6 +5,7 @@
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/shards.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
@@ -30,7 +31,8 @@ public:
   /// trouble reports. It reads only the first record of each type and kind.
   std::set<std::string> types() {
     std::set<std::string> all;
-    backend::list_query query{.prefix = std::string{entity_prefix}, .limit = 1};
+    backend::list_query query{.prefix = std::string{internal::entity_prefix},
+                              .limit = 1};
     for (auto got = list(query); !got.rows.empty(); got = list(query)) {
       auto& id = got.rows.front().work_id;
       if (auto kind = fleet::kind_of(id);
@@ -87,8 +89,9 @@ public:
       auto what = fleet::decode_trouble_report(row.state.value_or(""));
       if (what.number != 0 && grants[what.work_id] == what.number
           && x.troubled++ == 0)
-        x.trouble = printable(row.holder_id) + " reports of "
-                    + printable(what.work_id) + " that " + what.problem;
+        x.trouble = internal::printable(row.holder_id) + " reports of "
+                    + internal::printable(what.work_id) + " that "
+                    + what.problem;
     }
   }
 
@@ -148,7 +151,8 @@ void refuse_entity(const backend::store_source& source, backend::store& from,
     return;
   auto type = std::string{fleet::type_in(work_id)};
   auto id = fleet::entity_id_in(work_id);
-  auto is_one = work_id == name || work_id.substr(entity_prefix.size()) == name;
+  auto is_one
+    = work_id == name || work_id.substr(internal::entity_prefix.size()) == name;
   auto shard = type + "#INDEX";
   if (auto all = fleet::read_view(from); all.ok()) {
     if (fleet::unit_judge{*all}.named().contains(name))
@@ -157,8 +161,8 @@ void refuse_entity(const backend::store_source& source, backend::store& from,
       if (x.pool == type && x.units > 0)
         shard = fleet::shard_work_id(type, fleet::shard_of(id, x.units));
   }
-  auto title
-    = printable(name) + (is_one ? " is an entity" : " selects entities");
+  auto title = internal::printable(name)
+               + (is_one ? " is an entity" : " selects entities");
   auto all_shards = unit_command("pause --stop", fleet::shard_prefix(type));
   if (verb == entity_verb::handover)
     title += ", which moves with its shard; use: "
@@ -200,7 +204,7 @@ backend::listing list_alarm(backend::store& from, const std::string& work_id) {
     return {};
   auto own = fleet::alarm_work_id(fleet::type_in(work_id),
                                   fleet::entity_id_in(work_id));
-  if (own.size() > max_identifier_bytes)
+  if (own.size() > internal::max_identifier_bytes)
     return {};
   return from.list({.work_id = own, .with_state = true});
 }

@@ -46,8 +46,8 @@ prepare_within(duration limit, duration allowance, bool is_quiet,
       // Each refusal costs the server a login, and a crowd must not return at
       // the same moment.
       longest_pause = std::min<duration>(2 * longest_pause, 8s);
-      pause = std::chrono::ceil<duration>(longest_pause
-                                          * system_random()->fraction());
+      pause = std::chrono::ceil<duration>(
+        longest_pause * internal::system_random()->fraction());
     } else if (internal::says_server_queues(ready.detail)) {
       ready.detail += "; a connection pooler may have no session free";
     } else {

@@ -3,6 +3,7 @@
 
 #include "leasehold/backend/conflicts.hpp"
 #include "leasehold/fleet/absent_units.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/store/readers.hpp"
@@ -37,7 +38,7 @@ void require_support(const backend::store_source& source,
   for (auto* group : {&settings.pools, &settings.elections})
     for (auto& x : *group) {
       auto option = [&x](const char* key) {
-        return fmt::format("the {} of {}", key, printable(x.name));
+        return fmt::format("the {} of {}", key, internal::printable(x.name));
       };
       if (x.share != config::share_mode::greedy)
         require_leases(source, option("share"));

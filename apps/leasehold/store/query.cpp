@@ -1,11 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/store/query.hpp"
 
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/session/source_parts.hpp"
@@ -82,7 +84,7 @@ backend::listing list_pages(backend::store& from, backend::list_query query,
 }
 
 void hide_reserved(std::vector<backend::row>& rows, std::string_view prefix) {
-  if (!prefix.starts_with(reserved_prefix))
+  if (!prefix.starts_with(internal::reserved_prefix))
     std::erase_if(rows, fleet::is_hidden);
 }
 
@@ -94,7 +96,7 @@ backend::listing list_one(backend::store& from, const std::string& work_id,
 std::string clock_warning(const backend::store_source& source) {
   constexpr duration tolerated = 2s;
   auto st = source.open();
-  auto found = backend::compare_clocks(*st, system_store_clock());
+  auto found = internal::compare_clocks(*st, system_store_clock());
   if (const auto& pass_on = source.parts().pass_on)
     pass_on(std::move(st));
   auto off = std::chrono::abs(found.ahead);
@@ -103,27 +105,27 @@ std::string clock_warning(const backend::store_source& source) {
   return fmt::format(
     "its clock is {} {} ours: leases are not affected, but one of the clocks "
     "is wrong",
-    format_duration(std::chrono::round<std::chrono::seconds>(off)),
+    internal::format_duration(std::chrono::round<std::chrono::seconds>(off)),
     found.ahead > 0s ? "ahead of" : "behind");
 }
 
 void require_work_id(const std::string& text) {
-  if (auto problem = identifier_problem(text); !problem.empty())
+  if (auto problem = internal::identifier_problem(text); !problem.empty())
     fail(exit_code::usage,
-         fmt::format("work ID {} {}", printable(text), problem));
+         fmt::format("work ID {} {}", internal::printable(text), problem));
 }
 
 void require_unit(const std::string& text) {
   if (auto problem = config::work_id_problem(text); !problem.empty())
     fail(exit_code::usage,
-         fmt::format("work ID {} {}", printable(text), problem));
+         fmt::format("work ID {} {}", internal::printable(text), problem));
 }
 
 void require_text(std::string_view flag, const std::string& text) {
-  if (auto problem = identifier_problem(text);
+  if (auto problem = internal::identifier_problem(text);
       !text.empty() && !problem.empty())
     fail(exit_code::usage,
-         fmt::format("{} {} {}", flag, printable(text), problem));
+         fmt::format("{} {} {}", flag, internal::printable(text), problem));
 }
 
 void print_diagnostic(const backend::store_source& source,
@@ -177,8 +179,8 @@ backend::listing list_work_or_entity(backend::store& from,
   auto& name = query.work_id.empty() ? query.prefix : query.work_id;
   if (own.code != ec::none || !own.rows.empty() || name.find(':') == name.npos)
     return own;
-  name.insert(0, entity_prefix);
-  return identifier_problem(name).empty() ? from.list(query) : own;
+  name.insert(0, internal::entity_prefix);
+  return internal::identifier_problem(name).empty() ? from.list(query) : own;
 }
 
 std::string awaited_text(const backend::store_source& source,
@@ -196,7 +198,7 @@ std::string awaited_text(const backend::store_source& source,
   auto unit = own.rows.empty() ? judge.judge_absent(work_id)
                                : judge.judge(own.rows.front(), own.now_us);
   return fmt::format("it has not run yet\n  in pool {} it is {}: {}",
-                     printable(unit.pool), to_string(unit.condition),
+                     internal::printable(unit.pool), to_string(unit.condition),
                      on_one_line(condition_text(unit, all)));
 }
 
@@ -213,11 +215,12 @@ found_lease find_lease(const globals& flags, const std::string& work_id,
   if (!result.got.rows.empty())
     return result;
   auto why = awaited_text(result.source, from, work_id);
-  fail(
-    exit_code::no,
-    fmt::format(
-      "{} has no lease in {}; {}", printable(work_id), result.source.display(),
-      why.empty() ? "it was never acquired, or its record was deleted" : why));
+  fail(exit_code::no,
+       fmt::format("{} has no lease in {}; {}", internal::printable(work_id),
+                   result.source.display(),
+                   why.empty()
+                     ? "it was never acquired, or its record was deleted"
+                     : why));
 }
 
 void require_token(const globals& flags, const found_lease& found,
@@ -228,9 +231,9 @@ void require_token(const globals& flags, const found_lease& found,
   fail(exit_code::refused,
        fmt::format("{} is {}; you expected token {}, so nothing was changed\n"
                    "  inspect it with: leasehold show {}{}",
-                   printable(x.work_id), describe_lease(x, found.got.now_us),
-                   expected, shell_word(as_name(x.work_id)),
-                   store_flags(flags)));
+                   internal::printable(x.work_id),
+                   describe_lease(x, found.got.now_us), expected,
+                   shell_word(as_name(x.work_id)), store_flags(flags)));
 }
 
 void execute(found_lease& on, const backend::operation& op) {
@@ -238,7 +241,7 @@ void execute(found_lease& on, const backend::operation& op) {
   if (got.code == ec::fenced || got.code == ec::lease_expired)
     fail(exit_code::refused,
          fmt::format("{} has just changed hands; nothing was changed",
-                     printable(op.work_id)));
+                     internal::printable(op.work_id)));
   require_ok(on.source, got);
 }
 

@@ -167,7 +167,7 @@ void document_writer::time(std::string_view key, std::int64_t time_us) {
   auto& known
     = times_[static_cast<std::size_t>(millis.count()) % times_.size()];
   if (known.second.empty() || known.first != millis)
-    known = {millis, rfc3339(time_us)};
+    known = {millis, internal::rfc3339(time_us)};
   quoted(key, known.second);
 }
 
@@ -254,7 +254,7 @@ nlohmann::ordered_json text_or_null(const std::string& text) {
 }
 
 nlohmann::ordered_json time_or_null(std::int64_t time_us) {
-  return text_or_null(time_us == 0 ? "" : rfc3339(time_us));
+  return text_or_null(time_us == 0 ? "" : internal::rfc3339(time_us));
 }
 
 } // namespace leasehold::app

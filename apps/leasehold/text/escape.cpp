@@ -14,18 +14,19 @@ namespace {
 
 /// Returns the first character of `text` if it looks like a space but is not
 /// U+0020.
-hidden_character unusual_space(std::string_view text) {
+internal::hidden_character unusual_space(std::string_view text) {
   auto [value, size] = internal::decode_utf8(text);
   auto matches = value == 0xA0 || (value >= 0x2000 && value <= 0x200A)
                  || value == 0x202F || value == 0x3000;
-  return matches ? hidden_character{value, size} : hidden_character{};
+  return matches ? internal::hidden_character{value, size}
+                 : internal::hidden_character{};
 }
 
-hidden_character control_character(std::string_view text) {
+internal::hidden_character control_character(std::string_view text) {
   auto byte = static_cast<unsigned char>(text.front());
   if (byte < 0x20 && byte != '\n' && byte != '\t')
     return {byte, 1};
-  return hidden_start(text);
+  return internal::hidden_start(text);
 }
 
 template <class Matcher>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/text/fleet.hpp"
 
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/records.hpp"
@@ -14,12 +15,13 @@ using fleet::wish_kind;
 using nlohmann::ordered_json;
 
 std::string prefix_text(std::string_view prefix) {
-  return prefix.empty() ? "all work"
-                        : "work that starts with " + printable(prefix);
+  return prefix.empty()
+           ? "all work"
+           : "work that starts with " + internal::printable(prefix);
 }
 
 std::string paused_text(const fleet::wish& x) {
-  return x.is_exact ? printable(x.subject) : prefix_text(x.subject);
+  return x.is_exact ? internal::printable(x.subject) : prefix_text(x.subject);
 }
 
 std::array<std::int64_t, 3> next_due_times(const fleet::schedule& times,
@@ -60,20 +62,21 @@ std::map<std::string, std::string> failing_members(const fleet::view& all) {
     if (x.own_failures == 0)
       continue;
     auto& text = result[x.pool];
-    text
-      += fmt::format("{}member {} of pool {} is failing, and takes work last; "
-                     "see why with: leasehold history --failed --holder {}",
-                     text.empty() ? "" : "; ", printable(x.holder_id),
-                     printable(x.pool), shell_word(as_name(x.holder_id)));
+    text += fmt::format(
+      "{}member {} of pool {} is failing, and takes work last; "
+      "see why with: leasehold history --failed --holder {}",
+      text.empty() ? "" : "; ", internal::printable(x.holder_id),
+      internal::printable(x.pool), shell_word(as_name(x.holder_id)));
   }
   return result;
 }
 
 std::string wish_text(const fleet::wish& x) {
-  auto what = x.kind == wish_kind::pause   ? paused_text(x)
-              : x.kind == wish_kind::drain ? "holder " + printable(x.subject)
+  auto what = x.kind == wish_kind::pause ? paused_text(x)
+              : x.kind == wish_kind::drain
+                ? "holder " + internal::printable(x.subject)
               : x.units.size() == 1
-                ? printable(x.units.begin()->first)
+                ? internal::printable(x.units.begin()->first)
                 : fmt::format("a group of {} units", x.units.size());
   return fmt::format("{} is {}", what, describe(x));
 }
@@ -87,7 +90,8 @@ std::string wish_summary(const fleet::wish& x, std::int64_t now_us) {
     text += ": " + x.reason;
   text += fmt::format(" (by {}, {}", x.by, time_ago(x.since_us, now_us));
   if (x.until_us != 0 && x.kind != wish_kind::handover)
-    text += ", for another " + approximate(duration{x.until_us - now_us});
+    text += ", for another "
+            + internal::approximate(duration{x.until_us - now_us});
   return text + ')';
 }
 
@@ -103,7 +107,8 @@ std::string wish_note(const fleet::view& all, std::string_view work_id) {
   auto text
     = fmt::format("{} by {}", x == paused ? "paused" : "handover", x->by);
   if (x == paused && x->until_us != 0)
-    text += " for another " + approximate(duration{x->until_us - all.now_us});
+    text += " for another "
+            + internal::approximate(duration{x->until_us - all.now_us});
   return on_one_line(x->reason.empty() ? text : text + ": " + x->reason);
 }
 
@@ -111,10 +116,10 @@ std::string health_text(const fleet::type_health& x, std::int64_t now_us) {
   std::string text;
   if (x.overdue != 0)
     text = fmt::format("{} has {}{} overdue {}: that of {} was due {}{}",
-                       printable(x.type),
+                       internal::printable(x.type),
                        x.overdue >= x.most_counted ? "at least " : "",
                        x.overdue, x.overdue == 1 ? "alarm" : "alarms",
-                       printable(x.type + ':' + x.example_id),
+                       internal::printable(x.type + ':' + x.example_id),
                        time_ago(x.example_due_us, now_us),
                        x.failing != 0 ? ", and its handler keeps failing" : "");
   if (!x.example_error.empty())
@@ -125,7 +130,7 @@ std::string health_text(const fleet::type_health& x, std::int64_t now_us) {
     text += fmt::format(
       "{}requests to {}{} fail: {}", text.empty() ? "" : "; ",
       x.troubled == 1 ? "" : fmt::format("{} shards of ", x.troubled),
-      printable(x.type), on_one_line(x.trouble));
+      internal::printable(x.type), on_one_line(x.trouble));
   return text;
 }
 
@@ -172,7 +177,7 @@ ordered_json to_json(const std::vector<fleet::member>& all) {
     item["stopping"] = x.stopping;
     item["failing"] = x.own_failures != 0;
     item["schedule"] = text_or_null(x.schedule);
-    item["started_at"] = rfc3339(x.started_us);
+    item["started_at"] = internal::rfc3339(x.started_us);
     auto& problems = item["problems"] = ordered_json::array();
     for (auto& each : x.problems)
       problems.push_back({{"text", each.text},

@@ -20,17 +20,19 @@ std::string short_time(duration x) {
   using namespace std::chrono_literals;
   if (x > -10ms && x < 10ms)
     return fmt::format("{:.1f}ms", static_cast<double>(x.count()) / 1000);
-  return x < duration::zero() ? '-' + approximate(-x) : approximate(x);
+  return x < duration::zero() ? '-' + internal::approximate(-x)
+                              : internal::approximate(x);
 }
 
 duration duration_flag(std::string_view flag, const std::string& value,
                        duration low, duration high) {
-  auto result = parse_duration(value);
+  auto result = internal::parse_duration(value);
   if (result && *result >= low && *result <= high)
     return *result;
   fail(exit_code::usage,
        fmt::format("{} {}: expected {}, from {} to {}", flag, value,
-                   duration_hint, format_duration(low), format_duration(high)));
+                   internal::duration_hint, internal::format_duration(low),
+                   internal::format_duration(high)));
 }
 
 } // namespace leasehold::app

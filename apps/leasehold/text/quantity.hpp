@@ -20,7 +20,7 @@ std::string short_time(duration x);
 
 /// Formats the difference of two time points as `approximate` does.
 inline std::string elapsed(std::chrono::nanoseconds x) {
-  return approximate(std::chrono::duration_cast<duration>(x));
+  return internal::approximate(std::chrono::duration_cast<duration>(x));
 }
 
 inline double to_seconds(std::chrono::duration<double> x) {

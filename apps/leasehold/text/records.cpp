@@ -4,6 +4,7 @@
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/duration.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/support/shared_holder.hpp"
 #include "leasehold/text/escape.hpp"
@@ -100,7 +101,7 @@ std::vector<cell> to_cells(const fleet::unit_report& unit,
     {time_ago(x.updated_us, all.now_us)},
     ended != nullptr ? ending_cell(ended->ending, on)
                      : previous_ending_cell(unit, on),
-    {wide ? rfc3339(x.acquired_us) : ""},
+    {wide ? internal::rfc3339(x.acquired_us) : ""},
     {wide ? previous : ""},
     {activity_text(unit)},
     note_cell(unit, all),
@@ -171,7 +172,7 @@ nlohmann::ordered_json to_json(const backend::row& x, std::int64_t now_us) {
 std::string left_of(const backend::row& x, std::int64_t now_us) {
   if (x.exit != exit_mode::none)
     return "-";
-  return approximate(duration{x.expires_us - now_us});
+  return internal::approximate(duration{x.expires_us - now_us});
 }
 
 const std::string& holder_of(const backend::row& x) {

@@ -3,6 +3,8 @@
 
 #include "leasehold/fleet/lateness.hpp"
 #include "leasehold/fleet/removal.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/records.hpp"
@@ -46,7 +48,7 @@ std::string options_of_job(const fleet::unit_report& x, std::int64_t now_us) {
                      run.note.due_us};
   };
   for (auto& run : x.runs) {
-    if (is_mark(run.ending) || run.note.is_lock)
+    if (internal::is_mark(run.ending) || run.note.is_lock)
       continue;
     if (last == nullptr)
       last = newest = &run;
@@ -69,8 +71,9 @@ std::string options_of_job(const fleet::unit_report& x, std::int64_t now_us) {
         }))
       text += " --again";
   }
-  return limit.count() == 0 ? text
-                            : text + " --late-after " + format_duration(limit);
+  return limit.count() == 0
+           ? text
+           : text + " --late-after " + internal::format_duration(limit);
 }
 
 } // namespace

@@ -1,6 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/text/runs.hpp"
 
+#include "leasehold/fleet/lateness.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
@@ -21,7 +24,8 @@ using fleet::unit_condition;
 namespace {
 
 std::string time_span(std::int64_t from_us, std::int64_t to_us) {
-  return approximate(duration{std::max<std::int64_t>(to_us - from_us, 0)});
+  return internal::approximate(
+    duration{std::max<std::int64_t>(to_us - from_us, 0)});
 }
 
 /// Formats a due time from the note `x` as `local_time` does. Without a
@@ -31,7 +35,8 @@ std::string night_text(const run_note& x, std::int64_t time_us,
                        const char* format = "%Y-%m-%d %H:%M") {
   auto is_date = internal::is_midnight(time_us) && x.next_us == 0
                  && (!x.standing || x.standing->owed_us == 0);
-  return is_date ? rfc3339(time_us).substr(0, 10) : local_time(time_us, format);
+  return is_date ? internal::rfc3339(time_us).substr(0, 10)
+                 : local_time(time_us, format);
 }
 
 std::string failing_text(const fleet::unit_report& x, const fleet::view& all) {
@@ -215,7 +220,7 @@ cell marked_cell(std::string text, tone color, const canvas& on) {
 
 std::string why_text(const run_record& x) {
   auto text = ending_reason(x);
-  if (x.note.discarded_us != 0 && !is_mark(x.ending))
+  if (x.note.discarded_us != 0 && !internal::is_mark(x.ending))
     text += (text.empty() ? "" : "; ")
             + ("discarded the checkpoint of "
                + night_text(x.note, x.note.discarded_us));
@@ -321,7 +326,7 @@ std::string condition_text(const fleet::unit_report& x,
     return "was taken off its list";
   auto text = text_by_condition(x, all);
   if (x.is_unlisted && is_trouble(x.condition))
-    text += "; no running member of pool " + printable(x.pool)
+    text += "; no running member of pool " + internal::printable(x.pool)
             + " lists it, so start one, or run: " + remedy_of(x, all);
   return text;
 }
@@ -352,7 +357,7 @@ std::string runs_table(const std::vector<unit_run>& all, std::int64_t now_us,
       {{with_work ? shown_id(work_id) : ""},
        {local_time(x.began_us,
                    on.width > 0 ? "%m-%d %H:%M:%S" : "%Y-%m-%d %H:%M:%S")},
-       {x.began_us == 0 ? "-" : approximate(length_of(x, now_us))},
+       {x.began_us == 0 ? "-" : internal::approximate(length_of(x, now_us))},
        marked_cell(to_string(x.ending), tone_of(x.ending), on),
        {shown_id(x.holder_id)},
        {std::to_string(x.number)},

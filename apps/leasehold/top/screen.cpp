@@ -315,7 +315,7 @@ void screen::add_units(lines& to, const canvas& on, std::size_t rows) {
        {holder.empty() ? "-" : shown_id(holder)},
        {last_change_us(x) == 0
           ? "-"
-          : approximate(duration{all.now_us - last_change_us(x)})},
+          : internal::approximate(duration{all.now_us - last_change_us(x)})},
        {top_note(x, all)}});
     // Do not colour the chosen row: the escape sequence that ends a colour
     // would also end the row's highlight.

@@ -59,7 +59,7 @@ void require_field(bool holds, std::string_view field,
 void check_record(const exported_record& named) {
   auto& x = named.rec;
   auto check_id = [](std::string_view field, const std::string& id) {
-    auto problem = identifier_problem(id);
+    auto problem = internal::identifier_problem(id);
     require_field(problem.empty(), field, problem);
   };
   auto is_text = [](const std::string& text) {
@@ -239,7 +239,7 @@ private:
         && !(line ? std::visit(fill, *line)
                   : begin(exported_record{}) || begin(export_head{0})
                       || begin(export_end{})))
-      throw bad_line{"it has an unknown field " + printable(name_)};
+      throw bad_line{"it has an unknown field " + internal::printable(name_)};
     return is_inside_;
   }
 

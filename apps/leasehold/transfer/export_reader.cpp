@@ -61,7 +61,7 @@ std::optional<exported_record> export_reader::next() {
   if (auto* x = std::get_if<exported_record>(&found)) {
     if (x->work_id <= last_id_)
       throw bad_line{fmt::format("work ID {} is repeated or out of order",
-                                 printable(x->work_id))};
+                                 internal::printable(x->work_id))};
     last_id_ = x->work_id;
     ++end_.records;
     end_.last_token = std::max(end_.last_token, x->rec.number);

@@ -23,8 +23,8 @@ std::string name_of_record(const internal::named_record& x) {
     add_row(one, {.with_state = true}, x.work_id, x.rec);
   auto wish = one.rows.empty() ? std::nullopt : fleet::decode_wish(one.rows[0]);
   return wish ? fmt::format("the {} of {}", to_string(wish->kind),
-                            printable(wish->subject))
-              : printable(x.work_id);
+                            internal::printable(wish->subject))
+              : internal::printable(x.work_id);
 }
 
 } // namespace
@@ -142,7 +142,7 @@ bool importer::check_existing_records(mode how, bool may_have_holders) {
       "has run there, they may be newer than the export's; if they are only a "
       "copy, add --replace, which deletes them; or name an empty store, or "
       "merge with --overwrite",
-      printable(rows.front().work_id)));
+      internal::printable(rows.front().work_id)));
   if (auto held = may_have_holders ? find_held_leases(source_) : "";
       !held.empty())
     throw internal::session_error{ec::lease_held, ec::none,
@@ -153,7 +153,8 @@ bool importer::check_existing_records(mode how, bool may_have_holders) {
 }
 
 void importer::put_seal(std::string_view kind) {
-  auto word = std::string{kind} + internal::hex_digits(system_random()->next());
+  auto word = std::string{kind}
+              + internal::hex_digits(internal::system_random()->next());
   to_.put_seal(word);
   seal_ = std::move(word);
 }

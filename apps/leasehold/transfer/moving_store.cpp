@@ -54,9 +54,9 @@ backend::listing first_record(const backend::store_source& source) {
 }
 
 std::string record_survey::text() const {
-  return fmt::format("{}, of which {} was changed last, at {}",
-                     count_of_records(count), printable(latest_work_id),
-                     rfc3339(latest_us));
+  return fmt::format(
+    "{}, of which {} was changed last, at {}", count_of_records(count),
+    internal::printable(latest_work_id), internal::rfc3339(latest_us));
 }
 
 record_survey survey_records(const backend::store_source& source) {
@@ -122,11 +122,11 @@ std::string find_held_leases(const backend::store_source& source) {
         found.emplace_back("and more");
         return false;
       }
-      found.push_back(
-        fmt::format("{} holds {} for {}", printable(x.holder_id),
-                    fleet::is_member_record(x.work_id) ? "a place in a pool"
-                                                       : printable(x.work_id),
-                    approximate(duration{x.expires_us - page.now_us})));
+      found.push_back(fmt::format(
+        "{} holds {} for {}", internal::printable(x.holder_id),
+        fleet::is_member_record(x.work_id) ? "a place in a pool"
+                                           : internal::printable(x.work_id),
+        internal::approximate(duration{x.expires_us - page.now_us})));
     }
     return true;
   };

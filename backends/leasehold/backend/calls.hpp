@@ -6,7 +6,11 @@
 #include "leasehold/backend/store.hpp"
 #include "leasehold/identifier.hpp"
 
+#include <cstddef>
+#include <span>
+#include <string>
 #include <string_view>
+#include <vector>
 
 namespace leasehold::internal {
 
@@ -30,5 +34,29 @@ inline bool has_large_state(const backend::operation& op) noexcept {
 inline backend::list_query probe_query() {
   return {.work_id = std::string{reserved_prefix}};
 }
+
+/// How the clock of a store stands to another one.
+struct clock_difference {
+  ec code = ec::none;
+
+  /// How far the store's clock is ahead; negative if it is behind.
+  duration ahead{0};
+
+  /// `ahead` is right within this, half the time that the store took.
+  duration tolerance{0};
+
+  std::string detail;
+};
+
+/// Asks the store for its time, a few times, and keeps the best answer. Leases
+/// do not depend on the difference, but people who compare times do, and a
+/// large one says that some clock is wrong.
+clock_difference compare_clocks(backend::store& st, const store_clock& ours);
+
+/// Splits a batch so that each part has at most one operation per work ID: part
+/// k holds the k-th operation on each. Returns indexes into `ops`, each part in
+/// byte order of the work IDs, in which rows can be locked without deadlocks.
+std::vector<std::vector<std::size_t>>
+split_by_work_id(std::span<const backend::operation> ops);
 
 } // namespace leasehold::internal

@@ -51,7 +51,7 @@ constexpr std::size_t marker_time_digits = 18;
 constexpr std::uint64_t marker_unique_limit = 1'000'000'000'000'000'000;
 
 std::string type_record(std::string_view type, std::string_view tag) {
-  return std::string{entity_prefix}.append(type).append(tag);
+  return std::string{internal::entity_prefix}.append(type).append(tag);
 }
 
 std::size_t end_of_type(std::string_view work_id) noexcept {
@@ -87,7 +87,7 @@ bool has_history_of_place(const backend::row& record) {
     auto text = rest.substr(0, rest.find('\n', 1));
     rest.remove_prefix(text.size());
     if (auto line = internal::parse_line(text)) {
-      auto note = decode_note(line->note);
+      auto note = internal::decode_note(line->note);
       if (!note.pool.empty())
         return false;
       has_runs = true;
@@ -131,19 +131,19 @@ std::string_view sweep_prefix_problem(std::string_view prefix) noexcept {
   if (kind_of(prefix) != record_kind::work)
     return "selects only leasehold's own records; name the beginning of some "
            "work IDs";
-  return identifier_problem(prefix);
+  return internal::identifier_problem(prefix);
 }
 
 // -- members and wishes -------------------------------------------------------
 
 std::string member_work_id(std::uint64_t random) {
-  return std::string{member_prefix} + internal::hex_digits(random);
+  return std::string{internal::member_prefix} + internal::hex_digits(random);
 }
 
 std::string wish_work_id(std::string_view kind, std::string_view subject,
                          bool is_exact) {
   // The subject is hashed, because it might be too long for a work ID.
-  return std::string{wish_prefix}.append(kind) + '/'
+  return std::string{internal::wish_prefix}.append(kind) + '/'
          + internal::hex_digits(internal::digest_of(subject))
          + (is_exact ? "=" : "");
 }
@@ -208,7 +208,7 @@ bool is_waiter(const backend::row& record) {
 std::string holder_in_words(std::string_view holder_id) {
   return internal::is_shared_holder(holder_id)
            ? internal::as_shared_holder("readers")
-           : printable(holder_id);
+           : internal::printable(holder_id);
 }
 
 std::string share_prefix(std::string_view name) {
@@ -279,7 +279,8 @@ std::string_view entity_id_in(std::string_view work_id) noexcept {
 
 std::string_view type_in(std::string_view work_id) noexcept {
   if (is_entity_record(work_id))
-    return work_id.substr(0, end_of_type(work_id)).substr(entity_prefix.size());
+    return work_id.substr(0, end_of_type(work_id))
+      .substr(internal::entity_prefix.size());
   auto type = work_id.substr(0, work_id.find('#'));
   return shard_index_in(work_id, type) ? type : work_id;
 }
@@ -294,7 +295,7 @@ std::string cursor_after_kind(std::string_view work_id) {
 }
 
 std::string cursor_after_entities() {
-  return std::string{entity_prefix}.append(last_character);
+  return std::string{internal::entity_prefix}.append(last_character);
 }
 
 std::string shard_prefix(std::string_view type) {

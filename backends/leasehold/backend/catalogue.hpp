@@ -62,15 +62,15 @@ std::string_view sweep_prefix_problem(std::string_view prefix) noexcept;
 // -- members and wishes -------------------------------------------------------
 
 inline bool is_fleet_record(std::string_view work_id) noexcept {
-  return work_id.starts_with(reserved_prefix);
+  return work_id.starts_with(internal::reserved_prefix);
 }
 
 inline bool is_member_record(std::string_view work_id) noexcept {
-  return work_id.starts_with(member_prefix);
+  return work_id.starts_with(internal::member_prefix);
 }
 
 inline bool is_wish_record(std::string_view work_id) noexcept {
-  return work_id.starts_with(wish_prefix);
+  return work_id.starts_with(internal::wish_prefix);
 }
 
 std::string member_work_id(std::uint64_t random);
@@ -172,7 +172,7 @@ inline bool is_hidden(const backend::row& record) {
 /// Whether the work ID is that of an entity, or of another record of an entity
 /// type, such as an alarm.
 inline bool is_entity_record(std::string_view work_id) noexcept {
-  return work_id.starts_with(entity_prefix);
+  return work_id.starts_with(internal::entity_prefix);
 }
 
 /// The work ID of an entity, such as "leasehold.entity/customer:17".

@@ -21,8 +21,9 @@ struct memory_store::data {
 
 memory_store::memory_store(store_clock clock, std::size_t max_state_bytes)
   : data_(std::make_shared<data>()) {
-  data_->clock
-    = is_system_store_clock(clock) ? steady_store_clock() : std::move(clock);
+  data_->clock = internal::is_system_store_clock(clock)
+                   ? internal::steady_store_clock()
+                   : std::move(clock);
   data_->max_state_bytes = max_state_bytes;
 }
 

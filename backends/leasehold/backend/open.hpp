@@ -77,10 +77,6 @@ struct store_options {
   std::function<credentials()> get_credentials = {};
 };
 
-/// The options for a holder with this store timeout and size limit. Each call
-/// ends within 3 s, so that the holder has time for another.
-store_options options_for(duration store_timeout, std::size_t max_state_bytes);
-
 /// What went wrong outside of an operation; `code` is `none` if nothing did.
 struct [[nodiscard]] failure {
   ec code = ec::none;
@@ -249,12 +245,21 @@ private:
   std::shared_ptr<const impl> impl_;
 };
 
+} // namespace leasehold::backend
+
+namespace leasehold::internal {
+
+/// The options for a holder with this store timeout and size limit. Each call
+/// ends within 3 s, so that the holder has time for another.
+backend::store_options options_for(duration store_timeout,
+                                   std::size_t max_state_bytes);
+
 /// A store whose tables are ready, or why not.
 struct prepared_store {
-  failure why;
+  backend::failure why;
 
   /// Opens one session; null unless `why` is ok.
-  std::function<store_ptr()> open = {};
+  std::function<backend::store_ptr()> open = {};
 
   /// See store_source::default_sessions.
   std::size_t sessions = 1;
@@ -262,13 +267,14 @@ struct prepared_store {
 
 /// Does what `schema` says. Without it, creates a missing SQLite table, but
 /// only checks that of a server.
-prepared_store prepare_store(const store_source& source,
-                             std::optional<schema_policy> schema);
+prepared_store prepare_store(const backend::store_source& source,
+                             std::optional<backend::schema_policy> schema);
 
-prepared_store prepare_store(std::string_view url, store_options options,
-                             std::optional<schema_policy> schema);
+prepared_store prepare_store(std::string_view url,
+                             backend::store_options options,
+                             std::optional<backend::schema_policy> schema);
 
 /// The libraries that the linked stores are built on, each with its version.
 std::vector<std::pair<std::string, std::string>> library_versions();
 
-} // namespace leasehold::backend
+} // namespace leasehold::internal

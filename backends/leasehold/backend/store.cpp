@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/store.hpp"
 
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/run_note.hpp"
 #include "leasehold/support/enum_names.hpp"
@@ -36,7 +37,8 @@ outcome refused(ec code, std::string detail) {
 }
 
 bool is_in_range(const due_rule& rule) {
-  auto is_span = [](duration x) { return x.count() >= 0 && x <= max_duration; };
+  auto is_span
+    = [](duration x) { return x.count() >= 0 && x <= internal::max_duration; };
   constexpr std::int64_t year_10000 = 253'402'300'800'000'000;
   return is_span(rule.since_end) && is_span(rule.since_begin) && rule.at_us >= 0
          && rule.at_us < year_10000 && rule.missed_us >= 0;
@@ -135,25 +137,30 @@ duration reach_of_fence(const operation& op) noexcept {
 }
 
 outcome check(const operation& op, std::size_t max_state_bytes) {
-  if (op.kind == op_kind::release && !is_declarable(op.exit))
+  if (op.kind == op_kind::release && !internal::is_declarable(op.exit))
     return refused(ec::invalid_exit_mode,
                    "a release cannot declare " + to_string(op.exit)
                      + "; use finished, abandoned or retired");
-  if (auto problem = identifier_problem(op.work_id); !problem.empty())
-    return refused(ec::invalid_argument, "work ID " + printable(op.work_id)
+  if (auto problem = internal::identifier_problem(op.work_id); !problem.empty())
+    return refused(ec::invalid_argument, "work ID "
+                                           + internal::printable(op.work_id)
                                            + " " + std::string{problem});
-  if (auto problem = identifier_problem(op.holder_id); !problem.empty())
-    return refused(ec::invalid_argument, "holder ID " + printable(op.holder_id)
+  if (auto problem = internal::identifier_problem(op.holder_id);
+      !problem.empty())
+    return refused(ec::invalid_argument, "holder ID "
+                                           + internal::printable(op.holder_id)
                                            + " " + std::string{problem});
-  if (op.ttl > max_duration || op.ttl < -max_duration)
+  if (op.ttl > internal::max_duration || op.ttl < -internal::max_duration)
     return refused(ec::invalid_argument, "the ttl is more than 100 years");
   if (!op.contact.empty())
-    if (auto problem = identifier_problem(op.contact); !problem.empty())
-      return refused(ec::invalid_argument, "contact " + printable(op.contact)
+    if (auto problem = internal::identifier_problem(op.contact);
+        !problem.empty())
+      return refused(ec::invalid_argument, "contact "
+                                             + internal::printable(op.contact)
                                              + " " + std::string{problem});
   if (!is_in_range(op.due))
     return refused(ec::invalid_argument,
-                   "the due rule of " + printable(op.work_id)
+                   "the due rule of " + internal::printable(op.work_id)
                      + " is out of range; use intervals from 0 to 100 years, "
                        "and times from 1970 to 9999");
   if (op.reason > release_reason::unused)
@@ -161,11 +168,11 @@ outcome check(const operation& op, std::size_t max_state_bytes) {
       ec::invalid_argument,
       "a release cannot give " + to_string(op.reason)
         + " as its reason; use none, handover, pause, stop or unused");
-  if (op.note.size() > max_note_bytes
+  if (op.note.size() > internal::max_note_bytes
       || std::ranges::any_of(op.note,
                              [](char c) { return c < ' ' || c > '~'; }))
     return refused(ec::invalid_argument,
-                   "the note for " + printable(op.work_id)
+                   "the note for " + internal::printable(op.work_id)
                      + " is too long, or not printable ASCII; make it with "
                        "encode_note");
   // The limit is for the checkpoints of work. A handover names all its units.
@@ -190,11 +197,15 @@ std::unique_ptr<listener> store::listen(on_freed) {
   return nullptr;
 }
 
-clock_difference compare_clocks(store& st, const store_clock& ours) {
+} // namespace leasehold::backend
+
+namespace leasehold::internal {
+
+clock_difference compare_clocks(backend::store& st, const store_clock& ours) {
   // The first one may have to connect.
   constexpr int attempts = 3;
   clock_difference best;
-  list_query query;
+  backend::list_query query;
   query.work_id = "-";
   query.limit = 1;
   for (int i = 0; i < attempts; ++i) {
@@ -217,7 +228,7 @@ clock_difference compare_clocks(store& st, const store_clock& ours) {
 }
 
 std::vector<std::vector<std::size_t>>
-split_by_work_id(std::span<const operation> ops) {
+split_by_work_id(std::span<const backend::operation> ops) {
   std::vector<std::size_t> all(ops.size());
   std::iota(all.begin(), all.end(), std::size_t{0});
   std::sort(all.begin(), all.end(), [&](auto x, auto y) {
@@ -242,4 +253,4 @@ split_by_work_id(std::span<const operation> ops) {
   return parts;
 }
 
-} // namespace leasehold::backend
+} // namespace leasehold::internal

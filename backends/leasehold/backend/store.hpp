@@ -419,28 +419,4 @@ public:
 
 using store_ptr = std::unique_ptr<store>;
 
-/// How the clock of a store stands to another one.
-struct clock_difference {
-  ec code = ec::none;
-
-  /// How far the store's clock is ahead; negative if it is behind.
-  duration ahead{0};
-
-  /// `ahead` is right within this, half the time that the store took.
-  duration tolerance{0};
-
-  std::string detail;
-};
-
-/// Asks the store for its time, a few times, and keeps the best answer. Leases
-/// do not depend on the difference, but people who compare times do, and a
-/// large one says that some clock is wrong.
-clock_difference compare_clocks(store& st, const store_clock& ours);
-
-/// Splits a batch so that each part has at most one operation per work ID: part
-/// k holds the k-th operation on each. Returns indexes into `ops`, each part in
-/// byte order of the work IDs, in which rows can be locked without deadlocks.
-std::vector<std::vector<std::size_t>>
-split_by_work_id(std::span<const operation> ops);
-
 } // namespace leasehold::backend

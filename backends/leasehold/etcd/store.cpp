@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/etcd/store.hpp"
 
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/etcd/batch.hpp"
 
 #include <algorithm>

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/locks/lock_store.hpp"
 
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/chunks.hpp"
 #include "leasehold/backend/due.hpp"
@@ -135,7 +136,7 @@ std::vector<outcome> lock_store::execute(std::span<const operation> ops) {
         {ec::invalid_argument, ec::none,
          "a store with layout=locks keeps no " + what + "; use layout=leases"});
   }
-  for (auto& part : backend::split_by_work_id(ops)) {
+  for (auto& part : split_by_work_id(ops)) {
     // Renewals go first.
     for (auto verb : {lock_verb::extend, lock_verb::remove, lock_verb::claim}) {
       std::map<duration, indexes> by_ttl;

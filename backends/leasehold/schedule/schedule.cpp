@@ -71,7 +71,7 @@ unsigned read_value(std::string_view text, const cron_field& field) {
       return field.low + i;
   auto value = internal::parse_number<unsigned>(text);
   if (!value || *value < field.low || *value > field.high)
-    throw std::invalid_argument{printable(text) + " is not a valid "
+    throw std::invalid_argument{internal::printable(text) + " is not a valid "
                                 + field.title + "; use "
                                 + std::to_string(field.low) + " to "
                                 + std::to_string(field.high) + field.hint};
@@ -99,7 +99,7 @@ void read_item(std::string_view item, const cron_field& field, value_set& to) {
   }
   if (first > last)
     throw std::invalid_argument{
-      "the range " + printable(range)
+      "the range " + internal::printable(range)
       + " runs backwards; write two ranges, as in 22-23,0-2"};
   for (auto x = first; x <= last; x += step)
     to.set(x);
@@ -276,8 +276,8 @@ cron_line read_cron_line(std::string_view cron, std::string_view zone) {
       throw std::invalid_argument{
         "that date does not exist; correct the day or the month"};
   } catch (const std::invalid_argument& problem) {
-    throw std::runtime_error{"cron expression " + printable(cron) + ": "
-                             + problem.what()};
+    throw std::runtime_error{"cron expression " + internal::printable(cron)
+                             + ": " + problem.what()};
   }
   auto found = internal::find_zone(zone_name);
   if (!found)

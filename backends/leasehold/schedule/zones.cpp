@@ -2,7 +2,7 @@
 #include "leasehold/schedule/zones.hpp"
 
 #include "leasehold/identifier.hpp"
-#include "leasehold/nearest.hpp"
+#include "leasehold/support/nearest.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>

@@ -6,6 +6,8 @@
 // nothing, the conditional writes of the same rows, in the same order, do that.
 #include "leasehold/soci/soci_batch.hpp"
 
+#include "leasehold/backend/calls.hpp"
+
 namespace leasehold::internal {
 
 namespace {
@@ -159,7 +161,7 @@ std::vector<outcome> soci_batch::run() && {
   link_.begin_call();
   for (auto& op : ops_)
     results_.push_back(check(op, options_.max_state_bytes));
-  for (auto& part : backend::split_by_work_id(ops_))
+  for (auto& part : split_by_work_id(ops_))
     run_part(part);
   return std::move(results_);
 }

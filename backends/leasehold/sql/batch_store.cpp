@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/sql/batch_store.hpp"
 
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/sql/columns.hpp"
 
@@ -42,7 +43,7 @@ std::vector<outcome> batch_store::execute(std::span<const operation> ops) try {
   results_.reserve(ops.size());
   for (auto& op : ops)
     results_.push_back(check(op, max_state_bytes_));
-  auto parts = backend::split_by_work_id(ops);
+  auto parts = split_by_work_id(ops);
   for (auto& part : parts) {
     next_part_ = &part == &parts.back() ? nullptr : &part + 1;
     std::array<indexes, order_of_kinds.size()> by_kind;

@@ -28,7 +28,7 @@ public:
     all_->erase(this);
   }
 
-  backend::prepared_store prepare(std::optional<backend::schema_policy> how) {
+  prepared_store prepare(std::optional<backend::schema_policy> how) {
     auto guard = enter();
     auto result = prepare_store(source_, how);
     result.open

@@ -67,7 +67,7 @@ void run_call(soci::session& sql, const token& tok, new_state state,
     if (!kind)
       throw transaction_error{
         ec::invalid_argument,
-        "SOCI backend " + printable(sql.get_backend_name())
+        "SOCI backend " + internal::printable(sql.get_backend_name())
           + " keeps no leases; use postgresql, mysql or sqlite3"};
     auto call = make_call(*kind, tok, state, table);
     soci::statement stmt{sql};
@@ -91,7 +91,7 @@ void run_call(soci::session& sql, const token& tok, new_state state,
                  "this database";
     std::throw_with_nested(
       transaction_error{is_fenced ? ec::fenced : ec::store_failed,
-                        printable(tok.work_id()) + " with token "
+                        internal::printable(tok.work_id()) + " with token "
                           + std::to_string(tok.number()) + ": " + message});
   }
 }

@@ -38,14 +38,6 @@ store_source or_throw(std::variant<store_source, failure> got) {
 
 } // namespace
 
-store_options options_for(duration store_timeout, std::size_t max_state_bytes) {
-  using namespace std::chrono_literals;
-  store_options result;
-  result.timeout = std::clamp<duration>(store_timeout, 100ms, 3s);
-  result.max_state_bytes = max_state_bytes;
-  return result;
-}
-
 void failure::or_throw() const {
   if (!ok())
     throw std::runtime_error{detail.empty() ? std::string{explain(code)}
@@ -61,9 +53,10 @@ std::variant<store_source, failure> store_source::parse(std::string_view text,
                                                         store_options options) {
   using namespace std::chrono_literals;
   if (options.timeout < 100ms || options.timeout > 10min)
-    return invalid("store timeout "
-                   + format_duration(std::max(options.timeout, duration{0}))
-                   + " is not between 100ms and 10m");
+    return invalid(
+      "store timeout "
+      + internal::format_duration(std::max(options.timeout, duration{0}))
+      + " is not between 100ms and 10m");
   if (options.max_state_bytes > highest_state_limit)
     return invalid("the size limit for checkpoints is over 512MiB");
   if (!options.clock)
@@ -92,7 +85,8 @@ store_source::of(soci::session& sql, store_options options,
   try {
     auto* driver = internal::find_driver(sql.get_backend_name());
     if (driver == nullptr || internal::client_of(*driver).url_of == nullptr)
-      return invalid("SOCI backend " + printable(sql.get_backend_name())
+      return invalid("SOCI backend "
+                     + internal::printable(sql.get_backend_name())
                      + " keeps no leases; use postgresql, mysql or sqlite3");
     if (parameters.starts_with('?'))
       parameters.remove_prefix(1);
@@ -123,7 +117,7 @@ store_source::of(soci::connection_pool& pool, store_options options,
   if (!pool.try_lease(position, static_cast<int>(limit / 1ms)))
     return failure{ec::unavailable, ec::none,
                    "no session of the SOCI pool became free within "
-                     + format_duration(limit)
+                     + internal::format_duration(limit)
                      + "; pass one that you have leased instead"};
   auto give_back = [&](soci::session*) { pool.give_back(position); };
   std::unique_ptr<soci::session, decltype(give_back)> borrowed{
@@ -226,31 +220,46 @@ failure store_source::prepare_schema(schema_policy policy) const {
   }
 }
 
-prepared_store prepare_store(const store_source& source,
-                             std::optional<schema_policy> schema) {
-  auto own = internal::passing_login_on(source);
-  auto why = own.prepare_schema(schema.value_or(
-    source.single_writer() ? schema_policy::apply : schema_policy::check));
+} // namespace leasehold::backend
+
+namespace leasehold::internal {
+
+backend::store_options options_for(duration store_timeout,
+                                   std::size_t max_state_bytes) {
+  using namespace std::chrono_literals;
+  backend::store_options result;
+  result.timeout = std::clamp<duration>(store_timeout, 100ms, 3s);
+  result.max_state_bytes = max_state_bytes;
+  return result;
+}
+
+prepared_store prepare_store(const backend::store_source& source,
+                             std::optional<backend::schema_policy> schema) {
+  auto own = passing_login_on(source);
+  auto why = own.prepare_schema(
+    schema.value_or(source.single_writer() ? backend::schema_policy::apply
+                                           : backend::schema_policy::check));
   if (!why.ok())
     return {std::move(why)};
   return {{}, [own] { return own.open(); }, source.default_sessions()};
 }
 
-prepared_store prepare_store(std::string_view url, store_options options,
-                             std::optional<schema_policy> schema) {
-  auto got = store_source::parse(url, std::move(options));
-  if (auto* why = std::get_if<failure>(&got))
+prepared_store prepare_store(std::string_view url,
+                             backend::store_options options,
+                             std::optional<backend::schema_policy> schema) {
+  auto got = backend::store_source::parse(url, std::move(options));
+  if (auto* why = std::get_if<backend::failure>(&got))
     return {std::move(*why)};
-  return prepare_store(std::get<store_source>(got), schema);
+  return prepare_store(std::get<backend::store_source>(got), schema);
 }
 
 std::vector<std::pair<std::string, std::string>> library_versions() {
   std::vector<std::pair<std::string, std::string>> result{
-    {"soci", internal::replace_all(SOCI_LIB_VERSION, "_", ".")}};
-  for (auto& driver : internal::store_drivers())
+    {"soci", replace_all(SOCI_LIB_VERSION, "_", ".")}};
+  for (auto& driver : store_drivers())
     if (auto* client = driver.client.load(); client && client->library_version)
       result.emplace_back(client->library, client->library_version());
   return result;
 }
 
-} // namespace leasehold::backend
+} // namespace leasehold::internal

@@ -3,7 +3,7 @@
 
 #include "leasehold/identifier.hpp"
 #include "leasehold/input/text_file.hpp"
-#include "leasehold/nearest.hpp"
+#include "leasehold/support/nearest.hpp"
 #include "leasehold/url/connection_string.hpp"
 #include "leasehold/url/drivers.hpp"
 #include "leasehold/url/sqlite_path.hpp"

@@ -34,7 +34,7 @@ std::string to_yaml(const std::string& text) {
 }
 
 std::string to_yaml(duration x) {
-  return format_duration(x);
+  return leasehold::internal::format_duration(x);
 }
 
 template <class T>

@@ -116,7 +116,7 @@ std::string header_warning(std::string_view first) {
       && !internal::is_one_of(
         text, {"TENANT", "CUSTOMER", "SHARD", "UNIT", "UUID", "?COLUMN?"}))
     return {};
-  return printable(first)
+  return leasehold::internal::printable(first)
          + " looks like a header, but is run as work; remove it, or move it "
            "down if it is work";
 }
@@ -144,7 +144,7 @@ unit_list parse_units(const std::string& text) {
                    : "is listed twice";
       if (!why.empty()) {
         result.problem = "line " + std::to_string(number) + ": work "
-                         + printable(work_id) + " " + why;
+                         + leasehold::internal::printable(work_id) + " " + why;
         return result;
       }
     }

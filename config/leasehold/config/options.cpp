@@ -401,7 +401,7 @@ std::span<const std::string_view> keys_of_other_versions() {
 std::string_view work_id_problem(std::string_view id) {
   if (fleet::is_fleet_record(id))
     return "starts with \"leasehold:\", which is reserved; choose another name";
-  return identifier_problem(id);
+  return leasehold::internal::identifier_problem(id);
 }
 
 } // namespace leasehold::config

@@ -75,7 +75,7 @@ void check_greeting(std::string_view theirs, side ours) {
       .append("; give each client a node of its own version")};
 }
 
-struct wire_config : config_base<caf::id_block::leasehold> {
+struct wire_config : internal::config_base<caf::id_block::leasehold> {
   wire_config() {
     load_middleman(*this);
     // Without worker threads for deserialization, CAF's protocol engine
@@ -211,8 +211,8 @@ public:
       // leases. That actor must belong to the client's own process.
       payload.remove_prefix(shared_.subscription.size());
       if (!payload.ends_with(peer_id_)
-          || !from_binary(payload.substr(0, payload.size() - peer_id_.size()),
-                          result.sender))
+          || !internal::from_binary(
+            payload.substr(0, payload.size() - peer_id_.size()), result.sender))
         violation("it subscribed an actor of another process");
       result.content = caf::make_message(watch_freed{});
       return result;
@@ -262,7 +262,7 @@ private:
     instance_.write_client_handshake(context(), output_);
     auto frame = take_output();
     basp::header hdr{};
-    if (!from_binary(frame.substr(0, basp::header_size), hdr))
+    if (!internal::from_binary(frame.substr(0, basp::header_size), hdr))
       throw std::logic_error{"CAF cannot read its own handshake"};
     hdr.payload_len += static_cast<std::uint32_t>(our_greeting.size());
     frame.replace(0, basp::header_size, shared_.bytes_of(hdr))
@@ -376,7 +376,7 @@ std::optional<packet> basp_session::read(std::string_view& input) {
                       ? basp::message_type::client_handshake
                       : basp::message_type::server_handshake;
     basp::header hdr{};
-    if (!from_binary(input.substr(0, basp::header_size), hdr)
+    if (!internal::from_binary(input.substr(0, basp::header_size), hdr)
         || !basp::valid(hdr) || (!is_ready() && hdr.operation != greeting))
       violation("it does not speak CAF's protocol, or only one side uses TLS");
     auto is_message = is_ready() && engine_->is_for_us(hdr);

@@ -260,7 +260,7 @@ checkpoint_result checkpoint_client::ask(const child_request& request) const {
       outcome,
       fmt::format("the runner has not answered within {}, perhaps because the "
                   "store is away; use --timeout to wait longer",
-                  format_duration(timeout_)));
+                  internal::format_duration(timeout_)));
   return failed_result(outcome, code == 0
                                   ? "the runner closed the connection"
                                   : fmt::format("no answer from the runner: {}",

@@ -138,13 +138,13 @@ parsed_request parse_put(request_reader& members, std::size_t max_state_bytes) {
                    fmt::format("the state is {} bytes; the limit is {}",
                                state->size(), max_state_bytes),
                    ec::state_too_large);
-  auto progress = parse_progress(members.progress.value_or(""));
+  auto progress = internal::parse_progress(members.progress.value_or(""));
   if (members.progress && !progress)
     return refused(exits::usage,
                    R"(progress must look like "40/5000" or "40")");
   // A state this large is not read by `list` and `top`.
   if (!progress && state->size() > backend::small_state_bytes)
-    progress = progress_in(*state);
+    progress = internal::progress_in(*state);
   return {child_request{checkpoint_op::put, std::move(state), progress}, {}};
 }
 
@@ -292,9 +292,10 @@ std::optional<checkpoint_result> parse_reply(std::string_view line) {
   }
   auto left = member(document, "window_left_seconds", 0.0);
   if (std::isfinite(left) && left > 0)
-    result.window_left = std::min(
-      max_duration, std::chrono::duration_cast<duration>(
-                      std::chrono::duration<double>{std::min(left, 3.0e9)}));
+    result.window_left
+      = std::min(internal::max_duration,
+                 std::chrono::duration_cast<duration>(
+                   std::chrono::duration<double>{std::min(left, 3.0e9)}));
   result.max_state_bytes = member(document, "max_state_bytes", std::size_t{0});
   if (auto at = document.find("state_base64");
       at != document.end() && at->is_string()) {

@@ -68,7 +68,7 @@ void line_splitter::finish(const consumer& consume) {
 std::string line_prefix(std::string_view label, bool coloured) {
   std::string result;
   for (std::size_t i = 0; i < label.size(); ++i) {
-    auto hidden = hidden_start(label.substr(i)).size;
+    auto hidden = internal::hidden_start(label.substr(i)).size;
     if (static_cast<unsigned char>(label[i]) < 0x20 || hidden > 0)
       result += '?';
     else

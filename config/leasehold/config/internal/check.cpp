@@ -44,7 +44,7 @@ pool check_section(scope options, std::string_view kind,
   pool x;
   x.name = "?";
   for_each_pool_field(x, assign_from(options));
-  options.title = concat(kind, " ", printable(x.name));
+  options.title = concat(kind, " ", leasehold::internal::printable(x.name));
   if (options.is_missing("name"))
     options.error("name", "this ", kind, " needs a name");
   find_work(options, x);
@@ -64,10 +64,11 @@ void check_sweep(const scope& root, const sweep_options& x) {
       " needs sweep.older, which is missing; set it to an age such as 30d");
   for (auto& prefix : x.all_under)
     if (auto why = fleet::sweep_prefix_problem(prefix); !why.empty())
-      root.error(key, "the prefix ", printable(prefix), " in ", key, " ", why);
+      root.error(key, "the prefix ", leasehold::internal::printable(prefix),
+                 " in ", key, " ", why);
     else if (prefix.ends_with('*'))
-      root.warning(key, "the * in ", printable(prefix), " of ", key,
-                   " is no wildcard; remove it");
+      root.warning(key, "the * in ", leasehold::internal::printable(prefix),
+                   " of ", key, " is no wildcard; remove it");
 }
 
 } // namespace
@@ -117,7 +118,7 @@ file check(check_context context) {
   file result;
   result.store.timeout = default_store_timeout(context);
   for_each_file_field(result, assign_from(root));
-  if (auto reason = identifier_problem(result.node_holder);
+  if (auto reason = leasehold::internal::identifier_problem(result.node_holder);
       root.has("node.holder") && !reason.empty())
     root.error("node.holder", "node.holder ", reason);
   check_store(root, result.store);
@@ -133,9 +134,11 @@ file check(check_context context) {
     scope options{context, each};
     auto x = check_section(options, "pool", result.store, check_work);
     if (options.has("name") && !names.insert(x.name).second)
-      options.error("name", "two pools are named ", printable(x.name));
-    if (x.name.size() > max_identifier_bytes)
-      options.warning("name", "the name ", printable(x.name),
+      options.error("name", "two pools are named ",
+                    leasehold::internal::printable(x.name));
+    if (x.name.size() > leasehold::internal::max_identifier_bytes)
+      options.warning("name", "the name ",
+                      leasehold::internal::printable(x.name),
                       " is longer than 512 bytes, and is cut in metrics and "
                       "histories; shorten it");
     result.pools.push_back(std::move(x));

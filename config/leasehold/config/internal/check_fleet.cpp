@@ -30,15 +30,15 @@ void check_schedule(const scope& options, const schedule_options& x) {
                     options.title, " does not have");
   if (x.deadline > duration::zero() && x.deadline <= x.jitter)
     options.error("schedule.deadline", "schedule.deadline (",
-                  format_duration(x.deadline),
+                  leasehold::internal::format_duration(x.deadline),
                   ") would pass before some units of ", options.title,
                   " start; make it longer than schedule.jitter (",
-                  format_duration(x.jitter), ")");
+                  leasehold::internal::format_duration(x.jitter), ")");
   if (contains(x.cron, "TZ=") && options.has("schedule.timezone")
       && !contains(x.cron, x.timezone))
     options.error("schedule.timezone", "schedule.cron of ", options.title,
                   " names another zone than its timezone ",
-                  printable(x.timezone), "; keep one");
+                  leasehold::internal::printable(x.timezone), "; keep one");
   if (options.has(key) && options.own.values.contains("rerun"))
     options.warning("rerun", "rerun has no effect, because ", options.title,
                     " has a schedule; remove it");
@@ -52,7 +52,7 @@ std::optional<duration> interval_of(const schedule_options& x) {
   auto* times = std::get_if<fleet::schedule>(&got);
   if (times == nullptr)
     return std::nullopt;
-  auto result = max_duration;
+  auto result = leasehold::internal::max_duration;
   auto due_us = times->next(0);
   for (int i = 0; i < 8; ++i) {
     auto before_us = std::exchange(due_us, times->next(due_us));
@@ -69,9 +69,11 @@ void check_failures(const scope& options, pool& x) {
   if (own.contains("backoff.max") || !own.contains("backoff"))
     x.max_backoff = options.get("backoff.max", duration{0});
   if (x.max_backoff > 0s && x.max_backoff < x.backoff && options.has("backoff"))
-    options.error("backoff", "the first backoff (", format_duration(x.backoff),
+    options.error("backoff", "the first backoff (",
+                  leasehold::internal::format_duration(x.backoff),
                   ") must not be longer than its max (",
-                  format_duration(x.max_backoff), "); swap them");
+                  leasehold::internal::format_duration(x.max_backoff),
+                  "); swap them");
   auto interval = interval_of(x.schedule);
   if (interval && options.is_missing("backoff")) {
     x.backoff = 10s;
@@ -79,9 +81,10 @@ void check_failures(const scope& options, pool& x) {
   }
   if (interval && x.schedule.jitter > *interval)
     options.error("schedule.jitter", "schedule.jitter (",
-                  format_duration(x.schedule.jitter),
+                  leasehold::internal::format_duration(x.schedule.jitter),
                   ") is longer than the time between two runs of ",
-                  options.title, "; use at most ", format_duration(*interval));
+                  options.title, "; use at most ",
+                  leasehold::internal::format_duration(*interval));
   if (x.only_triggered)
     return;
   if (x.attempts != 0 && x.schedule.cron.empty() && options.is_missing("rerun"))
@@ -117,16 +120,19 @@ void check_semaphore(const scope& options, const pool& x) {
   auto why = name.size() > longest_name ? "is longer than 490 bytes; shorten it"
                                         : work_id_problem(name);
   if (x.places != 0 && !why.empty())
-    options.error("semaphore.places", "the name ", printable(name),
-                  " of a semaphore ", why);
+    options.error("semaphore.places", "the name ",
+                  leasehold::internal::printable(name), " of a semaphore ",
+                  why);
   if (x.places == 0)
     return;
   fleet::semaphore_sizes own{{name, x.places}};
   auto unit = std::ranges::find_if(
     x.work, [&own](auto& id) { return fleet::is_place_of(own, id); });
   if (unit != x.work.end())
-    options.warning("semaphore.places", "work ", printable(*unit),
-                    " is also a place of the semaphore ", printable(name),
+    options.warning("semaphore.places", "work ",
+                    leasehold::internal::printable(*unit),
+                    " is also a place of the semaphore ",
+                    leasehold::internal::printable(name),
                     ", and may never run; set semaphore.name to another name");
 }
 
@@ -140,7 +146,7 @@ void check_fleet(const scope& options, pool& x) {
                     "share: even, or remove the weight");
     x.share = share_mode::even;
   }
-  if (auto why = identifier_problem(x.contact);
+  if (auto why = leasehold::internal::identifier_problem(x.contact);
       !x.contact.empty() && !why.empty())
     options.error("contact", "contact ", why);
   check_schedule(options, x.schedule);

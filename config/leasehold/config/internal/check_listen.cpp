@@ -47,7 +47,8 @@ bool check_listen(const scope& root, std::string_view key, std::string& listen,
                   std::string_view usual_port) {
   if (!root.has(key))
     return false;
-  auto typed = printable(std::exchange(listen, plain_address(listen)));
+  auto typed = leasehold::internal::printable(
+    std::exchange(listen, plain_address(listen)));
   // Programs disagree on what a bare port means, so do not guess.
   if (auto port = listen.substr(skip(listen, "*:"));
       parse_number<std::uint16_t>(port))
@@ -75,7 +76,8 @@ void check_tls_file(const scope& root, std::string_view key,
   path = root.context.resolve(path);
   if (access(path.c_str(), R_OK) != 0) {
     auto why = std::generic_category().message(errno);
-    root.error(key, key, " ", printable(path), " cannot be read: ", why);
+    root.error(key, key, " ", leasehold::internal::printable(path),
+               " cannot be read: ", why);
   }
 }
 
@@ -84,11 +86,11 @@ void check_tls_file(const scope& root, std::string_view key,
 /// variable.
 void check_prefix(const scope& root, std::string_view key,
                   const std::string& prefix) {
-  if (auto why = identifier_problem(prefix); !why.empty())
-    root.error(key, key, " ", printable(prefix), " ", why,
+  if (auto why = leasehold::internal::identifier_problem(prefix); !why.empty())
+    root.error(key, key, " ", leasehold::internal::printable(prefix), " ", why,
                "; to allow everything, remove the option");
   else if (prefix.ends_with('*'))
-    root.error(key, key, " ", printable(prefix),
+    root.error(key, key, " ", leasehold::internal::printable(prefix),
                " is a prefix, not a pattern; remove the *");
 }
 
@@ -97,7 +99,7 @@ void check_prefix(const scope& root, std::string_view key,
 void check_http(const scope& root, http_options& http) {
   constexpr std::string_view key = "http.listen";
   if (check_listen(root, key, http.listen, "9470"))
-    root.warning(key, key, " ", printable(http.listen),
+    root.warning(key, key, " ", leasehold::internal::printable(http.listen),
                  ": anyone who can reach this address can read metrics and "
                  "work IDs without a password");
 }
@@ -112,7 +114,7 @@ void check_network(const scope& root, network_options& network) {
     check_tls_file(root, "network.tls.certificate", network.certificate);
     check_tls_file(root, "network.tls.key", network.key);
   } else if (is_public) {
-    root.error(key, key, " ", printable(network.listen),
+    root.error(key, key, " ", leasehold::internal::printable(network.listen),
                ": without TLS, anyone who can reach this address could take "
                "and change leases; set ca, certificate and key under "
                "network.tls, or listen on 127.0.0.1");

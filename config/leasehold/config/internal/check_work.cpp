@@ -40,8 +40,8 @@ std::vector<std::string> expand_range(std::string_view text) {
 /// How a message about a line of the work file starts; empty for line 0.
 std::string line_prefix(const pool& x, std::size_t line) {
   return line == 0 ? ""
-                   : concat(printable(x.source.file), " line ",
-                            std::to_string(line), ": ");
+                   : concat(leasehold::internal::printable(x.source.file),
+                            " line ", std::to_string(line), ": ");
 }
 
 /// Adds a work ID to the pool, with the pool's prefix. Reports an error instead
@@ -52,7 +52,8 @@ void add_unit(const scope& options, pool& x, std::string id, position where,
     id.insert(0, x.source.prefix);
   auto reject = [&](const auto&... parts) {
     options.context.report.error(where, line_prefix(x, line), "work ",
-                                 printable(id), " ", parts...);
+                                 leasehold::internal::printable(id), " ",
+                                 parts...);
   };
   if (auto reason = work_id_problem(id); !reason.empty())
     return reject(reason);
@@ -76,7 +77,8 @@ void add_list(const scope& options, pool& x, std::vector<std::string> ids) {
 void add_range(const scope& options, pool& x) {
   auto ids = expand_range(x.source.range);
   if (ids.empty())
-    options.error("work.range", "work.range ", printable(x.source.range),
+    options.error("work.range", "work.range ",
+                  leasehold::internal::printable(x.source.range),
                   ": expected one range such as shard-{0..15}, with at most a "
                   "million units");
   auto where = options.where("work.range");
@@ -94,8 +96,9 @@ void warn_about_format(const scope& options, const pool& x,
     units, [](auto& unit) { return !unit.untrimmed.empty(); });
   if (padded != units.end())
     options.warning("work.file", line_prefix(x, padded->number), "work ",
-                    printable(padded->untrimmed), " is read as ",
-                    printable(padded->work_id),
+                    leasehold::internal::printable(padded->untrimmed),
+                    " is read as ",
+                    leasehold::internal::printable(padded->work_id),
                     " because surrounding spaces are ignored; remove them");
   // A work ID may contain a comma, but one on every line suggests a table.
   auto is_on_every_line = [&](char c) {
@@ -105,7 +108,8 @@ void warn_about_format(const scope& options, const pool& x,
   if (units.size() > 1
       && std::ranges::any_of(std::string_view{",;\t"}, is_on_every_line))
     options.warning("work.file", line_prefix(x, units[0].number),
-                    "the whole line ", printable(units[0].work_id),
+                    "the whole line ",
+                    leasehold::internal::printable(units[0].work_id),
                     " is the work ID; if these are columns, keep only the one "
                     "with the work IDs");
 }
@@ -121,7 +125,8 @@ void add_file(const scope& options, pool& x) {
   try {
     units = units_in(std::move(text));
   } catch (const bad_text& bad) {
-    return options.error(key, printable(path), " ", bad.sentence());
+    return options.error(key, leasehold::internal::printable(path), " ",
+                         bad.sentence());
   }
   if (units.empty())
     return options.error(key, options.title, " has no units of work");
@@ -139,8 +144,10 @@ void check_work(const scope& options, pool& x) {
                   options.title, " does not have");
   if (auto why = work_id_problem(x.source.prefix);
       !x.source.prefix.empty() && !why.empty())
-    options.error("work.prefix", "work.prefix ",
-                  printable(std::exchange(x.source.prefix, {})), " ", why);
+    options.error(
+      "work.prefix", "work.prefix ",
+      leasehold::internal::printable(std::exchange(x.source.prefix, {})), " ",
+      why);
   std::vector<std::string_view> sources;
   auto is_missing = true;
   for (auto* key : {"work.list", "work.range", "work.file", "work.command"}) {

@@ -5,7 +5,7 @@
 #include "leasehold/config/internal/plain_text.hpp"
 #include "leasehold/config/internal/strings.hpp"
 #include "leasehold/config/options.hpp"
-#include "leasehold/nearest.hpp"
+#include "leasehold/support/nearest.hpp"
 
 #include <algorithm>
 #include <map>
@@ -123,7 +123,7 @@ std::string similar_key(const std::string& group, std::string_view typed) {
   for (auto& [key, synonyms] : key_synonyms)
     if (is_one_of(key, keys) && is_one_of(folded(typed), split(synonyms, ' ')))
       return std::string{key};
-  return nearest(keys, typed);
+  return leasehold::internal::nearest(keys, typed);
 }
 
 key_advice advise_on_key(const std::string& group, const std::string& typed) {

@@ -49,7 +49,7 @@ bool looks_like_file(std::string_view text) {
 
 /// What to write instead of a single value for a group.
 std::string advise_on_group(const std::string& group, const std::string& text) {
-  if (parse_duration(text))
+  if (leasehold::internal::parse_duration(text))
     for (auto& decl : all_options())
       if (decl.kind == option_kind::duration
           && decl.path.starts_with(group + "."))
@@ -105,10 +105,12 @@ struct tree_reader {
       if (auto [first, is_new] = seen.emplace(is_known ? key : typed, where);
           !is_new) {
         report_duplicate(where,
-                         concat(printable(typed), " in ", group_name(group)),
+                         concat(leasehold::internal::printable(typed), " in ",
+                                group_name(group)),
                          first->second);
       } else if (!is_known && node.IsNull() && !open_list.empty()) {
-        report.error(where, printable(typed), " is not a key of ", group,
+        report.error(where, leasehold::internal::printable(typed),
+                     " is not a key of ", group,
                      "; a list needs brackets: ", open_list, ", ", typed, "]");
       } else if (!is_known) {
         report_unknown(where, group, typed, into);
@@ -138,14 +140,15 @@ private:
   void report_unknown(position where, const std::string& group,
                       const std::string& typed, section& into) {
     if (is_one_of(path_of(group, typed), keys_of_other_versions())) {
-      report.error(where, "key ", printable(typed),
+      report.error(where, "key ", leasehold::internal::printable(typed),
                    " is not available in this version; remove it");
       return;
     }
     auto advice = advise_on_key(group, typed);
     // A key that lacks the space after its colon includes its value.
     auto end = redacted(typed) == typed ? npos : typed.find_first_of(": =");
-    report.error(where, "unknown key ", printable(typed.substr(0, end)), " in ",
+    report.error(where, "unknown key ",
+                 leasehold::internal::printable(typed.substr(0, end)), " in ",
                  group_name(group), "; ", advice.text);
     if (!advice.intended.empty())
       mark_invalid(into, advice.intended, where);
@@ -166,7 +169,8 @@ private:
       reject(node, group, into, group, " must be a map, not ", describe(node),
              "; ", advise_on_group(group, text));
     else if (decl->path.ends_with("work.list") && looks_like_file(text))
-      reject(node, group, into, group, " ", printable(text),
+      reject(node, group, into, group, " ",
+             leasehold::internal::printable(text),
              " could be a work ID or a file; write {list: [", text,
              "]} or {file: ", text, "}");
     else
@@ -235,7 +239,8 @@ private:
       auto key = folded(pair.first.Scalar());
       if (!is_one_of(key, {"first", "max"}) || given.contains(key))
         return reject(pair.first, decl.path, into, decl.path,
-                      " cannot have the key ", printable(pair.first.Scalar()),
+                      " cannot have the key ",
+                      leasehold::internal::printable(pair.first.Scalar()),
                       " here; write: backoff: {first: 10s, max: 10m}");
       given[key]
         = read_value(pair.second, decl, env, report, doc.store_variables);

@@ -118,9 +118,10 @@ std::optional<std::uint64_t> parse_decimal(std::string_view text) {
 value parse_scalar(const option& decl, std::string text) {
   switch (decl.kind) {
     case option_kind::duration:
-      if (parse_decimal(text) && !parse_duration(text))
+      if (parse_decimal(text) && !leasehold::internal::parse_duration(text))
         return invalid{"needs a unit, as in " + text + "s"};
-      return to_bounded(decl, trimmed(text), parse_duration);
+      return to_bounded(decl, trimmed(text),
+                        leasehold::internal::parse_duration);
     case option_kind::count:
       return to_count(decl, text);
     case option_kind::size:
@@ -129,7 +130,7 @@ value parse_scalar(const option& decl, std::string text) {
       if (auto end = skip(text, "0123456789");
           text[end] == ' ' && leasehold::internal::is_letter(text[end + 1]))
         text.erase(end, 1);
-      return to_bounded(decl, text, parse_size);
+      return to_bounded(decl, text, leasehold::internal::parse_size);
     case option_kind::ratio:
       return to_ratio(plain_ratio(std::move(text)));
     case option_kind::signal:

@@ -126,7 +126,9 @@ private:
     auto is_secret = decl.kind == option_kind::secret;
     const auto& typed = node.Scalar();
     // Messages show the text before expansion: a variable may hold a secret.
-    auto subject = concat(decl.path, " ", is_secret ? "***" : printable(typed));
+    auto subject
+      = concat(decl.path, " ",
+               is_secret ? "***" : leasehold::internal::printable(typed));
     auto result = parse_scalar(decl, std::move(*text));
     if (auto* bad = std::get_if<invalid>(&result))
       fail(node, subject, ": ", bad->reason);
@@ -183,7 +185,8 @@ private:
       result.emplace_back(text);
       elements.push_back(position_of(item));
       if (decl.path.ends_with("work.list") && trimmed(text) != text)
-        report.warning(position_of(item), "work ", printable(text),
+        report.warning(position_of(item), "work ",
+                       leasehold::internal::printable(text),
                        " has surrounding spaces, which become part of the work "
                        "ID; remove them");
     });
@@ -198,9 +201,9 @@ private:
       if ((code >= 1 || (code == 0 && takes_zero)) && code <= 255)
         result.push_back(static_cast<int>(code));
       else
-        fail(item, decl.path, " ", printable(string_of(item)),
-             ": expected an exit code from ", takes_zero ? "0" : "1",
-             " to 255");
+        fail(
+          item, decl.path, " ", leasehold::internal::printable(string_of(item)),
+          ": expected an exit code from ", takes_zero ? "0" : "1", " to 255");
     });
     return result;
   }
@@ -209,7 +212,7 @@ private:
     variable_list result;
     auto add = [&](const YAML::Node& at, const std::string& name,
                    const YAML::Node& given) {
-      auto subject = "variable " + printable(name);
+      auto subject = "variable " + leasehold::internal::printable(name);
       if (auto why = lookalike_problem(name, true); !why.empty())
         fail(at, "this variable ", why);
       else if (name.empty() || contains(name, '='))
@@ -299,8 +302,8 @@ private:
     if (separator != npos && (!found || found->empty()))
       return std::string{reference.substr(separator + 2)};
     if (!found)
-      fail(node, "variable ", printable(name), " is not set; ",
-           advise_on_unset(name));
+      fail(node, "variable ", leasehold::internal::printable(name),
+           " is not set; ", advise_on_unset(name));
     return found;
   }
 
@@ -334,7 +337,7 @@ std::string_view describe(const YAML::Node& node) {
 std::string_view describe(option_kind kind) {
   switch (kind) {
     case option_kind::duration:
-      return duration_hint;
+      return leasehold::internal::duration_hint;
     case option_kind::count:
       return "a whole number";
     case option_kind::ratio:

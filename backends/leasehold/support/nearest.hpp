@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-namespace leasehold {
+namespace leasehold::internal {
 
 /// The candidate that a mistyped word was most likely meant to be; empty if
 /// none is near enough (more than two typing errors are another word, as are
@@ -13,4 +13,4 @@ namespace leasehold {
 std::string nearest(std::span<const std::string> candidates,
                     std::string_view typed);
 
-} // namespace leasehold
+} // namespace leasehold::internal

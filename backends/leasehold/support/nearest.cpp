@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/nearest.hpp"
+#include "leasehold/support/nearest.hpp"
 
 #include <algorithm>
 #include <utility>
 #include <vector>
 
-namespace leasehold {
+namespace leasehold::internal {
 
 namespace {
 
@@ -51,4 +51,4 @@ std::string nearest(std::span<const std::string> candidates,
   return best;
 }
 
-} // namespace leasehold
+} // namespace leasehold::internal
