@@ -7,6 +7,7 @@
 #include "leasehold/backend/open.hpp"
 #include "leasehold/backend_actor.hpp"
 #include "leasehold/lease_actor.hpp"
+#include "leasehold/lease_config.hpp"
 #include "leasehold/network/connect.hpp"
 #include "leasehold/network/node.hpp"
 #include "leasehold/pool.hpp"

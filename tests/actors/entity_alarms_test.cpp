@@ -233,7 +233,7 @@ BOOST_AUTO_TEST_CASE(an_alarm_that_fails_comes_again_after_a_growing_pause) {
     if (last.attempt == 3)
       me->quit(fail(ec::work_failed));
     if (last.attempt == 4)
-      finish(me, job, work_results::failed("as ordered"));
+      finish(me, job, leasehold::failed("as ordered"));
     if (last.attempt == 5)
       return caf::delegated<void>{};
     return caf::unit;

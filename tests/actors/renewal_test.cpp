@@ -463,10 +463,9 @@ BOOST_AUTO_TEST_CASE(a_renewal_actor_that_failed_is_replaced) {
   struct throws_when_told : test::recording_observer {
     bool on = false;
 
-    void on_renew(const token& tok, int attempt, duration left,
-                  const result_info& info) override {
-      test::recording_observer::on_renew(tok, attempt, left, info);
-      if (on)
+    void hear(const event_view& x) override {
+      test::recording_observer::hear(x);
+      if (on && x.kind == event_kind::renew)
         throw std::runtime_error("a bad observer");
     }
   };

@@ -66,8 +66,7 @@ struct fixture : test::fleet_world {
     data.execute(std::array{backend::operation::fence(tok, wait)});
   }
 
-  static bool internal::is_mark(const backend::operation& op,
-                                fleet::mark_kind kind) {
+  static bool is_mark(const backend::operation& op, fleet::mark_kind kind) {
     auto mark = fleet::mark_in(op.work_id);
     return mark.number != 0 && mark.kind == kind;
   }
@@ -195,9 +194,8 @@ BOOST_AUTO_TEST_CASE(on_a_sealed_store_the_last_reader_lets_the_token_lapse) {
 // contract 502
 BOOST_AUTO_TEST_CASE(a_reader_is_lost_if_only_its_mark_is_not_renewed) {
   auto reader = read(a);
-  refuse(ec::unavailable, ec::none, [](auto& op) {
-    return internal::is_mark(op, fleet::mark_kind::reading);
-  });
+  refuse(ec::unavailable, ec::none,
+         [](auto& op) { return is_mark(op, fleet::mark_kind::reading); });
   auto end = watch(reader.held().hold);
   advance(30s);
   BOOST_TEST(code_of(end->reason.value_or(caf::error{}))
@@ -337,7 +335,7 @@ BOOST_AUTO_TEST_CASE(a_reader_that_may_not_join_waits_as_behind_a_writer) {
   advance(5s);
   BOOST_TEST(!stranger.got->ended);
   BOOST_TEST(std::ranges::none_of(script->seen, [](auto& op) {
-    return internal::is_mark(op, fleet::mark_kind::reading);
+    return is_mark(op, fleet::mark_kind::reading);
   }));
   unlock(opener);
   advance(1s);

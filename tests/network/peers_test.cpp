@@ -242,7 +242,7 @@ BOOST_AUTO_TEST_CASE(an_open_address_must_be_asked_for) {
   me.peers = *open_peers(sys, {.listen = "0.0.0.0:0", .tls = certificate("a")});
   BOOST_TEST(has(detail_of(check(me)), "set the contact"));
   me.contact = "node-a";
-  BOOST_TEST(completed(me).contact.starts_with("node-a:"));
+  BOOST_TEST(internal::filled_in(me).contact.starts_with("node-a:"));
   lease_system plain;
   BOOST_TEST(has(detail_of(open_peers(plain).error()), "peer_system"));
 }

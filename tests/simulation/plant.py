@@ -116,12 +116,12 @@ BUGS = {
         "if (BUG) { return false; } return !x.to.empty()"),
     "due_rule_is_not_sent": (
         "actors/leasehold/lease/acquirer.cpp",
-        "op.due = attempted.due;",
-        "op.due = BUG ? backend::due_rule{} : attempted.due;"),
+        ".due = attempted.due,",
+        ".due = BUG ? backend::due_rule{} : attempted.due,"),
     "stop_counts_as_success": (
         "actors/leasehold/lease/token_calls.cpp",
-        "op.reason = request.reason;",
-        "if (!BUG) op.reason = request.reason;"),
+        ".reason = request.reason,",
+        ".reason = BUG ? release_reason::none : request.reason,"),
     "due_time_is_overslept": (
         "actors/leasehold/member/next_run.cpp",
         "    return !is_forced()",
