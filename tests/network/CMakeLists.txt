@@ -1,5 +1,6 @@
 leasehold_add_test(network
-  SOURCES conformance_test.cpp request_filter_test.cpp socket_test.cpp
+  SOURCES conformance_test.cpp greeting_test.cpp request_filter_test.cpp
+          socket_test.cpp
   LINK leasehold::network CAF::io
   LABELS network realtime)
 target_compile_definitions(network_test PRIVATE

@@ -17,12 +17,11 @@
 #include "leasehold/network/dialer.hpp"
 #include "leasehold/network/node.hpp"
 #include "leasehold/network/rules.hpp"
-#include "leasehold/support/text.hpp"
 
+#include "network/raw_client.hpp"
 #include "support/printing.hpp"
 
 #include <boost/test/unit_test.hpp>
-#include <fcntl.h>
 
 #include <array>
 #include <atomic>
@@ -35,12 +34,6 @@ using namespace std::chrono_literals;
 using backend::operation;
 
 namespace {
-
-const std::string our_version = LEASEHOLD_MINOR_VERSION;
-
-deadline soon() {
-  return limit_clock::now() + 60s;
-}
 
 /// A store whose replies a test can hold back.
 struct gated_store : backend::store {
@@ -67,66 +60,6 @@ struct gated_store : backend::store {
 
   backend::store_ptr real;
   std::mutex& gate;
-};
-
-/// A client that can send any bytes after its handshake.
-struct raw_client {
-  explicit raw_client(const node& to, const std::string& version = our_version)
-    : fd(dial(parse_endpoint(to.address()), soon(), -1)) {
-    ::fcntl(fd.get(), F_SETFL, 0);
-    write(internal::replace_all(session.take_output(),
-                                "leasehold " + our_version,
-                                "leasehold " + version));
-    while (!session.is_ready() && receive())
-      parse();
-    write(session.take_output());
-  }
-
-  template <class T>
-  std::string frame(T what) {
-    session.request(++last_id, caf::make_message(std::move(what)));
-    return session.take_output();
-  }
-
-  void write(const std::string& bytes) const {
-    ::send(fd.get(), bytes.data(), bytes.size(), MSG_NOSIGNAL);
-  }
-
-  bool receive() {
-    std::array<char, 4096> buffer{};
-    auto got = ::recv(fd.get(), buffer.data(), buffer.size(), 0);
-    input.append(buffer.data(), got > 0 ? static_cast<std::size_t>(got) : 0);
-    return got > 0;
-  }
-
-  std::optional<packet> parse() {
-    std::string_view rest{input};
-    auto result = session.read(rest);
-    input = std::string{rest};
-    return result;
-  }
-
-  /// Returns the next message, or an empty one once the node has closed the
-  /// connection.
-  caf::message next() {
-    do {
-      if (auto got = parse())
-        return got->content;
-    } while (receive());
-    return {};
-  }
-
-  template <class Reply>
-  Reply expect() {
-    auto got = next();
-    BOOST_REQUIRE(got.match_elements<Reply>());
-    return got.get_as<Reply>(0);
-  }
-
-  descriptor fd;
-  basp_session session{side::client, SIZE_MAX};
-  std::string input;
-  std::uint64_t last_id = 0;
 };
 
 struct io_config : internal::config_base<caf::id_block::leasehold> {
@@ -228,47 +161,6 @@ BOOST_AUTO_TEST_CASE(a_subscriber_hears_of_a_release_with_a_foreign_deadline) {
   peer.write(peer.frame(store_request{{release}, 1}));
   BOOST_TEST(peer.expect<store_reply>().outcomes.at(0).ok());
   BOOST_TEST(peer.expect<freed>().work_ids.at(0) == "job");
-}
-
-BOOST_AUTO_TEST_CASE(a_node_greets_a_client_of_another_version_and_leaves_it) {
-  auto logged_for = [this](const std::string& version) {
-    std::string line;
-    node_options options;
-    options.on_refused = [&](auto&, const std::string& why) { line = why; };
-    auto server = serve(options);
-    raw_client peer{*server, version};
-    BOOST_TEST(peer.session.is_ready());
-    peer.write(peer.frame(store_request{{claim}}));
-    BOOST_TEST(peer.next().empty());
-    server.reset();
-    return line;
-  };
-  BOOST_TEST(logged_for("9.9")
-             == "it runs leasehold 9.9, but this node runs leasehold "
-                  + our_version
-                  + "; give each client a node of its own version");
-  BOOST_TEST(logged_for("9\n9").starts_with("it runs leasehold 0.6 or"));
-  BOOST_TEST(names(root, {}) == "");
-}
-
-BOOST_AUTO_TEST_CASE(a_client_uses_only_nodes_of_its_own_version) {
-  // Up to version 0.6, a node greeted as a published actor does.
-  auto store = spawn_backend(sys, root.share());
-  auto port = sys.middleman().publish(store, 0, "127.0.0.1").value();
-  auto other = "127.0.0.1:" + std::to_string(port);
-  auto refused = run(*open(other), claim);
-  BOOST_TEST(refused.code == ec::store_failed);
-  BOOST_TEST(refused.also == ec::config_invalid);
-  BOOST_TEST(refused.detail
-             == "node " + other
-                  + ": it runs leasehold 0.6 or earlier, or another CAF "
-                    "program, but this client runs leasehold "
-                  + our_version
-                  + "; give each client a node of its own version");
-  BOOST_TEST(names(root, {}) == "");
-  auto server = serve();
-  BOOST_TEST(run(*open(other + "," + server->address()), claim).ok());
-  caf::anon_send_exit(store, caf::exit_reason::user_shutdown);
 }
 
 BOOST_AUTO_TEST_CASE(only_the_changes_of_the_fleet_can_be_asked_for) {
