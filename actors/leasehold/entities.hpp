@@ -49,7 +49,7 @@ struct entity_options {
   /// in a process that only sends.
   worker_factory make{};
 
-  /// The number of shards, up to max_shards. A shard is a group of entities
+  /// The number of shards, up to 4096. A shard is a group of entities
   /// that one process holds. The number must be the same in all processes.
   std::uint32_t shards = 64;
 

@@ -320,20 +320,14 @@ struct keep {
   bool managed = true;
 };
 
-/// Stops both, for all leases with this number. A renewal in flight is ignored.
-struct drop {
-  std::int64_t number = 0;
+/// LEASE to RENEWAL: stops both for one lease. A renewal in flight is ignored.
+struct drop_hold {
+  caf::actor_id hold = 0;
 
   /// If set, the lease is lost and its HOLD ends with this reason.
   ec cause = ec::none;
   ec also = ec::none;
-  std::string detail;
-};
-
-/// LEASE to RENEWAL: a drop of exactly one lease. Units may share a number.
-struct drop_hold {
-  caf::actor_id hold = 0;
-  drop what;
+  std::string detail{};
 };
 
 /// LEASE to RENEWAL: renew a lease while its large state waits to be read or
@@ -344,11 +338,6 @@ struct state_wait {
   /// Has no HOLD, and is not managed. Absent when the wait is over.
   std::optional<keep> what{};
 };
-
-/// Keeps all leases of one LEASE alive, and ends the HOLDs of those that are
-/// lost. Ends with it.
-using renewal_actor
-  = actor_with<caf::result<void>(keep), caf::result<void>(drop)>;
 
 } // namespace internal
 

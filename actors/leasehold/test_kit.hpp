@@ -49,8 +49,8 @@ struct test_run {
 /// time.
 ///
 /// All actors run on the test's thread, so spawn none that needs its own:
-/// detached, blocking, or by run_function. They end with the kit, so declare
-/// what they refer to before it.
+/// detached or blocking. They end with the kit, so declare what they refer to
+/// before it.
 template <class... Blocks>
 class test_kit
   : public detail::virtual_time<caf::id_block::leasehold, Blocks...> {

@@ -63,7 +63,7 @@ public:
   /// `reason`, and its function stops waiting for the store.
   void end_grace(const caf::error& reason);
 
-  /// For spawn_worker: `end_grace` closes this gate.
+  /// For an actor worker: `end_grace` closes this gate.
   void add_gate(std::weak_ptr<detail::gate> gate);
 
   /// For the calls of a function: `end_grace` gives them up.
@@ -117,11 +117,11 @@ struct assignment {
 };
 
 /// Starts one run as an actor, which must not be shared between runs. It
-///  - monitors `assignment::hold` and ends when that ends; spawn_worker also
+///  - monitors `assignment::hold` and ends when that ends; worker_of also
 ///    keeps its handlers from beginning after the window,
 ///  - takes an exit message with user_shutdown as the wish to stop: it may
 ///    store a last checkpoint, but must end within the pool's grace,
-///    after which spawn_worker lets no handler begin;
+///    after which worker_of lets no handler begin;
 ///    `matches(reason, ec::handover)` or `ec::paused` tells it why,
 ///  - ends with a work_result to `assignment::slot` and quits, or just quits.
 /// A factory that throws ends the run as work_threw.

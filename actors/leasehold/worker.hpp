@@ -11,7 +11,7 @@
 //
 //   worker_of<importer>("/var/spool/in")
 //
-// Nothing of such a worker begins after its window: see spawn_worker. work.hpp
+// Nothing of such a worker begins after its window: see worker_of. work.hpp
 // says what a worker owes to its slot.
 #pragma once
 
@@ -94,18 +94,7 @@ caf::actor spawn_function(
 
 namespace internal {
 
-/// Spawns a worker of class `Impl` from (job, xs...); for factories of your
-/// own.
-///
-/// It looks at the window before it starts and before each handler,
-/// continuation and timeout. After a loss, none of these begins: requests to
-/// it fail, it gets the down message of its HOLD if it monitors that, and it
-/// quits with the reason of the loss. The end of its grace period does the
-/// same, with the reason `cancelled`.
-///
-/// A `final` class or a blocking actor has no place for that look. It is
-/// spawned as it is, and has to end with its HOLD by itself. Such a class
-/// is named once on standard error, unless it is a blocking actor.
+/// Spawns a worker of class `Impl` from (job, xs...), as worker_of describes.
 template <class Impl, caf::spawn_options Options = caf::no_spawn_options,
           class... Ts>
 caf::actor spawn_worker(caf::actor_system& sys, assignment job, Ts&&... xs) {
@@ -126,6 +115,16 @@ caf::actor spawn_worker(caf::actor_system& sys, assignment job, Ts&&... xs) {
 /// Makes one actor of class `Impl` per run, from (assignment, args...). `Impl`
 /// may be typed or untyped; each run gets copies of `args`. Add caf::detached
 /// as the second template argument if its handlers block.
+///
+/// The worker looks at the window before it starts and before each handler,
+/// continuation and timeout. After a loss, none of these begins: requests to
+/// it fail, it gets the down message of its HOLD if it monitors that, and it
+/// quits with the reason of the loss. The end of its grace period does the
+/// same, with the reason `cancelled`.
+///
+/// A `final` class or a blocking actor has no place for that look. It is
+/// spawned as it is, and has to end with its HOLD by itself. Such a class
+/// is named once on standard error, unless it is a blocking actor.
 template <class Impl, caf::spawn_options Options = caf::no_spawn_options,
           class... Args>
 worker_factory worker_of(Args... args) {

@@ -281,7 +281,7 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
     release_request{tok, exit_mode::retired, release_reason::stop, note});
   check_wire<2>(forget_request{tok});
   check_wire<1>(confirmation{-4});
-  check_wire<4>(internal::drop{5, ec::fenced, ec::lease_expired, "x"});
+  check_wire<4>(internal::drop_hold{5, ec::fenced, ec::lease_expired, "x"});
   for (auto exit : {exit_mode::none, exit_mode::retired})
     check_wire<6>(
       work_result{ec::work_failed, "x", "", release_reason::stop, note, exit});

@@ -24,8 +24,7 @@ struct plain_store : backend::memory_store {
   execute(std::span<const backend::operation> ops) override {
     std::vector<backend::operation> known{ops.begin(), ops.end()};
     for (auto& op : known)
-      if (op.skips_retired)
-        op.exit = exit_mode::none;
+      op.skips_retired = false;
     return memory_store::execute(known);
   }
 };

@@ -16,10 +16,11 @@ from pathlib import Path
 MAX_LINES = 700
 DATABASES = {"mysql", "postgres", "redis", "sqlite"}
 
-# The folder that each of these public headers counts as part of. Their paths
-# do not show it, and cannot change because they have been released.
+# The folder that each of these public headers counts as part of. Their paths,
+# which the manual shows, do not say so.
 HOMES = {"caf.hpp": "caf_extensions",
          "fleet/control.hpp": "fleet_actor",
+         "fleet/view.hpp": "fleet/view.hpp",
          "blocking/result.hpp": "blocking/result.hpp"}
 
 

@@ -318,8 +318,7 @@ BOOST_AUTO_TEST_CASE(a_reply_defers_the_states_that_would_make_it_large) {
   }
   auto got = open(server->address())->execute(reads);
   BOOST_TEST((got.at(0).previous.state == state + 'y'));
-  BOOST_TEST(got.at(1).deferred_bytes != 0);
-  BOOST_TEST(got.at(1).detail == std::to_string(state.size() + 1));
+  BOOST_TEST(got.at(1).deferred_bytes == state.size() + 1);
   BOOST_TEST((got.at(2).previous.state == state));
 }
 

@@ -144,7 +144,8 @@ class Queued(LoadTest):
     def answer(self, peer, op):
         with peer, peer.makefile() as lines:
             self.assertEqual(json.loads(lines.readline())["op"], op)
-            peer.sendall(b'{"ok":true,"window_left_seconds":9}\n')
+            peer.sendall(b'{"ok":true,"window_left_seconds":9,'
+                         b'"max_state_bytes":16777216}\n')
 
     def test_a_state_waits_to_be_read_while_its_lease_lasts(self):
         """The test plays a runner that lacks the memory to read the state for

@@ -292,7 +292,7 @@ void lease::send_keep(const held& x) {
 
 void lease::send_drop(const held& x) {
   lent_thread scope;
-  post(this, drop_hold{x.hold_id, {}}).send(renewal_);
+  post(this, drop_hold{x.hold_id}).send(renewal_);
 }
 
 void lease::spawn_renewal() {

@@ -73,8 +73,7 @@ void readers::keep_all() {
 
 void readers::report_if_lost(const group& x) {
   if (auto why = x.own->window->why_lost(); why != ec::none && x.hold)
-    post_anon(renewal_,
-              drop_hold{x.hold.id(), {x.own->lock.number(), why, {}, {}}});
+    post_anon(renewal_, drop_hold{x.hold.id(), why});
 }
 
 void readers::on_loss(const group_ptr& x, const caf::error& why) {
@@ -90,7 +89,7 @@ void readers::close(group& x, const caf::error& reason) {
     self_->send_exit(its_hold, reason);
   if (!x.hold)
     return;
-  post(self_, drop_hold{x.hold.id(), {}}).send(renewal_);
+  post(self_, drop_hold{x.hold.id()}).send(renewal_);
   self_->send_exit(std::exchange(x.hold, nullptr), reason);
   auto pos = open_.lower_bound(x.own->lock.work_id());
   while (pos->second.get() != &x)

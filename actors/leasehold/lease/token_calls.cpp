@@ -342,8 +342,7 @@ void lease::stop(held& x) {
 
 void lease::lose(held& x, ec cause, ec also, const std::string& detail) {
   x.window->lose(cause);
-  post_anon(renewal_,
-            drop_hold{x.hold_id, {x.tok.number(), cause, also, detail}});
+  post_anon(renewal_, drop_hold{x.hold_id, cause, also, detail});
 }
 
 void lease::settle(const token& tok, std::string_view operation,

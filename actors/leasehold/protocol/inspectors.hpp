@@ -294,8 +294,6 @@ namespace internal {
 
 LEASEHOLD_INSPECT(flush)
 LEASEHOLD_INSPECT(wake)
-LEASEHOLD_INSPECT(drop, field("number", x.number), field("cause", x.cause),
-                  field("also", x.also), field("detail", x.detail))
 LEASEHOLD_INSPECT(slot_stop, field("how", x.how))
 LEASEHOLD_INSPECT(remove_work, field("work_ids", x.work_ids))
 LEASEHOLD_INSPECT(slot_recall, field("code", x.code), field("detail", x.detail))
@@ -306,7 +304,8 @@ LEASEHOLD_INSPECT(slot_give_back, field("number", x.number),
                   field("code", x.code), field("detail", x.detail))
 LEASEHOLD_INSPECT(slot_interrupt, field("number", x.number),
                   field("code", x.code), field("detail", x.detail))
-LEASEHOLD_INSPECT(drop_hold, field("hold", x.hold), field("what", x.what))
+LEASEHOLD_INSPECT(drop_hold, field("hold", x.hold), field("cause", x.cause),
+                  field("also", x.also), field("detail", x.detail))
 LEASEHOLD_INSPECT(run_once, field("call", x.call))
 LEASEHOLD_INSPECT(run_report, field("tok", x.tok), field("code", x.code),
                   field("also", x.also), field("detail", x.detail),

@@ -20,7 +20,9 @@
 
 namespace leasehold::internal {
 
-/// Occupies a type ID that no message has.
+/// Occupies a type ID that no message has. The IDs after it, which include
+/// those of the application, thus stay the same while a fleet is being
+/// upgraded.
 template <int>
 struct unused_type {};
 

@@ -51,15 +51,7 @@ renewal::behavior_type renewal::make_behavior() {
       auto id = what.hold.id();
       start(id, what);
     },
-    [this](const drop& what) {
-      std::vector<lease_id> ids;
-      for (auto& [id, x] : entries_)
-        if (x.held.tok.number() == what.number)
-          ids.push_back(id);
-      for (auto id : ids)
-        forget(id, what);
-    },
-    [this](const drop_hold& x) { forget(x.hold, x.what); },
+    [this](const drop_hold& x) { forget(x); },
     [this](state_wait& x) { on_state_wait(x); },
     [this](const wake&) { look(); });
 }
@@ -323,7 +315,8 @@ void renewal::settle(lease_id id, window_time sent, time_point began,
   arm(id, x);
 }
 
-void renewal::forget(lease_id id, const drop& what) {
+void renewal::forget(const drop_hold& what) {
+  const auto id = what.hold;
   auto pos = entries_.find(id);
   if (pos == entries_.end())
     return; // Found out here, too, or stopped before.

@@ -17,9 +17,8 @@
 namespace leasehold::internal {
 
 using renewal_impl
-  = actor_with<caf::result<void>(keep), caf::result<void>(drop),
-               caf::result<void>(drop_hold), caf::result<void>(state_wait),
-               caf::result<void>(wake)>;
+  = actor_with<caf::result<void>(keep), caf::result<void>(drop_hold),
+               caf::result<void>(state_wait), caf::result<void>(wake)>;
 
 /// Keeps every lease of one LEASE alive with one timer and, for all leases due
 /// at about the same time, one request.
@@ -118,7 +117,7 @@ private:
   void note_failure(entry& x, std::string detail);
 
   /// Stops renewing; with a cause, the LEASE met a refusal that says so.
-  void forget(lease_id id, const drop& what);
+  void forget(const drop_hold& what);
 
   /// Ends a lease because `invariant` does not hold for it.
   void give_up(lease_id id, std::string_view invariant);

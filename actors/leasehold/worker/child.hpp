@@ -33,7 +33,7 @@ add_worker_child(const assignment& job, bool is_gated,
 /// the run.
 ///
 /// If `Impl` is `final` or a blocking actor, leasehold cannot hold back its
-/// handlers, and only sends it an exit message: see spawn_worker. The release
+/// handlers, and only sends it an exit message: see worker_of. The release
 /// waits for such a child too.
 template <class Impl, caf::spawn_options Options = caf::no_spawn_options,
           class Self, class... Ts>
