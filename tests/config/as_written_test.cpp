@@ -81,12 +81,12 @@ struct written_files {
 BOOST_FIXTURE_TEST_SUITE(as_written_suite, written_files)
 
 BOOST_AUTO_TEST_CASE(a_command_gets_its_text_as_it_was_written) {
-  const auto text = "Run:\n```\n\tmake\n\t# all\n\u00a0“now”\n```\n"s;
+  const auto text = "Run:\n```\n\tmake\n\t# all\n“now”\u00a0!\n```\n"s;
   const std::string brackets(200, '[');
   auto run
     = good(file_with("[eu]",
                      "\n      command: [/bin/echo, 'Subject: “Dune”, part 2', "
-                     "“b”, '"
+                     "'“b”', '"
                        + brackets + "']\n      environment:\n        TEXT: |"
                        + replace_all('\n' + text, "\n", "\n          ")))
         .pools.at(0)
@@ -99,6 +99,21 @@ BOOST_AUTO_TEST_CASE(a_command_gets_its_text_as_it_was_written) {
   run = good(file_with("[eu]", start + "['A=b: “c”, d']}"s)).pools.at(0).run;
   BOOST_TEST(run.environment.at(0).second == "b: “c”, d");
   check_refused(file_with("[eu]", start + "{“A”: b}}"s), "curly quotes");
+}
+
+BOOST_AUTO_TEST_CASE(a_word_of_a_command_in_curly_quotes_is_refused) {
+  for (const auto* run :
+       {"[/bin/sh, -c, “echo hi”]", "[/bin/echo, ‘a, b’]", "“/bin/echo hi”",
+        "{command: [/bin/true], environment: {A: „b“}}",
+        "[/bin/true]\n    stop: {command: [/bin/echo, “x”]}",
+        "[/bin/true]\n    on-failure: [/bin/echo, “x”]"})
+    check_refused(file_with("[eu]", run), "is in curly quotes");
+  auto pool
+    = good(file_with("[eu]", "[/bin/echo, “Dune” is out, it’s “new”]\n"
+                             "    on-failure: [/bin/echo, 'a: “b”, c']"))
+        .pools.at(0);
+  BOOST_TEST(pool.run.argv.at(1) == "“Dune” is out");
+  BOOST_TEST(pool.run.argv.at(2) == "it’s “new”");
 }
 
 BOOST_AUTO_TEST_CASE(marks_line_ends_and_encodings_of_yaml_do_not_matter) {
@@ -126,6 +141,7 @@ BOOST_AUTO_TEST_CASE(a_mistake_in_yaml_is_shown_with_its_line_and_a_hint) {
   check_refused("version: 1\nstore:\n\turl: x\n", "replace the tab");
   check_refused(file_with() + "    ttl:\u00a05s\n    idle: 1s\n",
                 "no-break space");
+  check_refused(file_with() + "defaults:\n  ttl:\u00a05s\n", "no-break space");
 }
 
 BOOST_AUTO_TEST_CASE(an_unclosed_quote_does_not_swallow_the_file) {
@@ -156,8 +172,11 @@ BOOST_AUTO_TEST_CASE(what_only_looks_like_yaml_makes_no_second_unit) {
         "{list: [eu], prefix: “a-”}", "{command: [/bin/echo, “eu”]}"})
     check_refused(file_with(work), "curly quotes");
   for (const auto* work : {"[\n      \u00a0eu]", "\n      list:\u00a0eu",
-                           "\n      - eu\n       \u00a0# Europe"})
+                           "\n      - eu\n       \u00a0# Europe",
+                           "\n      - \"eu\n        \u00a0west\""})
     check_refused(file_with(work), "no-break space");
+  check_refused(file_with("[eu]", "|\n      true\n      \u00a0backup"),
+                "f:9:1: error: this line is indented with a no-break space");
   check_refused(file_with("\n      - eu\n        ```"), "Markdown fence");
   const std::vector<std::string> want{"“eu”", "it’s", "Kunde „Nord“", "a: “b”",
                                       "c\u00a0d"};

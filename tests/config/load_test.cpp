@@ -320,7 +320,8 @@ BOOST_AUTO_TEST_CASE(units_are_read_as_commands_print_them) {
   BOOST_TEST(read("a\n\n# comment\nb c").units == want,
              boost::test_tools::per_element());
   BOOST_TEST(read("").problem == "");
-  BOOST_TEST(read("a\na\n").problem == "line 2: work \"a\" is listed twice");
+  BOOST_TEST(read("a\na\n").problem
+             == "line 2: work \"a\" is listed twice; remove this line");
   BOOST_TEST(read_units(folder + "/none").problem
              == "\"" + folder + "/none\": No such file or directory");
 }

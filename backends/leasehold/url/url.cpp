@@ -158,7 +158,7 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
   if (result.scheme == "soci")
     return parse_connection_string(text, problem);
   if (auto hash = text.find('#'); hash != std::string_view::npos)
-    return fail("contains a #; write %23");
+    return fail("contains a #; write %23, or remove it if it starts a comment");
   std::string_view query;
   if (auto question_mark = text.find('?');
       question_mark != std::string_view::npos) {

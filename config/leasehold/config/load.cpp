@@ -141,7 +141,7 @@ unit_list parse_units(const std::string& text) {
     for (auto& [number, work_id, untrimmed] : found) {
       auto why = known.insert(work_id).second
                    ? std::string{work_id_problem(work_id)}
-                   : "is listed twice";
+                   : "is listed twice; remove this line";
       if (!why.empty()) {
         result.problem = "line " + std::to_string(number) + ": work "
                          + leasehold::internal::printable(work_id) + " " + why;

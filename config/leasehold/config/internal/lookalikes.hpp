@@ -13,4 +13,8 @@ namespace leasehold::config::internal {
 /// says that the scalar has no straight quotes around it.
 std::string_view lookalike_problem(std::string_view scalar, bool is_plain);
 
+/// The same for text that is only passed on to a command. It is in doubt only
+/// if curly quotes stand where straight ones would enclose the whole scalar.
+std::string_view passed_on_problem(std::string_view scalar, bool is_plain);
+
 } // namespace leasehold::config::internal

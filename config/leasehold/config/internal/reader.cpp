@@ -165,7 +165,10 @@ private:
                       section& into) {
     auto& text = node.Scalar();
     auto* decl = shorthand_option(group, node);
-    if (decl == nullptr)
+    if (auto why = lookalike_problem(text, true);
+        decl == nullptr && !why.empty())
+      reject(node, group, into, group, " ", why);
+    else if (decl == nullptr)
       reject(node, group, into, group, " must be a map, not ", describe(node),
              "; ", advise_on_group(group, text));
     else if (decl->path.ends_with("work.list") && looks_like_file(text))

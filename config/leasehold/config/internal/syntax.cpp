@@ -35,10 +35,15 @@ std::string text_of(std::string_view bytes) {
   std::string result;
   line_reader in{std::string{bytes}};
   while (auto line = in.next()) {
+    auto end = skip(*line, " \t");
+    // To YAML it is a letter, which would become part of a name or a command.
+    if (line->compare(end, 2, "\u00a0") == 0)
+      throw bad_text{
+        in.number(),
+        "is indented with a no-break space; replace it with a plain one"};
     // YAML allows a tab before a comment and on an empty line, but yaml-cpp
     // does not. No value has such a tab in the first column.
-    if (auto end = skip(*line, " \t");
-        line->starts_with('\t') && (end == line->size() || (*line)[end] == '#'))
+    if (line->starts_with('\t') && (end == line->size() || (*line)[end] == '#'))
       line->erase(0, end);
     result.append(*line).append(in.has_ended() ? "" : "\n");
   }

@@ -112,6 +112,7 @@ private:
   /// Whether the value is only passed on to a command, and names nothing.
   bool is_passed_on() const {
     return decl.kind == option_kind::variables
+           || decl.path.ends_with("on-failure")
            || (is_command() && !decl.path.ends_with("work.command"));
   }
 
@@ -256,8 +257,8 @@ private:
 
   /// Replaces `${NAME}`, `${NAME:-default}` and `$$` in a string.
   std::optional<std::string> expand(const YAML::Node& node) {
-    if (auto why = lookalike_problem(node.Scalar(), is_unquoted(node));
-        !why.empty() && !is_passed_on()) {
+    auto* problem_of = is_passed_on() ? passed_on_problem : lookalike_problem;
+    if (auto why = problem_of(node.Scalar(), is_unquoted(node)); !why.empty()) {
       fail(node, decl.path, " ", why);
       return std::nullopt;
     }
