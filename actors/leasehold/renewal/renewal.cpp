@@ -110,7 +110,7 @@ void renewal::on_state_wait(state_wait& news) {
     x.due = clock().now() + first_wait(x.held);
   x.has_waiting_state = news.what.has_value();
   if (!x.has_waiting_state && !x.held.hold)
-    return forget(news.hold, {});
+    return forget({news.hold});
   arm(news.hold, x);
   alarms_.arm(this, renewal_impl{this});
 }
@@ -336,8 +336,8 @@ void renewal::forget(const drop_hold& what) {
 
 void renewal::give_up(lease_id id, std::string_view invariant) {
   auto& tok = entries_.at(id).held.tok;
-  forget(id, {tok.number(), ec::lease_window_exhausted, ec::none,
-              broken(invariant, tok.work_id())});
+  forget({id, ec::lease_window_exhausted, ec::none,
+          broken(invariant, tok.work_id())});
 }
 
 void renewal::check_alarms() {
