@@ -225,8 +225,8 @@ BOOST_AUTO_TEST_CASE(a_slot_tells_of_its_losses_and_of_its_end) {
 BOOST_AUTO_TEST_CASE(a_slot_tells_what_it_died_of) {
   run_pool_with({failed_for_good("bad input")});
   BOOST_TEST_REQUIRE(
-    has_kinds(log->slots, {kind::slot_acquired, kind::slot_gave_up,
-                           kind::slot_released, kind::slot_dead}));
+    has_kinds(log->slots, {kind::slot_acquired, kind::slot_released,
+                           kind::slot_gave_up, kind::slot_dead}));
   BOOST_TEST((log->slots[3].code == ec::work_permanent));
   BOOST_TEST(log->slots[3].detail == "bad input");
 }
