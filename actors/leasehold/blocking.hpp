@@ -59,11 +59,11 @@ namespace leasehold::blocking {
 // -- work ---------------------------------------------------------------------
 
 using leasehold::work_result;
-using leasehold::internal::work_results::completed;
-using leasehold::internal::work_results::failed;
-using leasehold::internal::work_results::failed_for_good;
-using leasehold::internal::work_results::retired;
-using leasehold::internal::work_results::succeeded;
+using leasehold::work_results::completed;
+using leasehold::work_results::failed;
+using leasehold::work_results::failed_for_good;
+using leasehold::work_results::retired;
+using leasehold::work_results::succeeded;
 
 /// The work was asked to stop and did; the state is partial.
 work_result stopped(std::optional<std::string> state = std::nullopt);

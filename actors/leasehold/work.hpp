@@ -128,11 +128,11 @@ struct assignment {
 using worker_factory
   = std::function<caf::actor(caf::actor_system&, assignment)>;
 
-using internal::work_results::completed;
-using internal::work_results::failed;
-using internal::work_results::failed_for_good;
-using internal::work_results::retired;
-using internal::work_results::succeeded;
+using work_results::completed;
+using work_results::failed;
+using work_results::failed_for_good;
+using work_results::retired;
+using work_results::succeeded;
 
 /// Reports the result of an actor worker and quits. A child from
 /// spawn_worker_child may call it too, which ends the worker and its other

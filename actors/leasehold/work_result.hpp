@@ -70,8 +70,6 @@ struct run_info {
   token place = {};
 };
 
-namespace internal {
-
 /// Functions that make a work_result. work.hpp declares them in `leasehold`,
 /// and blocking.hpp in `blocking`.
 namespace work_results {
@@ -95,6 +93,8 @@ work_result failed_for_good(std::string detail,
                             std::optional<std::string> state = std::nullopt);
 
 } // namespace work_results
+
+namespace internal {
 
 /// Changes `result` to say that the work only used the lease as a lock. The
 /// record keeps `found`, the exit of the previous run, where a release can

@@ -9,7 +9,7 @@ s|^(- [^`]*)`([a-z_:]+)`(.*"\): )|\1@ref leasehold::\2 "\2"\3|
 t next_name
 
 # Doxygen knows the results only in the namespace that defines them.
-s/leasehold::(succeeded|failed|retired) /leasehold::work_results::\1 /g
+s/leasehold::(succeeded|completed|failed|retired) /leasehold::work_results::\1 /g
 
 # The pages of the manual are not part of the reference, so give their paths.
 s|\[([^]]+)\]\(\.\./([a-z/-]+\.md)[^)]*\)|\1 (`docs/\2`)|g

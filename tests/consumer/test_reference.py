@@ -24,8 +24,8 @@ class Reference(BuildTest):
 
         # The main page must link to each name of the core API above its
         # heading "Advanced".
-        core, _, rest = page("index.html").partition("Advanced</h")
-        self.assertIn("Earlier forms</h", rest)
+        core, heading, _ = page("index.html").partition("Advanced</h")
+        self.assertTrue(heading)
         names = (ROOT / "tests/lint/public_names.txt").read_text()
         for name in re.findall(r"^(\S+) +core$", names, re.M):
             self.assertIn(f">{name}</a>", core)

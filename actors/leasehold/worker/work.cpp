@@ -153,7 +153,7 @@ worker_factory internal::run_function(internal::work_function fn) {
   };
 }
 
-namespace internal::work_results {
+namespace work_results {
 
 work_result succeeded(std::optional<std::string> state) {
   return {ec::none, {}, std::move(state)};
@@ -178,7 +178,7 @@ work_result failed_for_good(std::string detail,
   return {ec::work_permanent, std::move(detail), std::move(state)};
 }
 
-} // namespace internal::work_results
+} // namespace work_results
 
 work_result internal::used_as_lock(work_result result, exit_mode found) {
   auto is_new = found == exit_mode::none;
