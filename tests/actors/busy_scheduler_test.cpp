@@ -268,22 +268,22 @@ BOOST_AUTO_TEST_CASE(a_handler_that_runs_is_told_and_else_named) {
 
 // contract 346
 BOOST_AUTO_TEST_CASE(a_function_that_outlasts_its_window_is_an_event) {
-  who.observer
-    = stream_events_to({[to = caf::actor{self}](const event_view& x) {
-        if (x.kind == event_kind::overrun)
-          post_anon(to, std::string{x.work_id}, x.result.code);
-      }});
+  auto told = std::make_shared<std::promise<std::pair<std::string, ec>>>();
+  auto heard = told->get_future();
+  who.observer = stream_events_to({[told](const event_view& x) {
+    if (x.kind == event_kind::overrun)
+      told->set_value({std::string{x.work_id}, x.result.code});
+  }});
   auto enough = std::make_shared<std::latch>(1);
   data->is_cut = true;
   start({"deaf"}, internal::run_function([enough](internal::work_context&) {
           enough->wait();
           return succeeded();
         }));
-  self->receive([](const std::string& work_id, ec cause) {
-    BOOST_TEST(work_id == "deaf");
-    BOOST_TEST((cause == ec::lease_window_exhausted));
-  });
+  auto [work_id, cause] = heard.get();
   enough->count_down();
+  BOOST_TEST(work_id == "deaf");
+  BOOST_TEST((cause == ec::lease_window_exhausted));
 }
 
 // contract 346

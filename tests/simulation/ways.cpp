@@ -7,6 +7,8 @@
 #include "leasehold/pool.hpp"
 #include "leasehold/worker.hpp"
 
+#include "support/observer.hpp"
+
 namespace leasehold::proof {
 
 using namespace std::chrono_literals;
