@@ -109,9 +109,9 @@ BOOST_AUTO_TEST_CASE(a_word_of_a_command_in_curly_quotes_is_refused) {
         "[/bin/true]\n    on-failure: [/bin/echo, “x”]"})
     check_refused(file_with("[eu]", run), "is in curly quotes");
   auto pool
-    = good(file_with("[eu]",
-                     "[/bin/echo, “Dune” is out, it’s “new”]\n    attempts: 1\n"
-                     "    on-failure: [/bin/echo, 'a: “b”, c']"))
+    = good(file_with("[eu]", "[/bin/echo, “Dune” is out, it’s “new”]\n"
+                             "    attempts: 1\n    rerun: 1h\n"
+                             "    on-failure: [/bin/echo, 'a: “b”, c']"))
         .pools.at(0);
   BOOST_TEST(pool.run.argv.at(1) == "“Dune” is out");
   BOOST_TEST(pool.run.argv.at(2) == "it’s “new”");
