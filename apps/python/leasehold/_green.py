@@ -19,6 +19,11 @@ from ._events import Events, Key
 SHORTEST_PAUSE, LONGEST_PAUSE = 0.0002, 0.05
 LONGEST_POLL_SECONDS = 86400
 
+#: The main thread looks up this often, since nothing wakes it for
+#: `interrupt_main`, for a signal that another thread has received, or for one
+#: that has come just before its wait.
+INTERRUPT_SECONDS = 0.25
+
 numbers = count(1)
 
 
@@ -27,6 +32,10 @@ def patcher() -> str:
     and otherwise an empty string."""
     name = str(getattr(time.sleep, "__module__", "")).partition(".")[0]
     return name if name in ("gevent", "eventlet") else ""
+
+
+def is_main_thread() -> bool:
+    return _thread.get_native_id() == os.getpid()
 
 
 def yield_to_others(began: float) -> None:
@@ -47,10 +56,12 @@ def is_readable(descriptor: int, seconds: float) -> bool:
 
 
 def wait_and_close(descriptor: int, seconds: float) -> None:
+    end = time.monotonic() + seconds
+    step = (INTERRUPT_SECONDS if is_main_thread() and not patcher()
+            else LONGEST_POLL_SECONDS)
     try:
-        while seconds > 0 and not is_readable(
-                descriptor, min(seconds, LONGEST_POLL_SECONDS)):
-            seconds -= LONGEST_POLL_SECONDS
+        while seconds > 0 and not is_readable(descriptor, min(seconds, step)):
+            seconds = end - time.monotonic()
     finally:
         os.close(descriptor)
 

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """A run whose lease this process holds itself, through the C library."""
 
-import _thread
 import os
 import time
 from contextlib import contextmanager, suppress
@@ -24,14 +23,6 @@ CLEANUP_SECONDS = 5
 #: The library's own step.
 STEP_SECONDS = 0.02
 
-#: The main thread looks up this often, since nothing wakes it for
-#: `interrupt_main` or for a signal that another thread has received.
-INTERRUPT_SECONDS = 0.25
-
-
-def is_main_thread() -> bool:
-    return _thread.get_native_id() == os.getpid()
-
 
 def await_socket(call: c_void_p, seconds: float) -> None:
     """Waits in Python, so that signal handlers run meanwhile. Returns at once
@@ -52,8 +43,8 @@ def continue_call(call: c_void_p, began: float,
                 hub.wait((call.value or 0, ON_ANSWER), left)
             else:
                 green.yield_to_others(began)
-    elif is_main_thread():
-        await_socket(call, min(left, INTERRUPT_SECONDS))
+    elif green.is_main_thread():
+        await_socket(call, min(left, green.INTERRUPT_SECONDS))
     else:
         library.leasehold_set_step(left)
         try:
@@ -157,7 +148,7 @@ class OwnRun:
                 if hub:
                     return hub.wait(self.follow(hub, event), seconds)
             step = 0
-        elif not is_main_thread():
+        elif not green.is_main_thread():
             step = green.LONGEST_POLL_SECONDS
         began, has_come = time.monotonic(), c_int()
         while (left := end - time.monotonic()) > 0:

@@ -143,6 +143,19 @@ class Stops(HolderTest):
             self.assertEqual(self.last_run()["ending"],
                              "succeeded" if completes else "stopped")
 
+    def test_a_signal_that_misses_the_wait_still_ends_a_sleep(self):
+        """A signal that comes just before the wait begins does not interrupt
+        it. Neither does one that another thread receives."""
+        pool = self.world.pool(self.world.config(command=self.python("""
+            import signal, threading
+            def receive():
+                signal.pthread_kill(threading.get_ident(), signal.SIGTERM)
+            with leasehold.current_job() as job:
+                threading.Timer(0.5, receive).start()
+                print("slept:", job.sleep())
+            """), rerun="1h"))
+        pool.await_line("p/w | slept: False")
+
     def test_a_complete_script_still_fails_past_its_time_limit(self):
         self.world.run("run", "w", "--time-limit", "2s", "--", *self.python("""
             with leasehold.current_job() as job:
