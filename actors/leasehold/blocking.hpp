@@ -226,8 +226,8 @@ struct run_options {
   duration poll{0};
   duration timeout{0};
 
-  /// Ends the wait for the lease at once; asks work that runs to stop. Then
-  /// what the function returns decides.
+  /// Ends the wait for the lease at once; asks work that runs to stop. After
+  /// `succeeded()` the run then fails with `cancelled`; see `completed`.
   std::stop_token stop{};
 
   /// How long the call waits for the final checkpoint and the release together.

@@ -55,7 +55,8 @@ struct lock_options {
   /// Called once when the lock is lost without having been released, on a
   /// thread of its own, with a failure that matches ec::lost; `locked` is false
   /// by then. It may call the lock, but must not destroy it, and must not
-  /// throw. Not called for a release, nor when the manager is closed.
+  /// throw. It is also called for a loss that `unlock` finds, but not for one
+  /// that only `release` or the manager's `close` finds and returns.
   std::function<void(const blocking::failure&)> on_lost{};
 
   /// Only for a manager: the start of its otherwise random holder ID, for a
@@ -143,7 +144,7 @@ public:
   named_lock& operator=(const named_lock&) = delete;
 
   /// Releases without waiting for the store. Waits for an on_lost callback that
-  /// is running.
+  /// is running. Logs a loss that nobody has been told of.
   ~named_lock();
 
   /// Waits for the lock, and keeps it from then on. `stop` ends the wait at
@@ -155,8 +156,8 @@ public:
   /// Gives the lock back, or ends an `acquire` that waits: that one fails with
   /// `released`. Succeeds if there is nothing to release. After an error the
   /// lock is no longer held, and after an outage the manager goes on trying
-  /// until it expires; call it again to learn the result. Errors:
-  /// deadline_exceeded, the store's.
+  /// until it expires; call it again to learn the result. Errors: one that
+  /// matches ec::lost if the lock was lost, deadline_exceeded, the store's.
   blocking::result<void> release();
 
   /// Whether the lock is held at this very moment. Compares a clock: never
@@ -188,7 +189,7 @@ public:
     return try_lock_for(limit - Clock::now());
   }
 
-  /// As `release`; reports no error.
+  /// As `release`, but reports only a loss: to `on_lost`, or else to the log.
   void unlock() noexcept;
 
   // -- as a standard shared mutex ---------------------------------------------
@@ -221,7 +222,7 @@ public:
     return try_lock_shared_for(limit - Clock::now());
   }
 
-  /// As `release_shared`; reports no error.
+  /// As `release_shared`, and reports a loss as `unlock` does.
   void unlock_shared() noexcept;
 
 private:

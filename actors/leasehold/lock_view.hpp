@@ -61,13 +61,9 @@ public:
     return tok_;
   }
 
-  /// Marks that the release has found another owner, or no record.
-  void note_taken_away() noexcept {
-    taken_away_.store(true, std::memory_order_release);
-  }
-
-  bool was_taken_away() const noexcept {
-    return taken_away_.load(std::memory_order_acquire);
+  /// Marks that the holder is told of a loss. Returns true only the first time.
+  bool report_loss() noexcept {
+    return !is_loss_reported_.exchange(true);
   }
 
 private:
@@ -75,7 +71,7 @@ private:
   std::uint64_t number_;
   token tok_;
   std::atomic<bool> given_up_{false};
-  std::atomic<bool> taken_away_{false};
+  std::atomic<bool> is_loss_reported_{false};
 };
 
 using lock_view_ptr = std::shared_ptr<lock_view>;

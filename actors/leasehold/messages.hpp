@@ -407,7 +407,7 @@ struct run_once {
 } // namespace internal
 
 /// Stops the runs with this ticket, or all runs if it is 0. Each run is
-/// answered when it has ended, with the result of its work.
+/// answered when it has ended, with `cancelled` in place of `succeeded()`.
 struct stop_runs {
   std::uint64_t ticket = 0;
   stop_mode how = stop_mode::stop;
@@ -620,7 +620,7 @@ struct lock_grant {
 };
 
 /// Releases the lock, or gives up waiting for it: that lock_request then fails
-/// with `released`. Harmless in every other state.
+/// with `released`. The error for a lost lock matches `lost`.
 struct unlock_request {};
 
 /// Nothing is held, and no record is left.

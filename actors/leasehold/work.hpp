@@ -190,6 +190,13 @@ public:
     return job_.control->wait_for(pause);
   }
 
+  /// Call it when the work has returned. The work may have seen `stop` while
+  /// the message about that is still on its way to the SLOT.
+  void note_stop(const std::stop_token& stop) {
+    if (stop.stop_requested())
+      job_.control->request_stop(release_reason::stop);
+  }
+
   /// Stores progress and extends the lease; returns when it is stored, also
   /// after an outage. Errors as checkpoint_request; after fenced, lease_expired
   /// or lease_window_exhausted return from the function.

@@ -20,8 +20,10 @@ namespace leasehold::c {
 /// Lets each leasehold_stop after the first reach the calls that wait.
 struct stop_relay {
   std::mutex mtx;
-  bool was_stopped = false;
+  std::optional<std::chrono::steady_clock::time_point> first_at;
   std::list<std::function<void()>> on_further_stop;
+  /// Triggered by the second stop, and by the close.
+  std::stop_source for_good;
 };
 
 struct client_state {
@@ -104,10 +106,10 @@ T& output(const char* name, T* place) {
 /// Copies the caller's struct of options after checking its `size` field.
 /// `given` may be null, which selects the defaults.
 template <class T>
-T sized(const char* name, const T* given,
-        std::initializer_list<std::size_t> former_sizes = {}) {
-  if (given != nullptr && given->size != sizeof(T)
-      && std::ranges::count(former_sizes, given->size) == 0)
+T sized(const char* name, const T* given, std::size_t least = sizeof(T)) {
+  if (given != nullptr
+      && (given->size < least || given->size > sizeof(T)
+          || given->size % alignof(T) != 0))
     refuse(std::string{name} + ".size is " + std::to_string(given->size)
            + ", but this library knows only " + std::to_string(sizeof(T))
            + "; set it to the size of the struct, or upgrade the library");

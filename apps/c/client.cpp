@@ -82,7 +82,7 @@ void drop_finished_closings() {
 call_state begin_close(leasehold_client* client) {
   drop_finished_closings();
   auto x = clients::take(client);
-  x->stop.request_stop();
+  x->stops->for_good.request_stop();
   call_state result{x, open_call::for_close(x->leases)};
   result.looks_for_signals = true;
   auto entry = std::make_shared<call_state>(result);
@@ -164,12 +164,15 @@ int leasehold_open(const char* url, const leasehold_options* options,
 int leasehold_stop(leasehold_client* client) {
   return guarded([&] {
     auto x = clients::get(client);
-    x->stop.request_stop();
-    std::lock_guard guard{x->stops->mtx};
-    if (x->stops->was_stopped)
+    std::unique_lock guard{x->stops->mtx};
+    auto is_first = !x->stops->first_at;
+    if (is_first)
+      x->stops->first_at = std::chrono::steady_clock::now();
+    else
       for (auto& tell : x->stops->on_further_stop)
         tell();
-    x->stops->was_stopped = true;
+    guard.unlock();
+    (is_first ? x->stop : x->stops->for_good).request_stop();
   });
 }
 

@@ -14,13 +14,13 @@ using namespace leasehold::c;
 namespace {
 
 blocking::run_options run_options_of(const leasehold_terms& terms,
-                                     const client_state& owner) {
+                                     std::stop_token stop) {
   if (terms.due != nullptr && *terms.due == '\0')
     refuse("due is empty; write a date such as 2027-03-01, or leave it out");
   return {.wait = terms.wait != 0,
           .poll = seconds("poll", terms.poll),
           .timeout = seconds("timeout", terms.timeout),
-          .stop = owner.stop.get_token(),
+          .stop = std::move(stop),
           .grace = seconds("grace", terms.grace, blocking::run_options{}.grace),
           .at_most_every = seconds("at_most_every", terms.at_most_every),
           .places = terms.places,
@@ -31,10 +31,9 @@ blocking::run_options run_options_of(const leasehold_terms& terms,
           .late_after = seconds("late_after", terms.late_after)};
 }
 
-std::unique_ptr<blocking::open_job> open_job_of(client_state& owner,
-                                                const std::string& work_id,
-                                                const leasehold_terms& terms) {
-  auto x = run_options_of(terms, owner);
+std::unique_ptr<blocking::open_job>
+open_job_of(client_state& owner, const std::string& work_id,
+            const leasehold_terms& terms, const blocking::run_options& x) {
   if (terms.lock == 0 && terms.shared != 0)
     refuse("only a lock can be shared; set lock too");
   if (terms.lock == 0)
@@ -59,6 +58,45 @@ leasehold_terms lock_terms(double timeout) {
   return terms;
 }
 
+/// Each job that a thread has got holds a copy, until it is released.
+thread_local const auto step_of_thread = std::make_shared<char>();
+
+/// Passes the stop of a client on to one job. The request for a lock or a place
+/// that is part of a step is spared until its grant, or for its `stop_delay`.
+struct job_stop {
+  job_stop(client_state& owner, const leasehold_terms& terms)
+    : of_client(owner.stop.get_token()),
+      on_last(owner.stops->for_good.get_token(),
+              [this] { own.request_stop(); }) {
+    auto grace = seconds("grace", terms.grace, blocking::run_options{}.grace);
+    auto delay = seconds("stop_delay", terms.stop_delay,
+                         step_of_thread.use_count() > 1 ? grace : duration{});
+    is_spared = (terms.lock != 0 || terms.places != 0) && delay > duration{1};
+    std::weak_ptr actors = blocking::open_run::host_of(owner.leases);
+    on_first.emplace(of_client, [this, delay, actors, stops = owner.stops] {
+      auto left = *stops->first_at + delay - std::chrono::steady_clock::now();
+      if (auto alive = actors.lock(); alive && is_spared && left.count() > 0)
+        blocking::stop_after(*alive, std::chrono::ceil<duration>(left), own);
+      else
+        own.request_stop();
+    });
+  }
+
+  void on_grant() {
+    step = step_of_thread;
+    is_spared = false;
+    if (of_client.stop_requested())
+      own.request_stop();
+  }
+
+  std::stop_source own;
+  std::stop_token of_client;
+  std::atomic<bool> is_spared;
+  std::shared_ptr<char> step;
+  std::stop_callback<std::function<void()>> on_last;
+  std::optional<std::stop_callback<std::function<void()>>> on_first;
+};
+
 struct job_state {
   static constexpr std::uintptr_t tag = 3;
   static constexpr auto name = "the job";
@@ -66,13 +104,17 @@ struct job_state {
 
   job_state(client_state& owner, const std::string& work_id,
             const leasehold_terms& terms)
-    : own(open_job_of(owner, work_id, terms)), run(*own), table(owner.table),
-      store(owner.store), max_state_bytes(owner.max_state_bytes),
-      stops(owner.stops), tells_token(terms.lock == 0 || owner.has_tokens) {
+    : stop(owner, terms),
+      own(open_job_of(owner, work_id, terms,
+                      run_options_of(terms, stop.own.get_token()))),
+      run(*own), table(owner.table), store(owner.store),
+      max_state_bytes(owner.max_state_bytes), stops(owner.stops),
+      tells_token(terms.lock == 0 || owner.has_tokens) {
     // nop
   }
 
   void describe_grant() {
+    stop.on_grant();
     auto& found = run.found();
     grant = {run.token().work_id().c_str(),
              run.token().holder_id().c_str(),
@@ -94,6 +136,7 @@ struct job_state {
     return events.at(static_cast<std::size_t>(number));
   }
 
+  job_stop stop;
   std::unique_ptr<blocking::open_job> own;
   blocking::open_job& run;
   std::string table;
@@ -116,7 +159,9 @@ work_result outcome_of(int mode, const std::string& failure) {
     return blocking::completed();
   if (mode == LEASEHOLD_RETIRED)
     return blocking::retired();
-  if (mode != LEASEHOLD_ABANDONED)
+  if (mode == LEASEHOLD_RETURNED && failure.empty())
+    return blocking::succeeded();
+  if (mode != LEASEHOLD_ABANDONED && mode != LEASEHOLD_RETURNED)
     refuse("exit mode " + std::to_string(mode)
              + " is unknown; use LEASEHOLD_FINISHED, _ABANDONED or _RETIRED",
            ec::invalid_exit_mode);
@@ -167,7 +212,7 @@ call_state begin_release(leasehold_job* job, int mode, const char* failure) {
   using clock = std::chrono::steady_clock;
   auto outcome = outcome_of(mode, text("failure", failure));
   auto x = jobs::take(job);
-  auto call = x->run.finish(std::move(outcome));
+  auto call = x->run.finish(std::move(outcome), mode != LEASEHOLD_RETURNED);
   auto give_up = [call, from = clock::now() + open_call::signal_echo] {
     if (clock::now() > from)
       call->give_up();
@@ -190,12 +235,7 @@ int leasehold_request(leasehold_client* client, const char* work_id,
     auto& handle = output("job", job);
     handle = jobs::add(std::make_shared<job_state>(
       *clients::get(client), text("work_id", work_id),
-      sized("terms", terms,
-            {offsetof(leasehold_terms, afresh),
-             offsetof(leasehold_terms, time_limit),
-             offsetof(leasehold_terms, dry_run), offsetof(leasehold_terms, due),
-             offsetof(leasehold_terms, lock),
-             offsetof(leasehold_terms, shared)})));
+      sized("terms", terms, offsetof(leasehold_terms, afresh))));
   });
 }
 
@@ -268,6 +308,10 @@ int leasehold_wait(leasehold_job* job, int event, double seconds,
     sleep_until_event(token, c::seconds("seconds", seconds));
     result = token.stop_requested() ? 1 : 0;
   });
+}
+
+int leasehold_stop_job(leasehold_job* job) {
+  return guarded([&] { jobs::get(job)->stop.own.request_stop(); });
 }
 
 int leasehold_window(leasehold_job* job, double* left,

@@ -84,8 +84,14 @@ int leasehold_open(const char* url, const leasehold_options* options,
                    leasehold_client** client);
 
 /** Asks the client's jobs to stop, and cancels present and future requests. A
- * second call, as for a second signal, also ends the retries of releases. */
+ * second call, as for a second signal, also cancels those that `stop_delay`
+ * spares, and ends the retries of releases. */
 int leasehold_stop(leasehold_client* client);
+
+/** Puts a handler before the present one of SIGTERM, which must be a plain
+ * function. `seconds` after that signal, the process then dies of it. Setting
+ * another handler undoes this. */
+int leasehold_die_after_term(double seconds);
 
 /** Closes a client. Its jobs lose their leases, which lapse, but each job must
  * still be passed to leasehold_release. Waits for releases that have begun, as
@@ -136,6 +142,10 @@ typedef struct leasehold_terms {
   double late_after; /* the unit is late if no success follows in this time */
   int64_t lock;      /* see leasehold_lock; only with wait, timeout and poll */
   int64_t shared;    /* with lock: see leasehold_lock_shared */
+  /* A stop cancels the request for a lock or a place only after this time, so
+   * that a step can end. The default is `grace` on a thread that has got a job
+   * which is not released, and else none. */
+  double stop_delay;
 } leasehold_terms;
 
 /** A granted lease. The job owns it. Later versions may append fields. */
@@ -203,6 +213,9 @@ int leasehold_watch(leasehold_job* job, int event, int* descriptor);
 int leasehold_wait(leasehold_job* job, int event, double seconds,
                    int* has_come);
 
+/** As leasehold_stop, for one job or request. */
+int leasehold_stop_job(leasehold_job* job);
+
 /** Fails if the lease is lost. Reads the clock, and never blocks. `left` is how
  * long the work may rely on the lease. `stop_reason` is "handover", "pause",
  * "stop" or "timeout" once the work should end, and else NULL. */
@@ -227,7 +240,10 @@ int leasehold_read(leasehold_job* job, const char** state, size_t* size);
 enum {
   LEASEHOLD_FINISHED = 1,  /* the run is complete */
   LEASEHOLD_ABANDONED = 2, /* it has failed, or without a `failure`, stopped */
-  LEASEHOLD_RETIRED = 3    /* the unit is done for good */
+  LEASEHOLD_RETIRED = 3,   /* the unit is done for good */
+  /* The work has ended, or has failed, without reading a `stop_reason`. After a
+   * stop, the run counts as stopped, and the release returns CANCELLED. */
+  LEASEHOLD_RETURNED = 4
 };
 
 /** Releases the lease, or ends the wait for it. `failure` is for the history,

@@ -4,6 +4,7 @@
 #include "leasehold/support/transient_error.hpp"
 
 #include <chrono>
+#include <csignal>
 #include <cstdlib>
 #include <filesystem>
 #include <system_error>
@@ -57,13 +58,26 @@ int exit_code_of(const std::exception& x) noexcept {
                                          : exit_code::bad_config;
 }
 
+void end_process(int code) noexcept {
+  if (code >= 0)
+    std::_Exit(code);
+  sigset_t own;
+  ::sigemptyset(&own);
+  ::sigaddset(&own, -code);
+  std::signal(-code, SIG_DFL);
+  ::pthread_sigmask(SIG_UNBLOCK, &own, nullptr);
+  std::raise(-code);
+  // The kernel drops the signal for process 1.
+  std::_Exit(128 - code);
+}
+
 void end_soon(int code, std::string folder) {
   constexpr std::chrono::milliseconds moment{500};
   auto end = [=, folder = std::move(folder)] {
     std::this_thread::sleep_for(moment);
     std::error_code ignored;
     std::filesystem::remove_all(folder, ignored);
-    std::_Exit(code);
+    end_process(code);
   };
   try {
     std::thread{end}.detach();

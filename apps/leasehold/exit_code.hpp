@@ -32,6 +32,11 @@ inline constexpr int handed_over = 81;
 /// As timeout(1).
 inline constexpr int timed_out = 124;
 
+/// Makes `end_process` end the process by this signal.
+constexpr int by_signal(int number) {
+  return -number;
+}
+
 } // namespace exit_code
 
 /// Thrown to end a command whose error has been printed; main() catches it.
@@ -44,6 +49,9 @@ int exit_code_of(ec code, ec also = ec::none) noexcept;
 
 /// The exit code for something that this machine does not provide.
 int exit_code_of(const std::exception& x) noexcept;
+
+/// Ends the process at once, without its exit handlers.
+[[noreturn]] void end_process(int code) noexcept;
 
 /// When all is done and said: ends the process in a moment, if it has not ended
 /// by itself, and removes `folder`. Calls to a store that does not answer keep

@@ -44,6 +44,7 @@ void each_note_field(Note& x, F&& f) {
   f("place", x.is_place);
   f("lock", x.is_lock);
   f("discarded", x.discarded_us);
+  f("dry", x.is_dry_run);
   f("standing", x.standing);
   f("pool", x.pool);
   f("by", x.by);

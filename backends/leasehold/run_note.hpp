@@ -222,6 +222,9 @@ struct run_note {
   /// none, the start of the first run that had the checkpoint.
   std::int64_t discarded_us = 0;
 
+  /// Whether the run's command has declared itself a dry run.
+  bool is_dry_run = false;
+
   friend bool operator==(const run_note&, const run_note&) = default;
 };
 

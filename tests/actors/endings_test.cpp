@@ -3,7 +3,6 @@
 // The end of a run loses no checkpoint, and hides neither a hang nor the work
 // that a child has left.
 #include "leasehold/caf_extensions/inbox.hpp"
-#include "leasehold/protocol/invariant.hpp"
 #include "leasehold/run_history.hpp"
 #include "leasehold/test_kit.hpp"
 
@@ -17,8 +16,6 @@ using namespace leasehold;
 using namespace std::chrono_literals;
 
 using plain = caf::event_based_actor;
-
-std::vector<std::string> log_lines;
 
 /// The README's worker, which ends with `last`.
 caf::behavior do_steps(plain* self, const assignment& job,
@@ -42,18 +39,6 @@ caf::behavior end_at_stop(plain* self, const assignment& job,
 }
 
 struct fixture {
-  fixture() {
-    log_lines.clear();
-    internal::log_taker = [](const std::string& text) {
-      log_lines.push_back(text);
-      return true;
-    };
-  }
-
-  ~fixture() {
-    internal::log_taker = nullptr;
-  }
-
   pool_options nightly(const std::string& id, worker_factory work) {
     pool_options options;
     options.lease = kit.lease();
@@ -109,23 +94,34 @@ struct fixture {
   /// A worker that sends a row to a child, and ends. The child does what the
   /// work ID says.
   worker_factory hand_to_child() {
+    // It answers after as many seconds as it is told.
     auto slow = kit.track(kit.sys.spawn([](plain* self) {
-      auto kept = std::make_shared<std::vector<caf::response_promise>>();
-      return caf::behavior{
-        [=](int) { return kept->emplace_back(self->make_response_promise()); }};
+      return caf::behavior{[self](int seconds) {
+        auto answer = self->make_response_promise();
+        internal::call_after(self->system(), seconds * 1s,
+                             [answer]() mutable { answer.deliver(0); });
+        return answer;
+      }};
     }));
-    auto child = [slow](plain* me, const assignment& job) {
-      return caf::behavior{[=, id = job.tok.work_id()](int row) {
-        if (id.ends_with("loops"))
+    auto child = [slow, this](plain* me, const assignment& job) {
+      return caf::behavior{[=, this, id = job.tok.work_id()](int row) {
+        auto ask = [&](int seconds) {
+          post(me, seconds).request(slow, 1h).then([this](int) { ++rows; });
+        };
+        if (id.ends_with("loops") && ++rows < 1000)
           post(me, row).send(caf::actor{me});
-        if (id.ends_with("echoes"))
+        if (id.ends_with("echoes") && ++rows < 1000)
           post_anon(caf::actor{me}, row);
+        if (id.ends_with("ticks"))
+          post(me, row).delay(1ms).send(caf::actor{me});
         if (id.ends_with("asks"))
-          post(me, row).request(slow, 1h).then([](int) {});
+          ask(9);
+        if (id.ends_with("hangs"))
+          ask(11);
         if (id.ends_with("fails"))
           finish(me, job, failed("disk full"));
         if (id.ends_with("awaits"))
-          checkpoint(me, job, "row").await([](confirmation) {});
+          checkpoint(me, job, "row").await([this](confirmation) { ++rows; });
       }};
     };
     return worker_from([child](plain* self, const assignment& job) {
@@ -138,6 +134,7 @@ struct fixture {
   const std::vector<std::string> limited_ways{"pool time", "pool progress",
                                               "runner time", "runner progress",
                                               "leader progress"};
+  int rows = 0;
   test_kit<> kit;
 };
 
@@ -184,11 +181,16 @@ BOOST_AUTO_TEST_CASE(
 }
 
 // contract 135, 146
-BOOST_AUTO_TEST_CASE(a_stopped_runner_clears_the_checkpoint_of_its_success) {
+BOOST_AUTO_TEST_CASE(a_stopped_runner_keeps_the_checkpoint_unless_it_is_done) {
   kit.set_state("w", "5");
   const auto& run = kit.start("w", worker_from(end_at_stop, succeeded("")));
   BOOST_TEST(kit.stop(run));
-  BOOST_TEST((!run.error && run.exit == exit_mode::finished));
+  BOOST_TEST(code_of(run.error) == ec::cancelled);
+  BOOST_TEST(kit.record("w")->exit == exit_mode::abandoned);
+  BOOST_TEST(kit.state("w").value_or("") == "5");
+  const auto& next = kit.start("w", worker_from(end_at_stop, completed("")));
+  BOOST_TEST(kit.stop(next));
+  BOOST_TEST((!next.error && next.exit == exit_mode::finished));
   BOOST_TEST(!kit.state("w"));
 }
 
@@ -204,46 +206,34 @@ BOOST_AUTO_TEST_CASE(a_stopped_singleton_stores_even_an_empty_state) {
 }
 
 // contract 453
-BOOST_AUTO_TEST_CASE(log_and_history_say_what_a_child_has_left) {
+BOOST_AUTO_TEST_CASE(children_get_the_whole_grace_period_for_their_work) {
   auto work = hand_to_child();
-  for (const auto& [id, left] : std::map<std::string, std::string>{
-         {"loops", "a child was stopped with a message left"},
-         {"echoes", "a child was stopped with a message left"},
-         {"asks", "a child was stopped with a request open"},
-         {"fails", "a child failed after the result: \"disk full\""},
-         {"awaits", ""},
-         {"writes", ""}}) {
+  for (const auto& [id, expected] : std::map<std::string, int>{{"loops", 1000},
+                                                               {"echoes", 1000},
+                                                               {"asks", 1},
+                                                               {"awaits", 1},
+                                                               {"ticks", 0}}) {
     BOOST_TEST_INFO_SCOPE(id);
-    log_lines.clear();
     const auto& run = kit.start(id, work);
-    BOOST_TEST((kit.await(run, 1ms) && !run.error));
-    auto region
-      = kit.track(*spawn_entities(kit.sys, {id, kit.lease(), work, 1}));
-    post_anon(entity(region, id), 0);
-    kit.advance(1min);
-    auto of_entity
-      = std::string{"leasehold.entity/"}.append(id + ':').append(id);
-    for (const auto& unit : {id, of_entity}) {
-      BOOST_TEST(to_string(last_run(unit).ending) == "succeeded");
-      BOOST_TEST(last_run(unit).note.detail == left);
-    }
-    BOOST_TEST(log_lines.size() == (left.empty() ? 0u : 2u));
-    for (auto& line : log_lines)
-      BOOST_TEST(line.find(left) != line.npos, line);
+    BOOST_TEST((kit.await(run, id == "asks" ? 9001ms : 1ms) && !run.error));
+    BOOST_TEST(std::exchange(rows, 0) == expected);
+    BOOST_TEST(kit.state(id).value_or("") == "done");
   }
 }
 
 // contract 453
-BOOST_AUTO_TEST_CASE(the_log_sums_up_the_runs_whose_children_have_work_left) {
-  auto options = nightly("0 loops", hand_to_child());
-  for (int i = 1; i < 100; ++i)
-    options.work_ids.push_back(std::to_string(i) + " loops");
-  start(options);
-  kit.advance(1min);
-  BOOST_TEST_REQUIRE(log_lines.size() == 7u);
-  BOOST_TEST(log_lines.back().find("(64 such runs") != std::string::npos);
-  for (auto& id : options.work_ids)
-    BOOST_TEST(last_run(id).note.detail.ends_with("a message left"));
+BOOST_AUTO_TEST_CASE(work_that_a_child_has_left_fails_the_run) {
+  auto work = hand_to_child();
+  for (const auto& [id, left] : std::map<std::string, std::string>{
+         {"hangs", "still had work at the end of the grace period"},
+         {"fails", "disk full"}}) {
+    BOOST_TEST_INFO_SCOPE(id);
+    const auto& run = kit.start(id, work);
+    BOOST_TEST((kit.await(run) && code_of(run.error) == ec::work_failed));
+    BOOST_TEST(to_string(last_run(id).ending) == "failed");
+    BOOST_TEST(last_run(id).note.detail.find(left) != std::string::npos);
+    BOOST_TEST(!kit.state(id));
+  }
 }
 
 // contract 454

@@ -45,23 +45,28 @@ ec after_release(ec work, ec got) {
 class all_facts {
 public:
   template <class T>
-  void vary(T run_facts::*field, std::vector<std::type_identity_t<T>> values) {
-    wheels_.emplace_back([=, at = std::size_t{0}](run_facts& x) mutable {
+  void vary(T& field, std::vector<std::type_identity_t<T>> values) {
+    wheels_.emplace_back([&field, values, at = std::size_t{0}]() mutable {
       at = (at + 1) % values.size();
-      x.*field = values[at];
+      field = values[at];
       return at != 0;
     });
-    now.*field = values[0];
+    field = values[0];
+  }
+
+  template <class T>
+  void vary(T run_facts::*field, std::vector<std::type_identity_t<T>> values) {
+    vary(now.*field, std::move(values));
   }
 
   bool turn() {
-    return std::ranges::any_of(wheels_, [this](auto& x) { return x(now); });
+    return std::ranges::any_of(wheels_, [](auto& x) { return x(); });
   }
 
   run_facts now;
 
 private:
-  std::vector<std::function<bool(run_facts&)>> wheels_;
+  std::vector<std::function<bool()>> wheels_;
 };
 
 /// The promise that `got` breaks, or null.
@@ -96,9 +101,8 @@ const char* broken_promise(const run_facts& x, const run_verdict& got) {
   if (x.is_dropped && x.source == result_source::exit && !is_complete
       && x.declared == exit_mode::none && got.result == ec::none)
     return "an actor that follows its HOLD has no result";
-  if (x.afresh && got.release == exit_mode::finished && !is_stored_success
-      && !is_declared)
-    return "with afresh, only a success reads as finished";
+  if (got.release == exit_mode::finished && !is_stored_success && !is_declared)
+    return "only a success reads as finished";
   if (got.recorded != (x.released == ec::none ? got.release : exit_mode::none))
     return "only what the store has confirmed is recorded";
   auto is_confirmed = x.released.value_or(ec::none) == ec::none;
@@ -138,8 +142,9 @@ BOOST_AUTO_TEST_CASE(each_combination_of_facts_keeps_every_promise) {
            {ec::none, ec::fenced, ec::lease_window_exhausted, ec::cancelled});
   for (auto flag :
        {&f::has_state, &f::has_ending, &f::is_cut_short, &f::is_overdue,
-        &f::is_stalled, &f::is_dropped, &f::afresh, &f::releases_thrower})
+        &f::is_stalled, &f::is_dropped, &f::releases_thrower})
     all.vary(flag, {false, true});
+  all.vary(all.now.terms.afresh, {false, true});
   for (auto answer : {&f::stored, &f::released})
     all.vary(answer, {std::nullopt, ec::none, ec::fenced, ec::unavailable});
   std::size_t count = 0;
@@ -159,23 +164,42 @@ BOOST_AUTO_TEST_CASE(a_success_clears_the_checkpoint_exactly_if_it_counts) {
   all.now.released = ec::none;
   all.vary(&f::work, {ec::none, ec::retire});
   all.vary(&f::declared, {exit_mode::none, exit_mode::finished});
-  all.vary(&f::owner, {run_owner::pool, run_owner::runner});
+  all.vary(all.now.terms.owner,
+           {run_owner::service, run_owner::caller, run_owner::foreign});
+  all.vary(all.now.terms.afresh, {false, true});
   all.vary(&f::stop,
            {release_reason::none, release_reason::stop, release_reason::pause});
   for (auto flag : {&f::is_cut_short, &f::is_overdue, &f::is_stalled,
-                    &f::is_dropped, &f::is_hurried, &f::afresh})
+                    &f::is_dropped, &f::is_hurried})
     all.vary(flag, {false, true});
   do {
     auto x = all.now;
     x.veto = x.stop == release_reason::pause ? ec::paused : ec::none;
     auto got = verdict_on(x);
-    auto counts
-      = x.owner == run_owner::pool
-          ? got.tally == run_tally::succeeded
-          : got.result == ec::none && got.recorded != exit_mode::abandoned;
-    auto release_clears = x.afresh && is_success(got.release, got.reason);
+    auto counts = got.tally == run_tally::succeeded;
+    if (x.terms.owner != run_owner::service)
+      BOOST_TEST_REQUIRE((got.result == ec::none) == counts);
+    auto release_clears = x.terms.afresh && is_success(got.release, got.reason);
     BOOST_TEST_REQUIRE(got.stores_state + release_clears == (counts ? 1 : 0));
   } while (all.turn());
+}
+
+// contract 146
+BOOST_AUTO_TEST_CASE(a_stop_that_has_reached_the_work_abandons_its_run) {
+  using enum run_owner;
+  using enum release_reason;
+  auto after = [](run_owner owner, release_reason asked, release_reason read) {
+    return verdict_on({.reason = read, .stop = asked, .terms = {owner}})
+      .release;
+  };
+  for (auto asked : {stop, release_reason::pause, handover}) {
+    BOOST_TEST((after(service, asked, none) == exit_mode::abandoned));
+    BOOST_TEST((after(caller, asked, none) == exit_mode::abandoned));
+    BOOST_TEST((after(foreign, asked, asked) == exit_mode::abandoned));
+    BOOST_TEST((after(foreign, asked, none) == exit_mode::abandoned)
+               == (asked == stop));
+    BOOST_TEST((after(host, asked, none) == exit_mode::finished));
+  }
 }
 
 // contract 128, 129, 130, 148

@@ -53,8 +53,8 @@ struct fixture : test::fleet_world {
     return start(spawn_lock, lease, wait);
   }
 
-  void unlock(const user& who) {
-    ask<unlocked>(who.lock, unlock_request{});
+  auto unlock(const user& who) {
+    return ask<unlocked>(who.lock, unlock_request{});
   }
 
   std::vector<backend::row> records() {
@@ -162,10 +162,8 @@ BOOST_AUTO_TEST_CASE(a_release_and_a_new_reader_find_a_break_out) {
   break_lock(0s);
   auto writer = write(c);
   advance(2ms);
-  unlock(first);
-  unlock(alone);
-  BOOST_TEST(first.held().view->was_taken_away());
-  BOOST_TEST(alone.held().view->was_taken_away());
+  BOOST_TEST(matches(unlock(first).error(), ec::lost));
+  BOOST_TEST(matches(unlock(alone).error(), ec::lost));
   BOOST_TEST((writer.is_inside() && !second.is_inside()));
   BOOST_TEST(read(a, 0s).refusal() == ec::locked);
 }

@@ -58,7 +58,7 @@ BOOST_AUTO_TEST_CASE(work_behind_a_shell_has_its_grace_too) {
       aut->stop(x->id);
     else
       // The work does not mind it, and is stopped in good order after that.
-      aut->ask_to_stop(x->id, number);
+      aut->stop(x->id, "stop", number);
     output->wait_for("saved");
     auto result = x->result();
     BOOST_TEST((result.how == child_exit::kind::signalled));

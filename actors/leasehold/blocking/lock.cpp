@@ -4,6 +4,7 @@
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/blocking/host.hpp"
 #include "leasehold/lock_actor.hpp"
+#include "leasehold/protocol/invariant.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -105,9 +106,14 @@ public:
   }
 
   /// Releases the lock in the background and ends its actor.
-  void remove(const lock_actor& what) {
+  void remove(const lock_actor& what, lock_view_ptr seen) {
     blocking::caf_scope scope;
-    post_anon(what, close_lock{true});
+    internal::ask_then<unlocked>(what, close_lock{true},
+                                 [seen = std::move(seen)](const auto& got) {
+                                   if (!got && also_of(got.error()) == ec::lost
+                                       && seen && seen->report_loss())
+                                     internal::log_line(detail_of(got.error()));
+                                 });
     std::unique_lock guard{mtx_};
     locks_.erase(what);
     std::erase_if(leaving_, [](const caf::actor_addr& x) {
@@ -386,7 +392,7 @@ public:
     readers_.clear();
     if (auto seen = view.load())
       seen->give_up();
-    owner->remove(actor);
+    owner->remove(actor, view.load());
     if (notifier && !is_reader_)
       notifier->end();
   }
@@ -416,7 +422,7 @@ public:
       [&](lock_grant& won) {
         {
           std::lock_guard guard{mtx_};
-          to_unlock_[std::this_thread::get_id()] = won.view->number();
+          to_unlock_[std::this_thread::get_id()] = won.view;
         }
         // Another thread may have released it and taken it again meanwhile.
         view.advance_to(won.view);
@@ -427,13 +433,26 @@ public:
     return why;
   }
 
-  /// Whether this thread lost the lock and another has acquired it since. Its
-  /// unlock must not release that later acquisition.
-  bool is_outdated_unlock() {
-    std::lock_guard guard{mtx_};
+  /// Releases the lock, and reports a loss to `on_lost` or else to the log.
+  void unlock() {
+    std::unique_lock guard{mtx_};
     auto mine = to_unlock_.extract(std::this_thread::get_id());
-    auto seen = view.load();
-    return mine && seen && mine.mapped() != seen->number();
+    guard.unlock();
+    auto latest = view.load();
+    auto seen = mine ? mine.mapped() : latest;
+    // If this thread has lost the lock and another has acquired it since, that
+    // later acquisition must stay.
+    auto why
+      = seen == latest
+          ? give_back().why()
+          : failure{seen->why_lost(), ec::lost,
+                    "the lock " + internal::printable(name) + " was lost"};
+    if (why.also != ec::lost || !seen->report_loss())
+      return;
+    if (notifier)
+      notifier->deliver(std::move(why));
+    else
+      internal::log_line(why.detail);
   }
 
   result<void> give_back() {
@@ -441,8 +460,7 @@ public:
       seen->give_up();
       // Perhaps it was locked by another thread.
       std::lock_guard guard{mtx_};
-      std::erase_if(to_unlock_,
-                    [&](auto& x) { return x.second == seen->number(); });
+      std::erase_if(to_unlock_, [&](auto& x) { return x.second == seen; });
     }
     blocking::caf_scope scope;
     borrowed_actor self{*this};
@@ -475,14 +493,14 @@ public:
     return got;
   }
 
-  result<void> give_back_share() {
-    std::unique_lock guard{mtx_};
+  /// Takes the calling thread's reader out of this lock; null if it has none.
+  std::shared_ptr<impl> take_reader() {
+    std::lock_guard guard{mtx_};
     auto own = readers_.extract(std::this_thread::get_id());
     // A std::shared_lock may have been moved to another thread.
     if (!own && readers_.size() == 1)
       own = readers_.extract(readers_.begin());
-    guard.unlock();
-    return own ? own.mapped()->give_back() : result<void>{};
+    return own ? std::move(own.mapped()) : nullptr;
   }
 
   /// A thread that is a reader asks about its own share; others about any hold.
@@ -544,9 +562,7 @@ private:
   bool is_own_writer() const {
     std::lock_guard guard{mtx_};
     auto pos = to_unlock_.find(std::this_thread::get_id());
-    auto seen = view.load();
-    return pos != to_unlock_.end() && seen && seen->number() == pos->second
-           && seen->locked();
+    return pos != to_unlock_.end() && pos->second->locked();
   }
 
   failure held_by_this_thread() const {
@@ -558,7 +574,8 @@ private:
   void watch_for_loss(const lock_grant& won) {
     won.hold->attach_functor(
       [to = notifier, seen = won.view](const caf::error& reason) {
-        if (internal::is_loss(code_of(reason)) && !seen->given_up())
+        if (internal::is_loss(code_of(reason)) && !seen->given_up()
+            && seen->report_loss())
           to->deliver(loss_of(reason));
       });
   }
@@ -569,8 +586,8 @@ private:
   /// For each thread, the reader that it has yet to unlock.
   std::map<std::thread::id, std::shared_ptr<impl>> readers_;
   std::unique_ptr<caf::scoped_actor> spare_;
-  /// For each thread, the number of the acquisition that it has yet to unlock.
-  std::map<std::thread::id, std::uint64_t> to_unlock_;
+  /// For each thread, the acquisition that it has yet to unlock.
+  std::map<std::thread::id, lock_view_ptr> to_unlock_;
   lock_actor actor;
   /// Null without a callback.
   std::shared_ptr<internal::loss_notifier> notifier;
@@ -619,8 +636,7 @@ bool named_lock::try_lock_for(duration limit) {
 }
 
 void named_lock::unlock() noexcept {
-  if (!impl_->is_outdated_unlock())
-    (void)release();
+  impl_->unlock();
 }
 
 result<void> named_lock::acquire_shared(std::stop_token stop) {
@@ -628,7 +644,8 @@ result<void> named_lock::acquire_shared(std::stop_token stop) {
 }
 
 result<void> named_lock::release_shared() {
-  return impl_->give_back_share();
+  auto reader = impl_->take_reader();
+  return reader ? reader->give_back() : result<void>{};
 }
 
 void named_lock::lock_shared() {
@@ -644,7 +661,8 @@ bool named_lock::try_lock_shared_for(duration limit) {
 }
 
 void named_lock::unlock_shared() noexcept {
-  (void)release_shared();
+  if (auto reader = impl_->take_reader())
+    reader->unlock();
 }
 
 } // namespace leasehold

@@ -61,8 +61,10 @@ public:
 
   /// Ends the wait for the lease if it has not been granted. Otherwise releases
   /// it as `outcome` says, after the checkpoints that have begun. The call
-  /// fails if the lease was lost, or its release is not recorded. Call it once.
-  virtual open_call_ptr finish(work_result outcome) = 0;
+  /// fails if the lease was lost, or its release is not recorded. It fails with
+  /// `cancelled` if the run counts as stopped although the work has not read
+  /// its `stop_reason`. Call it once.
+  virtual open_call_ptr finish(work_result outcome, bool has_read_stop) = 0;
 };
 
 } // namespace leasehold::blocking

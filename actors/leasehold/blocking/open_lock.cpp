@@ -138,7 +138,7 @@ public:
     throw no_checkpoint();
   }
 
-  open_call_ptr finish(work_result) override {
+  open_call_ptr finish(work_result, bool) override {
     const caf_scope scope;
     auto result = std::make_shared<release_call>(*this);
     is_finished_ = true;
@@ -169,8 +169,6 @@ private:
         return answer{loss_};
       if (!is_over)
         return std::nullopt;
-      if (was_granted_ && job_.view().was_taken_away())
-        return answer{end_of_lease(*job_.owner_, job_.token(), ec::fenced)};
       return was_granted_ && answer_.get().code != ec::none
                ? answer{answer_.get()}
                : answer{prior{}};
@@ -224,6 +222,12 @@ private:
 };
 
 } // namespace
+
+void stop_after(host& owner, duration delay, std::stop_source stop) {
+  const caf_scope scope;
+  leasehold::internal::call_after(owner.system(), delay,
+                                  [stop]() mutable { stop.request_stop(); });
+}
 
 std::unique_ptr<open_job> open_lock(std::shared_ptr<host> owner,
                                     const std::string& name,

@@ -26,4 +26,7 @@ std::unique_ptr<open_job> open_lock(std::shared_ptr<host> owner,
                                     const std::string& name,
                                     const open_lock_options& options);
 
+/// Triggers `stop` after `delay`, on a thread of `owner`.
+void stop_after(host& owner, duration delay, std::stop_source stop);
+
 } // namespace leasehold::blocking

@@ -54,6 +54,7 @@ struct open_run::impl {
   runner_actor runner;
   duration time_limit{0};
   bool is_dry_run = false;
+  std::stop_token stop;
   std::stop_source finishing;
   std::once_flag beginning;
   /// Held while a read, renewal or checkpoint passes `check` and is sent, so
@@ -85,12 +86,15 @@ open_run::open_run(client& leases, std::string_view work_id,
   patient.grace = leasehold::internal::max_duration;
   x.time_limit = options.time_limit;
   x.is_dry_run = is_dry_run;
+  x.stop = options.stop;
   leasehold::internal::foreign_work rules{
-    options.grace, std::bind_front(&run_signals::reach_time_limit, x.signals),
-    is_dry_run};
-  x.runner = x.handoff->start(*x.owner, work_id, patient, std::move(policy),
-                              std::bind_front(&run_signals::follow, x.signals),
-                              std::move(rules));
+    options.grace, std::bind_front(&run_signals::reach_time_limit, x.signals)};
+  auto terms = leasehold::internal::terms_of(
+    options, leasehold::internal::run_owner::foreign);
+  terms.is_dry_run = is_dry_run;
+  x.runner = x.handoff->start(
+    *x.owner, work_id, patient, terms, std::move(policy),
+    std::bind_front(&run_signals::follow, x.signals), std::move(rules));
   if (options.stop.stop_requested())
     x.finishing.request_stop();
   x.on_stop.emplace(options.stop, [&x] {
@@ -214,7 +218,8 @@ open_call_ptr open_run::checkpoint(std::string state) {
 
 class open_run::release_call : public open_call {
 public:
-  explicit release_call(open_run& run) : run_(run), x_(*run.impl_) {
+  release_call(open_run& run, bool knows_of_stop)
+    : run_(run), x_(*run.impl_), knows_of_stop_(knows_of_stop) {
     // nop
   }
 
@@ -256,8 +261,12 @@ private:
   answer judge(const run_report& got) const {
     if (x_.has_begun && got.code != ec::none && run_.is_overdue())
       return run_.overdue_failure();
-    if (!x_.has_begun
-        || (got.lost == ec::none && got.recorded != exit_mode::none))
+    auto is_recorded = got.lost == ec::none && got.recorded != exit_mode::none;
+    if (is_recorded && !knows_of_stop_ && !x_.is_dry_run
+        && got.reason != release_reason::none)
+      return cancelled(leasehold::internal::printable(x_.tok.work_id())
+                       + " was asked to stop, so its run counts as stopped");
+    if (!x_.has_begun || is_recorded)
       return prior{};
     if (x_.owner->closed())
       return run_.check().why();
@@ -277,32 +286,32 @@ private:
 
   open_run& run_;
   impl& x_;
+  const bool knows_of_stop_;
   std::atomic<bool> is_awaited_{false};
 };
 
-open_call_ptr open_run::finish(work_result outcome) {
+open_call_ptr open_run::finish(work_result outcome, bool has_read_stop) {
   auto& x = *impl_;
   x.finishing.request_stop();
   if (begin().ok()) {
-    // Work that has stopped by its own choice has not failed.
-    if (outcome.code == ec::cancelled)
-      x.signals->control->request_stop(release_reason::stop);
-    // After the time limit, ignore how the work says that it has ended, or the
-    // SLOT would accept the run as a success.
-    if (is_overdue())
-      outcome.exit = exit_mode::none;
     if (x.is_dry_run) {
-      outcome = {ec::cancelled, "it was a dry run", {}, release_reason::unused};
-      outcome.exit = leasehold::internal::unused_exit(x.found.exit);
+      outcome = leasehold::internal::unused_result(x.found.exit);
       // If the release comes too late, its note replaces the mark of the start.
       outcome.note.ending = run_ending::scheduled;
+    } else if (outcome.exit == exit_mode::none && outcome.code != ec::retire) {
+      // Work that has stopped by its own choice has not failed.
+      if (outcome.code == ec::cancelled)
+        x.signals->control->request_stop(release_reason::stop);
+      // A stop may have followed a pause or a handover that was never read.
+      if (has_read_stop || x.stop.stop_requested())
+        outcome.reason = stop_reason();
     }
     std::lock_guard guard{x.order};
     x.handoff->finish(std::move(outcome));
   } else {
     x.handoff->answer(x.handoff->refusal());
   }
-  return std::make_shared<release_call>(*this);
+  return std::make_shared<release_call>(*this, has_read_stop);
 }
 
 } // namespace leasehold::blocking

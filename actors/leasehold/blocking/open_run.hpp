@@ -43,7 +43,7 @@ public:
   open_call_ptr read() override;
   open_call_ptr renew() override;
   open_call_ptr checkpoint(std::string state) override;
-  open_call_ptr finish(work_result outcome) override;
+  open_call_ptr finish(work_result outcome, bool has_read_stop) override;
 
   /// The actors of a client, for `open_lock`.
   static std::shared_ptr<host> host_of(client& leases);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/blocking/rendezvous.hpp"
 
+#include "leasehold/protocol/run_end.hpp"
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/schedule/due_text.hpp"
 
@@ -31,7 +32,8 @@ due_time_in(const run_options& options) {
 
 runner_actor
 rendezvous::start(host& owner, std::string_view work_id,
-                  const run_options& options, run_policy policy,
+                  const run_options& options, const run_terms& terms,
+                  run_policy policy,
                   std::function<void(const assignment&)> on_start,
                   std::optional<leasehold::internal::foreign_work> foreign) {
   auto self = shared_from_this();
@@ -45,11 +47,6 @@ rendezvous::start(host& owner, std::string_view work_id,
   };
   runner_options setup{owner.lease(), std::move(work), options.cleanup,
                        options.grace, owner.random};
-  setup.time_limit = options.time_limit;
-  setup.afresh = options.afresh;
-  setup.skips_retired = options.skips_retired;
-  setup.progress_within = options.progress_within;
-  setup.late_after = options.late_after;
   setup.policy = std::move(policy);
   setup.policy.runs_again = options.again;
   setup.policy.reads_dates = leasehold::internal::parse_date(options.due) != 0;
@@ -58,7 +55,8 @@ rendezvous::start(host& owner, std::string_view work_id,
     return std::nullopt;
   };
   runner_actor runner{leasehold::internal::spawn_runner_impl(
-    owner.system(), std::move(setup), nullptr, nullptr, std::move(foreign))};
+    owner.system(), std::move(setup), terms, nullptr, nullptr,
+    std::move(foreign))};
   runner->attach_functor([self](const caf::error& why) {
     self->answer(
       leasehold::internal::failed_run(code_of(why), leasehold::render(why)));
@@ -75,14 +73,14 @@ rendezvous::start(host& owner, std::string_view work_id,
 
 work_result rendezvous::offer(leasehold::internal::work_context& job) {
   std::unique_lock lock{mtx_};
-  was_offered_ = true;
   if (!left_) {
     job_ = &job;
     decided_.request_stop();
     changed_.notify_all();
     changed_.wait(lock, [this] { return left_ || done_; });
   }
-  return done_ ? std::move(*done_) : unused_result(job.found());
+  return done_ ? std::move(*done_)
+               : leasehold::internal::unused_result(job.found().exit);
 }
 
 void rendezvous::answer(run_report got) {
@@ -108,12 +106,7 @@ rendezvous::wait_for_job(const std::stop_token& stop) {
 
 run_report rendezvous::refusal() {
   std::lock_guard guard{mtx_};
-  // If the waiting thread has declined the job, the lease was released unused,
-  // and the report of that may look like a success. Return `cancelled` then.
-  if (answer_ && (answer_->code != ec::none || !was_offered_))
-    return *answer_;
-  return leasehold::internal::failed_run(ec::cancelled,
-                                         "stopped before the work began");
+  return answer_.value_or(leasehold::internal::stopped_before_start());
 }
 
 void rendezvous::leave() {
@@ -145,14 +138,6 @@ rendezvous::wait_for_answer(const std::stop_token& stop) {
   std::unique_lock lock{mtx_};
   changed_.wait(lock, stop, [this] { return answer_.has_value(); });
   return answer_;
-}
-
-work_result unused_result(const prior& found) {
-  work_result result{ec::cancelled, "stopped before it began", std::nullopt};
-  if (found.exit == exit_mode::finished || found.exit == exit_mode::retired)
-    result = found.exit == exit_mode::finished ? succeeded() : retired();
-  result.reason = release_reason::unused;
-  return result;
 }
 
 failure loss_of(const run_report& got) {

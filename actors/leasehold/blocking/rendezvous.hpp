@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/blocking/host.hpp"
+#include "leasehold/protocol/run_terms.hpp"
 #include "leasehold/runner.hpp"
 #include "leasehold/slot/foreign_work.hpp"
 #include "leasehold/work.hpp"
@@ -14,6 +15,8 @@
 
 namespace leasehold::blocking {
 
+using leasehold::internal::run_terms;
+
 /// Hands a job from its worker actor to the user's thread that does the work,
 /// and hands the result back. Actors share this object, and may outlive the
 /// user's call.
@@ -22,11 +25,11 @@ public:
   /// Spawns the RUNNER, the actor that performs the run; the caller must end
   /// it. `on_start` runs in the SLOT, before `wait_for_job` gets the job. The
   /// caller must act on `options.stop` itself.
-  runner_actor start(host& owner, std::string_view work_id,
-                     const run_options& options, run_policy policy = {},
-                     std::function<void(const assignment&)> on_start = {},
-                     std::optional<leasehold::internal::foreign_work> foreign
-                     = {});
+  runner_actor
+  start(host& owner, std::string_view work_id, const run_options& options,
+        const run_terms& terms, run_policy policy = {},
+        std::function<void(const assignment&)> on_start = {},
+        std::optional<leasehold::internal::foreign_work> foreign = {});
 
   /// Triggered once wait_for_job would not block.
   std::stop_token decided() const noexcept {
@@ -70,7 +73,6 @@ private:
   std::stop_source answered_;
   leasehold::internal::work_context* job_ = nullptr;
   bool left_ = false;
-  bool was_offered_ = false;
   std::optional<work_result> done_;
   std::optional<run_report> answer_;
 };
@@ -84,10 +86,6 @@ struct run_stopper {
     post_anon(runner, stop_runs{});
   }
 };
-
-/// The result for a lease that is released before its work began. It keeps the
-/// exit mode `finished` or `retired` if the previous run has left one.
-work_result unused_result(const prior& found);
 
 /// Converts the loss of the lease that `got` reports to a failure. If the work
 /// has reported another error, its code is ignored.

@@ -6,6 +6,7 @@
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/lease/turns.hpp"
 #include "leasehold/pool.hpp"
+#include "leasehold/protocol/run_end.hpp"
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/work.hpp"
 
@@ -28,9 +29,11 @@ struct pool_function {
   work_result call(leasehold::internal::work_context& job) {
     std::shared_lock guard{calls};
     if (is_closed)
-      return unused_result(job.found());
+      return actors::unused_result(job.found().exit);
     work_context context{job};
-    return fn(context);
+    auto result = fn(context);
+    job.note_stop(stop);
+    return result;
   }
 
   /// Waits for the calls in progress.
@@ -41,6 +44,7 @@ struct pool_function {
   }
 
   work_function fn;
+  std::stop_token stop;
   std::shared_mutex calls;
   std::atomic<bool> is_closed{false};
 };
@@ -50,13 +54,14 @@ using on_grant = std::function<void(const token&, const prior&)>;
 /// Performs one run, with its work on the calling thread.
 run_report run_here(host& owner, std::string_view work_id,
                     const work_function& work, const run_options& options,
-                    const on_grant& granted) {
+                    actors::run_owner kind, const on_grant& granted) {
   auto& stop = options.stop;
   auto handoff = std::make_shared<rendezvous>();
   if (stop.stop_requested())
     return handoff->refusal();
   caf_scope scope;
-  auto runner = handoff->start(owner, work_id, options);
+  auto runner
+    = handoff->start(owner, work_id, options, actors::terms_of(options, kind));
   // Kill the `runner` actor on return, which also ends a run that is still
   // going on. After a normal exit message it would wait for its lease releases,
   // but waiting for those is the client's job.
@@ -84,6 +89,7 @@ run_report run_here(host& owner, std::string_view work_id,
       got.code = ec::work_threw;
       got.detail = "the work threw an exception";
     }
+    job->note_stop(stop);
     handoff->finish(std::move(got));
   }
   auto report = handoff->wait_for_answer();
@@ -145,7 +151,8 @@ result<run_outcome> client::run(std::string_view work_id,
   if (!work)
     return failure{ec::worker_work_fn_required, ec::config_invalid,
                    "run needs a work function"};
-  return to_result(run_here(*owner, work_id, work, options, nullptr));
+  return to_result(run_here(*owner, work_id, work, options,
+                            actors::run_owner::caller, nullptr));
 }
 
 result<run_outcome> client::elect(std::string_view name,
@@ -160,7 +167,8 @@ result<run_outcome> client::elect(std::string_view name,
   if (term.poll <= duration::zero())
     term.poll = actors::default_poll;
   term.progress_within = options.progress_within;
-  auto got = run_here(*owner, name, work, term, options.on_elected);
+  auto got = run_here(*owner, name, work, term, actors::run_owner::service,
+                      options.on_elected);
   if (got.lost != ec::none) {
     if (options.on_lost)
       options.on_lost(got.tok, loss_of(got));
@@ -181,6 +189,8 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
   real.work_ids = std::move(work_ids);
   auto shared = std::make_shared<pool_function>();
   shared->fn = std::move(work);
+  if (options.finish <= duration::zero())
+    shared->stop = options.stop;
   if (shared->fn)
     real.work = leasehold::internal::run_function(
       std::bind_front(&pool_function::call, shared));

@@ -102,7 +102,7 @@ void gate::close(const caf::error& reason) {
   if (!reason_)
     reason_ = reason;
   hold_failed_.store(true, std::memory_order_release);
-  if (is_busy() && is_in_users_handler_)
+  if (is_busy())
     unfinished_ = "a handler running";
 }
 
@@ -145,31 +145,26 @@ bool gate::may_have_thrown() const {
   return !has_thrown || *has_thrown;
 }
 
-void gate::set_filter(std::function<bool(const caf::mailbox_element&)> admits) {
-  filter_ = std::move(admits);
-  has_filter_.store(true, std::memory_order_release);
+void gate::set_watcher(std::function<void(bool)> tell) {
+  watcher_ = std::move(tell);
+  has_watcher_.store(true, std::memory_order_release);
 }
 
-bool gate::passes_filter(const caf::mailbox_element& x) {
-  is_in_users_handler_
-    = x.mid.is_response() ? x.mid != marker_id() : is_mail(x);
-  if (filter_(x))
-    return true;
-  if (is_mail(x))
-    unfinished_ = "a message left";
-  return false;
+void gate::tell_watcher(const caf::mailbox_element& x) {
+  if (x.mid != marker_id() || open_requests::exist_in(*self_))
+    watcher_(x.mid == marker_id());
 }
 
 void gate::note_dropped(const caf::mailbox_element& x) {
   if (hold_failed_ && is_mail(x))
     unfinished_ = "a message left";
-  if (has_filter_ && !hold_failed_ && is_mail_for(worker_.id(), x))
+  if (has_watcher_ && !hold_failed_ && is_mail_for(worker_.id(), x))
     has_dropped_mail_ = true;
 }
 
 #if LEASEHOLD_CAF_017
 void gate::note_dropped(caf::scheduled_actor* worker) {
-  if (!(has_filter_ || hold_failed_) || worker->mailbox().closed())
+  if (!(has_watcher_ || hold_failed_) || worker->mailbox().closed())
     return;
   worker->mailbox().fetch_more();
   auto note = [this](const caf::mailbox_element& x) { note_dropped(x); };

@@ -59,9 +59,10 @@ public:
   /// it has replaced its exception handler, since the gate then sees none.
   bool may_have_thrown() const;
 
-  /// From now on, a message passes only if `admits` returns true for it. Call
+  /// From now on, `tell` is called before each message. For a marker (see
+  /// `send_marker`) that happens only if the worker has a request open. Call
   /// this function once at most.
-  void set_filter(std::function<bool(const caf::mailbox_element&)> admits);
+  void set_watcher(std::function<void(bool is_marker)> tell);
 
   /// Call it for each message `x` that is still in the mailbox when the worker
   /// ends. It updates `has_dropped_mail` and `unfinished`.
@@ -73,7 +74,7 @@ public:
 #endif
 
   /// Whether the worker has ended and left a message from another actor
-  /// unhandled, after `set_filter` and before the gate was closed. Responses
+  /// unhandled, after `set_watcher` and before the gate was closed. Responses
   /// and CAF's system messages do not count.
   bool has_dropped_mail() const noexcept {
     return has_dropped_mail_.load();
@@ -105,10 +106,8 @@ public:
   verdict enter(caf::mailbox_element& x) {
     if (!enter())
       return judge(x);
-    if (has_filter_.load(std::memory_order_acquire) && !passes_filter(x)) {
-      leave();
-      return verdict::refuse;
-    }
+    if (has_watcher_.load(std::memory_order_acquire))
+      tell_watcher(x);
     is_in_plain_message.store(x.mid.is_async(), std::memory_order_relaxed);
     if (auto id = x.mid.integer_value(); (id & tracked) != 0)
       last_tracked_.store(id & caf::message_id::request_id_mask,
@@ -165,7 +164,7 @@ public:
   }
 
 private:
-  bool passes_filter(const caf::mailbox_element& x);
+  void tell_watcher(const caf::mailbox_element& x);
 
   verdict judge(caf::mailbox_element& x);
 
@@ -185,13 +184,10 @@ private:
   caf::actor_addr worker_;
   bool hold_ended_ = false;
   std::atomic<bool> hold_failed_{false};
-  std::atomic<bool> has_filter_{false};
+  std::atomic<bool> has_watcher_{false};
   std::atomic<bool> has_dropped_mail_{false};
-  /// False if the filter has last seen a message that is not for the user's
-  /// code.
-  std::atomic<bool> is_in_users_handler_{true};
   std::atomic<const char*> unfinished_{nullptr};
-  std::function<bool(const caf::mailbox_element&)> filter_;
+  std::function<void(bool)> watcher_;
   /// The worker's exception handler owns this flag, so the pointer expires if
   /// the worker replaces that handler.
   std::weak_ptr<bool> has_thrown_;

@@ -41,19 +41,14 @@ inline bool is_blocking(const caf::strong_actor_ptr& whom) {
   return whom->get()->getf(caf::abstract_actor::is_blocking_flag);
 }
 
-/// Whether `x` comes from `sender`, and is neither a request nor a response.
-inline bool is_plain_message_from(caf::actor_id sender,
-                                  const caf::mailbox_element& x) {
-  return x.mid.is_async() && x.sender && x.sender->id() == sender;
-}
-
 /// Whether `x` is a message or a request. Responses and CAF's system messages
 /// do not count.
 bool is_mail(const caf::mailbox_element& x);
 
 /// Whether `x` is mail that another actor has sent to `receiver`.
 inline bool is_mail_for(caf::actor_id receiver, const caf::mailbox_element& x) {
-  return is_mail(x) && !is_plain_message_from(receiver, x);
+  return is_mail(x)
+         && !(x.mid.is_async() && x.sender && x.sender->id() == receiver);
 }
 
 /// The ID of a marker; see send_marker.

@@ -36,8 +36,6 @@ struct activation_context {
   /// the HOST's current handler returns.
   std::vector<std::uint64_t> touched{};
   std::array<std::size_t, entity_phase_count> in_phase{};
-  /// See report_dropped_work.
-  std::atomic<std::uint64_t> runs_with_drops{0};
 
   /// How many entities are in the phases from `first` to `last`.
   std::size_t count(entity_phase first, entity_phase last) const;

@@ -104,9 +104,6 @@ void activation::conclude(const entity_state& before) {
       {.kind = event_kind::entity_failed,
        .work_id = tok_.work_id(),
        .result = {.code = code, .detail = detail}});
-  else
-    report_dropped_work(*control_, tok_.work_id(), x.result.note,
-                        shared_.runs_with_drops);
   // If the worker has ended by itself before it took any request, it would do
   // so again for each waiting request. So all of them fail now.
   if (!link.has_served && before.stops == 0 && lost == ec::none) {
@@ -246,7 +243,7 @@ void activation::release() {
   }
   auto facts = facts_in(result);
   facts.lost = lost;
-  facts.owner = run_owner::host;
+  facts.terms.owner = run_owner::host;
   auto verdict = verdict_on(facts);
   post(host.self, stop_request{tok_}).send(host.options.lease);
   // The entity waits this long for its release. After that, the LEASE goes on

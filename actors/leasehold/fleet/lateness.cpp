@@ -132,10 +132,25 @@ due_time due_time_of(const unit_report& x, const run_note& expected) {
   return {};
 }
 
+const run_record* stopped_run(const unit_report& x) {
+  auto run = std::ranges::find_if(x.runs, [](const run_record& each) {
+    return !each.note.is_lock && !each.note.is_dry_run
+           && each.ending != run_ending::corrected;
+  });
+  return run != x.runs.end()
+             && (run->ending == run_ending::stopped
+                 || run->ending == run_ending::paused
+                 || run->ending == run_ending::handed_over)
+           ? &*run
+           : nullptr;
+}
+
 std::int64_t waiting_since(const unit_report& x, const run_note& expected,
                            std::int64_t now_us) {
   if (x.runs.empty() || is_success(x.runs[0].ending))
     return 0;
+  if (const auto* run = stopped_run(x))
+    return run->ended_us;
   auto& last = x.runs[0];
   // If the newest history entry records no run (`is_mark`), the unit waits only
   // if it repeats after a delay (`rerun`) and has no time set for its next run,
@@ -143,8 +158,7 @@ std::int64_t waiting_since(const unit_report& x, const run_note& expected,
   auto is_wanted = internal::is_mark(last.ending)
                      ? expected.rerun.count() != 0 && x.due_us == 0
                      : expected.rerun.count() != 0 || expected.next_us != 0
-                         || x.standing.attempts != 0
-                         || last.ending == run_ending::handed_over;
+                         || x.standing.attempts != 0;
   return (is_wanted && x.due_us <= now_us) || x.standing.is_triggered
            ? last.ended_us
            : 0;

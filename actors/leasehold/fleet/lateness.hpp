@@ -61,6 +61,9 @@ bool may_be_service(const run_note& expected);
 duration slack_while_held(const unit_report& x, const run_note& expected,
                           const due_time& due);
 
+/// The last run, if it was stopped and nobody has resumed or cancelled it.
+const run_record* stopped_run(const unit_report& x);
+
 /// Since when an unfinished unit has waited for a holder; 0 if it does not.
 std::int64_t waiting_since(const unit_report& x, const run_note& expected,
                            std::int64_t now_us);

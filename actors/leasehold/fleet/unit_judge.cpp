@@ -369,9 +369,13 @@ void unit_judge::decide(unit_report& x, const list_status& listed,
   auto waits_us = waiting_since(x, expected, now_us);
   if (last == nullptr && lister != nullptr && due.at_us == 0 && !awaits_trigger)
     waits_us = x.due_us = lister->started_us;
+  // Outside a pool, `late_after` is the time between successes, and no wait.
+  auto is_by_hand = expected.pool.empty() && expected.rerun.count() == 0
+                    && expected.next_us == 0 && stopped_run(x) != nullptr;
   auto has_waited = !held && waits_us != 0
                     && now_us - waits_us > slack_of(
-                         expected, x.awaits_place ? expected.rerun.count() : 0);
+                         is_by_hand ? run_note{} : expected,
+                         x.awaits_place ? expected.rerun.count() : 0);
   x.is_late = ((due.at_us != 0 ? now_us - due.at_us > due.slack_us
                                : has_waited && x.awaits_place)
                || (x.has_skipped && !is_running)

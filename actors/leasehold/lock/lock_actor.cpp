@@ -240,7 +240,7 @@ private:
           // The lock is lost already, so there is nothing to release.
           phase_ = phase::idle;
           owned_ = token{};
-          return unlocked{};
+          return loss(view_->why_lost());
         }
         view_->give_up();
         release();
@@ -256,6 +256,14 @@ private:
     auto promise = make_response_promise<unlocked>();
     releasing_.push_back(promise);
     return promise;
+  }
+
+  caf::error loss(ec why) const {
+    return fail(why,
+                "the lock " + printable(name_)
+                  + " was lost before its release: "
+                  + std::string{explain(why)},
+                ec::lost);
   }
 
   void cancel(ec why) {
@@ -274,8 +282,6 @@ private:
       deadlines_.clear(id);
       if (phase_ != phase::releasing || id != release_)
         return;
-      if (err == ec::fenced)
-        view_->note_taken_away();
       on_released(err);
     };
     auto ask = [&](auto request) {
@@ -292,9 +298,11 @@ private:
 
   void on_released(const caf::error& err) {
     phase_ = phase::idle;
-    // `fenced` and `lease_expired` count as success too, since they mean that
-    // this actor does not hold the lease any more.
+    // After an outage, `fenced` may only mean that an earlier attempt has
+    // succeeded, or that the record has expired since the release began.
     caf::error problem;
+    if (err == ec::fenced && !repeats_->last_error())
+      problem = loss(ec::fenced);
     if (err && !is_released(code_of(err))) {
       auto text = detail_of(err);
       problem

@@ -18,7 +18,8 @@ constexpr std::uint32_t audit_page_rows = 256;
 
 } // namespace
 
-list_audit::list_audit(member self) : self_(std::move(self)) {
+list_audit::list_audit(member self, std::set<std::uint32_t> running)
+  : self_(std::move(self)), near_(std::move(running)) {
   // nop
 }
 
@@ -56,6 +57,11 @@ list_audit::take(const backend::listing& page,
   return marked;
 }
 
+bool list_audit::is_on_this_machine(std::string_view holder_id) const {
+  return internal::machine_of(holder_id)
+         == internal::machine_of(self_.holder_id);
+}
+
 void list_audit::extend_span(const run_record& x) {
   auto& span = spans_.try_emplace(x.note.list, x.began_us, 0).first->second;
   span = {std::min(span.first, x.began_us), std::max(span.second, x.seen_us)};
@@ -69,6 +75,8 @@ void list_audit::take_own(const backend::row& record, std::int64_t now_us) {
       continue;
     predecessors_.insert(x.note.list);
     extend_span(x);
+    if (is_on_this_machine(x.holder_id))
+      near_.insert(x.note.list);
     if (x.holder_id == self_.holder_id)
       own_last_ = std::max(own_last_, {x.began_us, x.note.list});
   }
@@ -84,12 +92,12 @@ bool list_audit::is_replaced(const dropped_unit& x) const {
   // lists. Only a holder that has had the other list can tell.
   if (x.list == self_.list || predecessors_.contains(self_.list))
     return x.list != self_.list && x.list == own_last_.second;
+  // A member that starts alone on another machine may only have another list.
   if (predecessors_.contains(x.list))
-    return true;
+    return near_.contains(x.list) || is_on_this_machine(x.holder_id);
   // The lists have run no unit in common. The new one replaces that of its
   // machine, unless their units have run side by side.
-  return internal::machine_of(x.holder_id)
-           == internal::machine_of(self_.holder_id)
+  return is_on_this_machine(x.holder_id)
          && std::ranges::none_of(predecessors_, [&](auto list) {
               return spans_.at(list).first < spans_.at(x.list).second
                      && spans_.at(x.list).first < spans_.at(list).second;

@@ -26,7 +26,8 @@ public:
   };
 
   /// In `self`, only `pool`, `holder_id`, `list` and `started_us` are needed.
-  explicit list_audit(member self);
+  /// `running` has the lists of the members that were there when it started.
+  list_audit(member self, std::set<std::uint32_t> running);
 
   bool done() const {
     return is_done_;
@@ -51,6 +52,8 @@ public:
   std::vector<dropped_unit> take_dropped_units();
 
 private:
+  bool is_on_this_machine(std::string_view holder_id) const;
+
   void extend_span(const run_record& x);
 
   void take_own(const backend::row& record, std::int64_t now_us);
@@ -58,6 +61,9 @@ private:
   bool is_replaced(const dropped_unit& x) const;
 
   member self_;
+  /// The lists that this member can have replaced: those that were in use when
+  /// it started, and those that its machine has had.
+  std::set<std::uint32_t> near_;
   std::string cursor_;
   std::set<std::uint32_t> predecessors_;
   std::vector<dropped_unit> dropped_units_;

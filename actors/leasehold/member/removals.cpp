@@ -199,7 +199,9 @@ void removals::plan_audit(const view& all) {
   if (list() == 0 || std::exchange(has_planned_audit_, true))
     return;
   auto is_needed = !self.pool.empty();
+  std::set<std::uint32_t> running;
   for (const auto& x : all.members) {
+    running.insert(x.list);
     if (x.pool != self.pool || x.digest != self.digest || x.list == 0
         || x.started_us >= self.started_us)
       continue;
@@ -215,7 +217,8 @@ void removals::plan_audit(const view& all) {
   audit_.emplace(member{.pool = self.pool,
                         .holder_id = self.holder_id,
                         .started_us = self.started_us,
-                        .list = list_});
+                        .list = list_},
+                 std::move(running));
   // Start the audit one poll later: more units may be added, and their runs go
   // first.
   io_.wake_at(audit_at_ = io_.now() + how_.poll);

@@ -27,6 +27,9 @@ pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher)
              }),
     watches_(this), outlives_units_(options.outlives_units),
     watcher_(std::move(watcher)) {
+  auto terms = terms_of(options, run_owner::service);
+  terms.late_after = options.fleet.late_after;
+  terms.has_schedule = options.fleet.schedule || options.fleet.only_triggered;
   slot_options each{std::move(options.lease),
                     std::move(options.work),
                     options.timing,
@@ -34,13 +37,9 @@ pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher)
                     std::move(options.random),
                     true,
                     options.fleet.name,
-                    options.fleet.schedule || options.fleet.only_triggered,
+                    terms,
                     options.fleet.places != 0,
                     options.current_failures};
-  each.afresh = options.afresh;
-  each.skips_retired = options.skips_retired;
-  each.progress_within = options.progress_within;
-  each.late_after = options.fleet.late_after;
   each.current_timetable = options.fleet.current_timetable;
   shared_ = share(std::move(each));
   auto* facts = fleet::facts_of(shared_->lease);
@@ -63,10 +62,10 @@ pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher)
                      options.max_held, facts->ttl, shared_->timing.idle,
                      shared_->timing.rerun, shared_->random,
                      shared_->timing.backoff, shared_->failures,
-                     shared_->observer, shared_->skips_retired});
+                     shared_->observer, shared_->terms.skips_retired});
   if (agent_)
     io_->after_answer = [this] { proceed(); };
-  if (agent_ && shared_->skips_retired)
+  if (agent_ && shared_->terms.skips_retired)
     scan_.emplace(*io_, [this](auto& found) { on_scan(found); });
   slots_.reserve(options.work_ids.size());
   permits_.units.reserve(options.work_ids.size());
@@ -179,7 +178,8 @@ caf::result<pool_result> pool::run() {
   for (auto& x : permits_.units)
     if (auto& own = slots_[x.index];
         x.id != nullptr && !own.actor && !own.is_unread
-        && !(shared_->skips_retired && x.state.phase == unit_phase::retired))
+        && !(shared_->terms.skips_retired
+             && x.state.phase == unit_phase::retired))
       enlist(x.index);
   end_enlisting();
   finish_if_all_ended();

@@ -79,7 +79,8 @@ LEASEHOLD_INSPECT(
   field("output", x.output), field("standing", x.standing),
   field("is_afresh", x.is_afresh), field("list", x.list),
   field("is_removed", x.is_removed), field("is_place", x.is_place),
-  field("is_lock", x.is_lock), field("discarded_us", x.discarded_us))
+  field("is_lock", x.is_lock), field("discarded_us", x.discarded_us),
+  field("is_dry_run", x.is_dry_run))
 LEASEHOLD_INSPECT(prior, field("state", x.state), field("exit", x.exit),
                   field("holder_id", x.holder_id), field("reason", x.reason))
 
@@ -309,7 +310,8 @@ LEASEHOLD_INSPECT(drop_hold, field("hold", x.hold), field("cause", x.cause),
 LEASEHOLD_INSPECT(run_once, field("call", x.call))
 LEASEHOLD_INSPECT(run_report, field("tok", x.tok), field("code", x.code),
                   field("also", x.also), field("detail", x.detail),
-                  field("recorded", x.recorded), field("lost", x.lost))
+                  field("recorded", x.recorded), field("lost", x.lost),
+                  field("work", x.work), field("reason", x.reason))
 LEASEHOLD_INSPECT(find_host, field("work_id", x.work_id),
                   field("holder_id", x.holder_id), field("number", x.number))
 LEASEHOLD_INSPECT(host_found, field("work_id", x.work_id),

@@ -175,6 +175,10 @@ struct run_report {
 
   /// fenced or lease_window_exhausted if the lease was lost, else none.
   ec lost = ec::none;
+
+  /// How the work itself has ended, and why it has ended early if it has.
+  ec work = ec::none;
+  release_reason reason = release_reason::none;
 };
 
 /// The report of a run that failed without a token to report.

@@ -14,28 +14,37 @@ namespace {
 exit_mode judge_work(const run_facts& x, run_verdict& out) {
   // On a schedule, a permanent failure ends only the attempts for this due
   // time. The unit runs again at the next one.
-  out.work
-    = x.work == ec::work_permanent && x.has_schedule ? ec::work_failed : x.work;
+  out.work = x.work == ec::work_permanent && x.terms.has_schedule
+               ? ec::work_failed
+               : x.work;
   out.reason = x.reason;
   auto declared = is_declarable(x.declared) ? x.declared : exit_mode::none;
-  if ((x.is_cut_short || x.is_stalled) && did_not_fail(x.work)) {
+  auto is_foreign = x.terms.owner == run_owner::foreign;
+  auto is_spoilt = (x.is_cut_short || x.is_stalled) && did_not_fail(x.work);
+  if (is_spoilt)
     out.work = ec::work_failed;
+  if ((is_spoilt || (is_foreign && x.is_overdue))
+      && is_success(declared, x.reason))
     declared = exit_mode::none;
-  }
   // Work that retires is complete, even if it was asked to stop. Work that
   // declares its exit also gives its own release reason.
   if (out.work == ec::retire || declared != exit_mode::none)
     return declared;
   if (x.is_overdue || x.is_stalled) {
     out.is_overdue = true;
+    out.reason = release_reason::none;
     if (out.work != ec::work_threw && !is_loss(out.work))
       out.work = ec::work_failed;
     return declared;
   }
   // If an immediate stop has kept the worker's children from handling their
   // last messages, the run counts as stopped and not as failed.
-  if (out.reason == release_reason::none)
-    out.reason = x.is_cut_short && x.is_hurried ? release_reason::stop : x.stop;
+  if (out.reason == release_reason::none && x.is_cut_short && x.is_hurried)
+    out.reason = release_reason::stop;
+  // Foreign work names a pause or a handover in its result if it has read one.
+  if (out.reason == release_reason::none
+      && (!is_foreign || x.stop == release_reason::stop))
+    out.reason = x.stop;
   // If the HOLD (the actor that lives while the lease is kept) ends although
   // the lease is not lost, a worker function is asked to stop, and a worker
   // actor quits normally. In both cases the work was cut short, so the run must
@@ -49,19 +58,6 @@ exit_mode judge_work(const run_facts& x, run_verdict& out) {
   return declared;
 }
 
-/// Whether the work has reported a success that does not count as one.
-bool is_success_denied(const run_facts& x, exit_mode declared,
-                       const run_verdict& out) {
-  if (!did_not_fail(x.work) || out.work == ec::retire
-      || declared != exit_mode::none)
-    return false;
-  if (out.release != exit_mode::finished)
-    return true;
-  return x.owner == run_owner::pool
-           ? out.reason != release_reason::none
-           : x.owner == run_owner::runner && x.veto != ec::none;
-}
-
 /// Sets `stores_state`, `release` and `result` for a lease that is still held.
 void judge_held(const run_facts& x, exit_mode declared, run_verdict& out) {
   out.result = did_not_fail(out.work) ? ec::none : out.work;
@@ -69,23 +65,27 @@ void judge_held(const run_facts& x, exit_mode declared, run_verdict& out) {
     out.release = out.may_go_on ? exit_mode::none : exit_mode::abandoned;
     return;
   }
-  // With `afresh`, a run that was stopped early is not released as `finished`.
-  // Some stores keep no release reasons, so the successor would take that exit
-  // for a success, and clear the state.
-  auto is_finished
-    = out.work == ec::none && !(x.afresh && out.reason != release_reason::none);
-  out.release = declared != exit_mode::none ? declared
-                : is_finished               ? exit_mode::finished
-                : out.work == ec::retire    ? exit_mode::retired
-                                            : exit_mode::abandoned;
-  if (!x.has_state || (x.is_cut_short && did_not_fail(x.work)))
-    return;
+  // With `afresh`, not even a singleton that was stopped is `finished`. Some
+  // stores keep no release reasons, so the successor would clear the state.
+  auto is_stopped = out.reason != release_reason::none
+                    && (x.terms.owner != run_owner::host || x.terms.afresh);
+  out.release = declared != exit_mode::none           ? declared
+                : out.work == ec::none && !is_stopped ? exit_mode::finished
+                : out.work == ec::retire              ? exit_mode::retired
+                                                      : exit_mode::abandoned;
+  auto is_denied = did_not_fail(x.work) && declared == exit_mode::none
+                   && out.release == exit_mode::abandoned;
+  if (is_denied && out.result == ec::none
+      && (x.terms.owner == run_owner::caller
+          || x.terms.owner == run_owner::foreign))
+    out.result = ec::cancelled;
   // The work will run again, and would repeat all steps without its checkpoint.
-  if (x.clears_state && is_success_denied(x, declared, out))
+  if (!x.has_state || (x.is_cut_short && did_not_fail(x.work))
+      || (x.clears_state && is_denied))
     return;
   // With `afresh`, the release itself clears the checkpoint, so that no crash
   // can come between the two.
-  if (x.clears_state && x.afresh && is_success(out.release, out.reason))
+  if (x.clears_state && x.terms.afresh && is_success(out.release, out.reason))
     return;
   out.stores_state = !x.stored;
   if (auto got = x.stored.value_or(ec::none); got != ec::none) {
@@ -195,6 +195,13 @@ run_note loss_note(ec why, run_note last) {
 
 exit_mode unused_exit(exit_mode found) {
   return is_declarable(found) ? found : exit_mode::abandoned;
+}
+
+work_result unused_result(exit_mode found) {
+  work_result result{
+    ec::cancelled, "stopped before the work began", {}, release_reason::unused};
+  result.exit = unused_exit(found);
+  return result;
 }
 
 bool may_be_left_by_lock(const prior& found) {

@@ -8,6 +8,7 @@
 #include "leasehold/error.hpp"
 #include "leasehold/exit_mode.hpp"
 #include "leasehold/protocol/private_messages.hpp"
+#include "leasehold/protocol/run_terms.hpp"
 #include "leasehold/run_note.hpp"
 #include "leasehold/work_result.hpp"
 
@@ -21,17 +22,6 @@ enum class result_source : std::uint8_t {
   exit,
   /// The work never began.
   nobody,
-};
-
-/// What has started a run. It decides whether a stop denies a success.
-enum class run_owner : std::uint8_t {
-  /// A pool runs a stopped unit again, so each stop denies the success.
-  pool,
-  /// A runner or a leader reports a success after its caller's own stop, but
-  /// not after an operator's.
-  runner,
-  /// An entity or a singleton has no work to complete, and ends by a stop.
-  host,
 };
 
 /// All that is known of the end of a run.
@@ -50,8 +40,8 @@ struct run_facts {
   /// See run_note::is_unstarted.
   bool is_unstarted = false;
   result_source source = result_source::work;
-  /// The work has reported a success, but a child of the worker has not handled
-  /// all messages that were sent to it.
+  /// The work has reported a success, but leasehold had to end a child of the
+  /// worker, or a background process, that was still at work.
   bool is_cut_short = false;
 
   // -- why the hold ended -----------------------------------------------------
@@ -80,9 +70,7 @@ struct run_facts {
 
   // -- the rules of this run --------------------------------------------------
 
-  run_owner owner = run_owner::pool;
-  bool afresh = false;
-  bool has_schedule = false;
+  run_terms terms = {};
   /// The unit was retired before this run.
   bool was_retired = false;
   /// Release the lease even if the work threw, because nothing of the work runs
@@ -136,8 +124,8 @@ struct run_verdict {
 /// renewed in time, then the work's own result. After a loss of the lease, no
 /// state is stored, and the lease is released only if the work has declared an
 /// exit: otherwise the successor must find `expired`. After a stop, a run is a
-/// success only if it retires or declares its exit. After a loss, it never is.
-/// A success that is denied clears no checkpoint.
+/// success only if it retires or declares its exit, and is abandoned otherwise.
+/// After a loss, it never is. A success that is denied clears no checkpoint.
 run_verdict verdict_on(const run_facts& facts);
 
 /// Success and retirement are the two ways in which work does not fail.
@@ -158,6 +146,9 @@ run_note loss_note(ec why, run_note last = {});
 /// is the exit that was found, so that finished or retired work does not look
 /// like a partial run. It is `abandoned` if a release cannot declare that exit.
 exit_mode unused_exit(exit_mode found);
+
+/// The result for a lease that is released before its work began.
+work_result unused_result(exit_mode found);
 
 /// Whether only the history can tell if a record is left from a crashed lock,
 /// or belongs to a unit of work with the lock's name.

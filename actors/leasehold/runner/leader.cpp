@@ -37,7 +37,9 @@ void tell_as_election(const event_stream_ptr& to, const event_view& x) {
 bool is_relinquished(const run_report& got) {
   return got.lost == ec::none
          && (got.recorded == exit_mode::finished
-             || got.recorded == exit_mode::retired);
+             || got.recorded == exit_mode::retired
+             || (got.recorded == exit_mode::abandoned && got.work == ec::none
+                 && got.reason != release_reason::none));
 }
 
 duration pause_before(const run_report& got, duration idle, duration backoff,
@@ -100,13 +102,12 @@ spawned<leader_actor> spawn_leader(caf::actor_system& sys,
     options.observer = stream_events_to({});
   if (!options.random)
     options.random = internal::system_random();
-  runner_options terms{options.lease, options.work,   options.cleanup,
+  runner_options setup{options.lease, options.work,   options.cleanup,
                        options.grace, options.random, options.obeys_wishes,
                        options.policy};
-  terms.skips_retired = options.skips_retired;
-  terms.progress_within = options.progress_within;
   return leader_actor{internal::spawn_runner_impl(
-    sys, std::move(terms),
+    sys, std::move(setup),
+    internal::terms_of(options, internal::run_owner::service),
     stream_events_to(
       {std::bind_front(internal::tell_as_election, options.observer)}),
     internal::term_end{options})};

@@ -474,8 +474,8 @@ private:
                     || own->second.actor.id() != asker)
                   return;
                 auto& whom = own->second;
-                auto plan = plan_start(whom.request, what, options_->afresh,
-                                       policy_, got);
+                auto plan = plan_start(whom.request, what,
+                                       options_->terms.afresh, policy_, got);
                 if (plan.refusal.code == ec::none)
                   admit(whom, plan);
                 else
@@ -488,7 +488,7 @@ private:
       enter(x, call_stage::attempting);
       x.number = plan.start.number;
       auto veto = poller_->verdict(x.request.work_id, holder_id_);
-      auto is_dry_run = options_->foreign && options_->foreign->is_dry_run;
+      auto is_dry_run = options_->terms.is_dry_run;
       if (veto.code == ec::none && !plan.warning.empty())
         (policy_.on_old_state ? policy_.on_old_state : log_line)(
           (is_dry_run ? "a real run of " : "") + plan.warning);
@@ -563,7 +563,7 @@ private:
     if (rows.empty())
       return "its record was deleted; nobody holds it now";
     // The record of a shared lock may name another reader.
-    if (options_->is_reader && is_shared_holder(rows.front().holder_id))
+    if (options_->terms.is_reader && is_shared_holder(rows.front().holder_id))
       return "it was revoked (leasehold break), or other readers have opened "
              "it anew";
     if (rows.front().holder_id == holder_id_)
@@ -613,24 +613,21 @@ private:
 };
 
 runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
-                              event_stream_ptr observer, term_handler on_term,
-                              std::optional<foreign_work> foreign,
-                              bool is_reader) {
+                              const run_terms& terms, event_stream_ptr observer,
+                              term_handler on_term,
+                              std::optional<foreign_work> foreign) {
   slot_timing timing{.cleanup = options.cleanup, .grace = options.grace};
   slot_options shared{
     std::move(options.lease), std::move(options.work),   timing,
     std::move(observer),      std::move(options.random), options.obeys_wishes};
-  shared.afresh = options.afresh;
-  shared.skips_retired = options.skips_retired;
-  shared.progress_within = options.progress_within;
-  shared.late_after
-    = std::clamp(options.late_after, duration::zero(), max_duration);
+  shared.terms = terms;
+  shared.terms.late_after
+    = std::clamp(terms.late_after, duration::zero(), max_duration);
   shared.foreign = std::move(foreign);
-  shared.is_reader = is_reader;
   shared.reports_outages = options.policy.waits_out_outages;
   shared.waits_for_release = options.policy.waits_for_release;
   if (!on_term)
-    shared.failures = [limit = options.time_limit] {
+    shared.failures = [limit = terms.time_limit] {
       return failure_policy{.time_limit = limit};
     };
   return sys.spawn<runner>(share(std::move(shared)), std::move(options.policy),
@@ -646,7 +643,9 @@ spawned<runner_actor> spawn_runner(caf::actor_system& sys,
   if (auto err = internal::apply_overrides(
         sys, {{"cleanup", &options.cleanup}, {"grace", &options.grace}}))
     return err;
-  return runner_actor{internal::spawn_runner_impl(sys, std::move(options))};
+  auto terms = internal::terms_of(options, internal::run_owner::caller);
+  return runner_actor{
+    internal::spawn_runner_impl(sys, std::move(options), terms)};
 }
 
 } // namespace leasehold

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/leader.hpp"
+#include "leasehold/protocol/run_terms.hpp"
 #include "leasehold/slot/foreign_work.hpp"
 
 namespace leasehold::internal {
@@ -22,20 +23,15 @@ using runner_impl
 using term_handler
   = std::function<duration(const run_report&, bool is_stopped)>;
 
+/// `terms` replaces the fields of `options` that it has too. The options must
+/// be valid.
 runner_impl spawn_runner_impl(caf::actor_system& sys, runner_options options,
+                              const run_terms& terms,
                               event_stream_ptr observer = nullptr,
                               term_handler on_term = nullptr,
-                              std::optional<foreign_work> foreign = {},
-                              bool is_reader = false);
+                              std::optional<foreign_work> foreign = {});
 
-/// A RUNNER whose runs are readers of shared locks. The options must be valid.
-inline runner_actor spawn_reader_runner(caf::actor_system& sys,
-                                        runner_options options) {
-  return runner_actor{
-    spawn_runner_impl(sys, std::move(options), nullptr, nullptr, {}, true)};
-}
-
-/// Whether a term ended with a release as finished or retired.
+/// Whether a term has ended with a release, and its work has not failed.
 bool is_relinquished(const run_report& got);
 
 /// The pause before the reply to an election; see leader_options.

@@ -37,16 +37,16 @@ void slot::begin_attempt(slot_start start) {
     found = std::move(*start.found);
   }
   // Only the history knows of a retirement if a dry run has crashed since.
-  if (options_->skips_retired && found.exit == exit_mode::retired)
+  if (options_->terms.skips_retired && found.exit == exit_mode::retired)
     return step(unit_events::give_back{ec::retire}, failed_run(ec::retire, {}));
   if (options_->failures)
     x.policy = options_->failures();
   auto is_spent = start.discards_state
-                  || (options_->afresh
+                  || (options_->terms.afresh
                       && (start.has_spent_state
                           || (found.state && found.exit == exit_mode::finished
                               && follows_success(found))));
-  x.is_in_history = options_->foreign && options_->foreign->is_dry_run;
+  x.is_in_history = options_->terms.is_dry_run;
   if (x.is_in_history) {
     // A dry run marks its entry in the history as one without work, in case it
     // crashes. It gets the due time and the state that a real run would get.
@@ -76,7 +76,7 @@ void slot::note_start(run_note start, bool follows_spent_state) {
   auto& x = *run_;
   auto& found = x.held.found;
   auto& note = x.start = std::move(start);
-  note.is_afresh = options_->afresh;
+  note.is_afresh = options_->terms.afresh;
   auto pace = options_->pace();
   auto own = std::exchange(failed_, nullptr);
   if (!note.standing && own && !follows_success(found)) {
@@ -137,11 +137,10 @@ void slot::end_attempt() {
   facts.is_stalled = x.is_stopped_by_limit && x.passed_limit == ec::work_failed;
   facts.is_hurried = state_.stop == stop_mode::now;
   facts.veto = state_.veto;
-  facts.owner = x.control->link ? run_owner::host
-                : single_       ? run_owner::runner
-                                : run_owner::pool;
-  facts.afresh = options_->afresh;
-  facts.has_schedule = options_->pace().has_schedule;
+  facts.terms = options_->terms;
+  facts.terms.has_schedule = options_->pace().has_schedule;
+  if (x.control->link)
+    facts.terms.owner = run_owner::host;
   facts.was_retired = x.held.found.exit == exit_mode::retired;
   // If a singleton threw and has ended, release its lease, so that its callers
   // need not wait for the lease to lapse.
@@ -153,13 +152,12 @@ void slot::end_attempt() {
     place_.reset();
   }
   auto& result = *x.result;
-  if (verdict.result == ec::none)
-    x.has_dropped_work = report_dropped_work(*x.control, work_id_, result.note,
-                                             *options_->runs_with_drops);
-  else if (verdict.is_overdue)
+  if (verdict.is_overdue)
     mark_overdue(result);
   else if (verdict.work == ec::cancelled && facts.work == ec::none)
     result.detail = "its lease was stopped before it gave a result";
+  else if (verdict.result == ec::cancelled && facts.work == ec::none)
+    result.detail = "it was stopped, and did not say that it is complete";
   auto has_failed = verdict.tally == run_tally::failed
                     || verdict.tally == run_tally::unstarted;
   if (!has_failed || single_ || !options_->failures)

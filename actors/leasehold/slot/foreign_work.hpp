@@ -16,9 +16,6 @@ struct foreign_work {
 
   /// The SLOT calls it at the time limit, before it asks the work to stop.
   std::function<void()> on_overdue;
-
-  /// The run is to leave no trace in the unit's history.
-  bool is_dry_run = false;
 };
 
 } // namespace leasehold::internal

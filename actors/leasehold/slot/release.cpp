@@ -69,12 +69,9 @@ run_note slot::note() const {
     result.detail = x.detail;
   if (!x.interruption.empty() && x.result->exit == exit_mode::none)
     result.reason = x.interruption;
-  // The history of a stopped run shows its reason in place of its detail.
-  auto is_stopped = verdict.reason != release_reason::none;
-  if (x.has_dropped_work && is_stopped)
-    result.reason += (result.reason.empty() ? "" : "; ") + result.detail;
   add_child_failures(*x.control, result.detail);
-  if (is_stopped)
+  // The history of a stopped run shows its reason in place of its detail.
+  if (verdict.reason != release_reason::none)
     add_child_failures(*x.control, result.reason);
   return with_run_details(std::move(result));
 }
@@ -185,7 +182,8 @@ void slot::settle() {
              : verdict.tally;
   step(
     unit_events::released{verdict.result, verdict.recorded, verdict.has_obeyed},
-    {tok, verdict.result, verdict.also, detail, verdict.recorded, verdict.lost},
+    {tok, verdict.result, verdict.also, detail, verdict.recorded, verdict.lost,
+     verdict.work, verdict.reason},
     due_.at_us != 0 ? std::nullopt : std::optional{options_->pace().rerun});
 }
 

@@ -378,7 +378,7 @@ void slot::acquire() {
   request.work_id = work_id_;
   request.wait = state_.waits;
   request.ticket = ticket_;
-  request.skips_retired = options_->skips_retired;
+  request.skips_retired = options_->terms.skips_retired;
   request.repeats = !single_ || !request.wait   ? acquire_repeats::in_doubt
                     : options_->reports_outages ? acquire_repeats::never
                                                 : acquire_repeats::always;
@@ -397,7 +397,7 @@ void slot::acquire() {
     request.spread = request.poll / 5;
   }
   ask_for_grant(
-    this, options_->lease, std::move(request), options_->is_reader,
+    this, options_->lease, std::move(request), options_->terms.is_reader,
     [this](grant& won) { on_grant(won); },
     [this](const caf::error& err) { on_refusal(err); });
 }
@@ -405,13 +405,13 @@ void slot::acquire() {
 void slot::check_wishes() {
   auto& found = run_->held.found;
   // A store may ignore operation::skips_retired, so check the grant here too.
-  if (options_->skips_retired && found.exit == exit_mode::retired)
+  if (options_->terms.skips_retired && found.exit == exit_mode::retired)
     return step(unit_events::give_back{ec::retire}, failed_run(ec::retire, {}));
   if (!admission_)
     return begin_attempt({});
   auto needs_past
     = options_->failures
-      && (!follows_success(found) || (options_->afresh && found.state)
+      && (!follows_success(found) || (options_->terms.afresh && found.state)
           || (single_ && single_->call.due_us != 0));
   post(this, slot_asks{index_, run_->held.tok.number(), run_->held.due_ignored,
                        needs_past ? fleet::state_digest(found.state) : 0,

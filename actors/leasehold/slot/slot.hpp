@@ -41,10 +41,10 @@ struct slot_options {
 
   /// The name of the pool, for the history. Empty under a RUNNER.
   std::string pool = {};
-  /// See slot_pace::has_schedule. Do not read this field, `late_after`, or
-  /// `rerun` and `backoff` of `timing` directly. Use `pace`, which prefers
-  /// `current_timetable`.
-  bool has_schedule = false;
+  /// Do not read its `has_schedule` and `late_after`, or `rerun` and `backoff`
+  /// of `timing` directly. Use `pace`, which prefers `current_timetable`.
+  run_terms terms = {};
+
   bool needs_place = false;
   /// Null if failures are not counted.
   std::function<failure_policy()> failures = {};
@@ -53,21 +53,13 @@ struct slot_options {
   bool reports_outages = false;
   /// See run_policy::waits_for_release.
   bool waits_for_release = true;
-  bool afresh = false;
-  duration late_after{0};
   std::optional<foreign_work> foreign = {};
-  bool skips_retired = false;
-  /// Each run holds a share of a lock instead of a lease of its own.
-  bool is_reader = false;
-  duration progress_within{0};
   std::function<fleet::timetable()> current_timetable = {};
-  /// See report_dropped_work.
-  std::shared_ptr<std::atomic<std::uint64_t>> runs_with_drops
-    = std::make_shared<std::atomic<std::uint64_t>>();
 
   slot_pace pace() const {
     if (!current_timetable)
-      return {has_schedule, timing.rerun, timing.backoff, late_after};
+      return {terms.has_schedule, timing.rerun, timing.backoff,
+              terms.late_after};
     auto x = current_timetable();
     return {x.schedule || x.only_triggered, x.rerun, x.backoff, x.late_after};
   }
@@ -169,7 +161,6 @@ private:
     /// Set until the worker and all its children have ended.
     caf::actor worker;
     bool awaits_children = false;
-    bool has_dropped_work = false;
     caf::error exit_reason;
     std::optional<work_result> result;
     /// The text of the slot_interrupt that has stopped the work, if any.

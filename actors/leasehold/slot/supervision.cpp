@@ -46,7 +46,7 @@ void slot::start_worker() {
       post(this, stop_request{run_->held.tok}).send(options_->lease);
     });
   }
-  run_->control->progress_within = options_->progress_within;
+  run_->control->progress_within = options_->terms.progress_within;
   run_->worker = start_work(options_->work, system(), std::move(job),
                             options_->timing.grace, run_->result);
   if (!run_->worker)

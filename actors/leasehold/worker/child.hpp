@@ -26,9 +26,9 @@ add_worker_child(const assignment& job, bool is_gated,
 /// `self` is the worker or one of its children.
 ///
 /// The child begins no handler once the lease may be lost or the grace period
-/// has ended, and it ends with the worker. After a success, it first handles
-/// the messages that were sent to it. The log and the history say if it then
-/// still has work. The release of the lease waits for the child. If you pass
+/// has ended, and it ends with the worker. After a success, it has the grace
+/// period for its messages and requests, and work that is then left fails the
+/// run. The release of the lease waits for the child. If you pass
 /// `job` on to the child, it may store checkpoints, spawn children and `finish`
 /// the run.
 ///

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// After a success, the children of a worker handle what was sent to them. This
-// "drain" goes in rounds. Each round puts a marker message at the end of every
-// child's mailbox, and is over when all children have reached their markers. A
-// message that children pass on needs a round for each hop.
+// After a success, the children of a worker complete their work. This "drain"
+// goes in rounds. Each round puts a marker message at the end of every child's
+// mailbox, and is over when all children have reached their markers. The
+// children are idle if they handle nothing else for some rounds, and have no
+// request open.
 #include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/caf_extensions/mailbox.hpp"
 #include "leasehold/worker/family.hpp"
@@ -14,97 +15,87 @@ namespace leasehold::detail {
 
 namespace {
 
-constexpr std::size_t max_drain_rounds = 16;
+// One quiet round ends the handlers that were running, and a second shows that
+// they have sent nothing.
+constexpr std::size_t idle_rounds = 2;
 
-// In the first rounds of a drain, up to this number, a child also handles the
-// messages that it sends to itself. Later rounds drop them.
-constexpr std::size_t self_message_rounds = 2;
-
-// If no handler begins during a drain for this long (or up to twice as long),
-// the stop token fires, because a running handler may be waiting for it. A
-// short grace period shortens this time.
-constexpr duration longest_handler_wait = std::chrono::milliseconds{2500};
+// Nobody sees the handlers of a child without a gate. Each round lets its
+// messages make one hop.
+constexpr std::size_t idle_rounds_without_gate = 16;
 
 } // namespace
 
 void worker_family::begin_drain(std::unique_lock<std::mutex> guard) {
   is_draining_ = is_decided_ = true;
   guard.unlock();
-  watch_handlers();
   if (grace_ < internal::max_duration)
     internal::call_after(*sys_, grace_, [weak = weak_from_this()] {
       if (auto self = weak.lock(); self && self->is_draining())
         self->end_children(caf::exit_reason::user_shutdown);
     });
-  send_markers(0);
+  send_markers();
 }
 
-void worker_family::send_markers(std::size_t round) {
-  std::unique_lock guard{mtx_};
-  if (reason_)
-    return;
-  if (round >= max_drain_rounds || children_.empty()) {
-    guard.unlock();
-    return end_drain();
-  }
-  for (auto& x : children_)
-    if (x.address && !x.is_past_marker)
-      add_filter(x);
-  auto all = children_;
-  guard.unlock();
-  // Each marker message holds a copy of this pointer. So its deleter begins the
-  // next round once every child has handled its mailbox up to that message.
-  std::shared_ptr<void> this_round{nullptr,
-                                   [self = shared_from_this(), round](void*) {
-                                     self->send_markers(round + 1);
-                                   }};
-  for (auto& x : all)
-    if (auto whom = caf::actor_cast<caf::strong_actor_ptr>(x.address);
-        whom && !is_blocking(whom))
-      send_marker(whom, [this_round, round, is_past = x.is_past_marker] {
-        *is_past = round + 1 >= self_message_rounds;
+bool worker_family::needs_round() {
+  auto needed = idle_rounds;
+  for (auto& x : children_) {
+    if (!x.own) {
+      needed = idle_rounds_without_gate;
+    } else if (x.address && !std::exchange(x.is_watched, true)) {
+      quiet_rounds_ = 0;
+      x.own->set_watcher([weak = weak_from_this()](bool is_marker) {
+        auto self = weak.lock();
+        if (self && !is_marker)
+          return self->on_activity();
+        if (self) {
+          std::lock_guard guard{self->mtx_};
+          self->awaits_answer_ = true;
+        }
       });
-}
-
-void worker_family::add_filter(child& x) {
-  x.is_past_marker = std::make_shared<std::atomic<bool>>(false);
-  if (!x.own)
-    return;
-  x.own->set_filter([weak = weak_from_this(), is_past = x.is_past_marker,
-                     id = x.address.id()](const auto& what) {
-    // After the first `self_message_rounds`, drop what a child sends to itself.
-    // Otherwise a child that keeps itself busy would hold up the drain.
-    if (*is_past && is_plain_message_from(id, what))
-      return false;
-    if (auto self = weak.lock())
-      self->watch_handlers();
-    return true;
-  });
-}
-
-void worker_family::watch_handlers() {
-  auto now = sys_->clock().now();
-  auto patience = std::min(longest_handler_wait, grace_ / 4);
-  {
-    std::lock_guard guard{mtx_};
-    if (watched_at_ && now < *watched_at_ + patience)
-      return;
-    watched_at_ = now;
+    }
   }
-  internal::call_after(*sys_, 2 * patience, [weak = weak_from_this(), now] {
-    if (auto self = weak.lock())
-      if (std::unique_lock guard{self->mtx_}; self->watched_at_ == now)
-        self->stop_busy_children(std::move(guard));
-  });
+  return !children_.empty() && quiet_rounds_ < needed;
 }
 
-void worker_family::stop_busy_children(std::unique_lock<std::mutex> guard) {
-  auto is_busy = [](const child& x) { return !x.own || x.own->is_busy(); };
-  if (!is_draining_ || std::ranges::none_of(children_, is_busy))
+void worker_family::send_markers() {
+  // The markers of a round that are still on their way, plus one for the loop.
+  auto open = std::make_shared<std::atomic<std::size_t>>();
+  do {
+    std::unique_lock guard{mtx_};
+    if (reason_)
+      return;
+    if (!needs_round()) {
+      is_parked_ = awaits_answer_ && !children_.empty();
+      if (is_parked_)
+        return;
+      guard.unlock();
+      return end_drain();
+    }
+    ++quiet_rounds_;
+    awaits_answer_ = false;
+    auto all = children_;
+    guard.unlock();
+    *open = 1;
+    for (auto& x : all) {
+      auto whom = caf::actor_cast<caf::strong_actor_ptr>(x.address);
+      if (!whom || is_blocking(whom))
+        continue;
+      ++*open;
+      send_marker(whom, [self = shared_from_this(), open] {
+        if (--*open == 0)
+          self->send_markers();
+      });
+    }
+  } while (--*open == 0);
+}
+
+void worker_family::on_activity() {
+  std::unique_lock guard{mtx_};
+  quiet_rounds_ = 0;
+  if (!std::exchange(is_parked_, false))
     return;
-  dropped_work_ = "a child was asked to stop with a handler running";
   guard.unlock();
-  stop_.request_stop();
+  send_markers();
 }
 
 void worker_family::end_drain() {

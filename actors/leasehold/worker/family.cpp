@@ -14,6 +14,9 @@ namespace leasehold::detail {
 
 namespace {
 
+constexpr auto last_failure
+  = "a child failed while it handled its last messages: ";
+
 /// Kills a child. If the child has a gate (`own`), which checks its messages,
 /// the kill waits its turn in the mailbox, because it must not overtake the
 /// down message of the HOLD. Any other child is killed at once.
@@ -110,31 +113,25 @@ void worker_family::on_child_end(const child& x) {
   const auto& reason = x.exit_reason;
   if (reason == caf::sec::runtime_error && (!x.own || x.own->may_have_thrown()))
     child_may_have_thrown_ = true;
-  if (x.own && x.own->unfinished() != nullptr && !x.has_finished)
-    dropped_work_
-      = std::string{"a child was stopped with "} + x.own->unfinished();
-  if (!is_draining_) {
-    guard.unlock();
+  auto is_draining = is_draining_;
+  guard.unlock();
+  if (!is_draining) {
+    if (x.own && x.own->unfinished() != nullptr && !x.has_finished)
+      note_cut_work(std::string{"a child was stopped with "}
+                    + x.own->unfinished());
     return note_failure(x);
   }
-  auto has_dropped_mail = x.own && x.own->has_dropped_mail();
-  auto is_reported = workers_claim() != nullptr || result_ != nullptr;
-  // A child's failure overrides a success that was reported before it only if
-  // messages may have been lost.
-  auto has_failed = x.failure
-                      ? has_dropped_mail || !x.own || !is_reported
-                      : is_own_failure(reason) || (reason && has_dropped_mail);
-  auto detail
-    = x.failure ? *x.failure : internal::result_of_exit(reason, true).detail;
-  if (has_failed)
-    drain_failure_
-      = "a child failed while it handled its last messages: " + detail;
-  else if (x.failure)
-    dropped_work_
-      = "a child failed after the result: " + internal::printable(detail);
-  guard.unlock();
-  if (has_failed)
-    end_children(caf::exit_reason::user_shutdown);
+  if (!is_own_failure(reason)
+      && !(reason && x.own && x.own->has_dropped_mail()))
+    return;
+  note_cut_work(last_failure + internal::result_of_exit(reason, true).detail);
+  end_children(caf::exit_reason::user_shutdown);
+}
+
+void worker_family::note_cut_work(std::string what) {
+  std::lock_guard guard{mtx_};
+  if (cut_work_.empty())
+    cut_work_ = std::move(what);
 }
 
 void worker_family::note_failure(const child& x) {
@@ -175,10 +172,10 @@ void worker_family::remove(std::list<child>::iterator pos) {
   std::list<child> ended;
   std::unique_lock guard{mtx_};
   ended.splice(ended.end(), children_, pos);
-  if (!children_.empty())
-    return;
-  auto waiting = std::exchange(waiting_, {});
+  auto waiting
+    = children_.empty() ? std::exchange(waiting_, {}) : decltype(waiting_){};
   guard.unlock();
+  on_activity();
   for (auto& then : waiting)
     then();
 }
@@ -266,8 +263,8 @@ bool worker_family::takes_result(const caf::actor_addr& caller,
   auto is_first = !is_decided_ && workers_claim() == nullptr;
   is_decided_ = true;
   if (!is_first) {
-    if (is_draining_ && !pos->failure && !internal::did_not_fail(result.code))
-      pos->failure = std::move(result.detail);
+    if (!reason_ && cut_work_.empty() && !internal::did_not_fail(result.code))
+      cut_work_ = last_failure + result.detail;
     return true;
   }
   result_ = std::make_unique<work_result>(std::move(result));
@@ -318,15 +315,10 @@ bool worker_family::is_draining() {
 
 worker_family::run_summary worker_family::take_summary() {
   std::lock_guard guard{mtx_};
-  run_summary result{{}, drain_failure_, child_may_have_thrown_};
+  run_summary result{{}, cut_work_, child_may_have_thrown_};
   if (auto own = std::exchange(result_, nullptr))
     result.result_of_child = std::move(*own);
   return result;
-}
-
-std::string worker_family::dropped_work() {
-  std::lock_guard guard{mtx_};
-  return dropped_work_;
 }
 
 std::string worker_family::child_failures() {
@@ -349,10 +341,10 @@ void worker_family::end_workers(const caf::error& reason) {
 void worker_family::end_others(const caf::error& reason, const gate* spared) {
   std::unique_lock guard{mtx_};
   auto was_draining = std::exchange(is_draining_, false);
-  if (was_draining && !children_.empty() && drain_failure_.empty())
-    drain_failure_
-      = "its children did not handle their messages within the grace "
-        "period; wait for them before you finish, or raise `grace`";
+  if (was_draining && !children_.empty() && cut_work_.empty())
+    cut_work_
+      = "its children still had work at the end of the grace period; wait for "
+        "them or end them before you finish, or raise `grace`";
   if (reason_ && !was_draining)
     return;
   auto ends_worker = was_draining && has_followed_child_;

@@ -18,17 +18,16 @@ class gate;
 /// keeps none of them alive. Any thread may call it, so that children can be
 /// stopped even while they occupy all threads of the scheduler.
 ///
-/// After a success, the family drains the children: it lets them handle the
-/// messages in their mailboxes before it ends them.
+/// After a success, the family drains the children: it lets them work until
+/// they are idle, or until the grace period is over.
 class worker_family : public std::enable_shared_from_this<worker_family> {
 public:
   /// What the family knows about the end of the run.
   struct run_summary {
     /// Set if a child has given the first result.
     std::optional<work_result> result_of_child;
-    /// Why a child has not handled all messages that were sent to it before the
-    /// success. Empty if the drain was complete.
-    std::string drain_failure;
+    /// See `note_cut_work`. Empty if nothing was cut off.
+    std::string cut_work;
     bool child_may_have_thrown = false;
   };
 
@@ -88,9 +87,9 @@ public:
   /// the result of a child.
   run_summary take_summary();
 
-  /// Says what a child could not complete, although that does not fail the run.
-  /// Empty if there is nothing.
-  std::string dropped_work();
+  /// Says which part of the work was cut off, so that a success does not count.
+  /// The first text stays.
+  void note_cut_work(std::string what);
 
   /// Says how children have failed by themselves, where that has not decided
   /// the run. Empty if none has.
@@ -106,12 +105,8 @@ private:
     std::shared_ptr<gate> own;
     /// Null while the child is being spawned.
     caf::actor_addr address;
-    /// Null before a drain. It becomes true after `self_message_rounds` rounds
-    /// of the drain; from then on, messages that the child sends to itself are
-    /// dropped.
-    std::shared_ptr<std::atomic<bool>> is_past_marker = {};
-    /// The failure that the child has reported during the drain.
-    std::optional<std::string> failure = {};
+    /// Its gate reports each message to the drain.
+    bool is_watched = false;
     caf::error exit_reason = {};
     /// The child has called `finish`.
     bool has_finished = false;
@@ -150,22 +145,16 @@ private:
 
   void begin_drain(std::unique_lock<std::mutex> guard);
 
-  /// Begins a round of the drain: puts a marker message at the end of each
-  /// child's mailbox, to learn when the child has handled all before it.
-  void send_markers(std::size_t round);
+  /// Begins a round of the drain, or ends the drain if the children are idle.
+  void send_markers();
 
-  void add_filter(child& x);
+  /// Whether another round is needed now. The caller must hold the mutex.
+  bool needs_round();
+
+  /// Called when a child begins a handler or ends, which may give others work.
+  void on_activity();
 
   void end_drain();
-
-  /// Restarts the timer that calls `stop_busy_children`, unless that timer was
-  /// set only recently. It is called whenever a handler begins during the
-  /// drain.
-  void watch_handlers();
-
-  /// Fires the stop token if a child is still in a handler, although no handler
-  /// has begun for a long time.
-  void stop_busy_children(std::unique_lock<std::mutex> guard);
 
   std::mutex mtx_;
   std::stop_source stop_;
@@ -182,15 +171,18 @@ private:
   /// of them may turn out to be the worker's.
   std::vector<claim> claims_;
   std::unique_ptr<work_result> result_;
-  std::string drain_failure_;
-  std::string dropped_work_;
+  std::string cut_work_;
   /// Set with the first child.
   std::string work_id_;
   /// Why the first child has failed outside of a drain, and how many have.
   std::string first_failure_;
   std::uint64_t failures_ = 0;
-  /// When `watch_handlers` has last set its timer.
-  std::optional<caf::actor_clock::time_point> watched_at_;
+  /// How many rounds of the drain have begun since a child was last active.
+  std::size_t quiet_rounds_ = 0;
+  /// In this round, a child has had a request open.
+  bool awaits_answer_ = false;
+  /// No round runs, since the drain waits for that answer.
+  bool is_parked_ = false;
   /// No child can finish the run any more.
   bool is_decided_ = false;
   bool has_had_children_ = false;

@@ -91,28 +91,11 @@ run_facts end_work(work_control& control, const caf::actor& worker,
   }
   auto facts = facts_in(*result);
   facts.source = source;
-  facts.is_cut_short = !family.drain_failure.empty();
+  facts.is_cut_short = !family.cut_work.empty() && did_not_fail(facts.work);
   facts.stop = control.stop_reason();
-  if (facts.is_cut_short && did_not_fail(facts.work))
-    result->detail = std::move(family.drain_failure);
+  if (facts.is_cut_short)
+    result->detail = std::move(family.cut_work);
   return facts;
-}
-
-bool report_dropped_work(work_control& control, std::string_view work_id,
-                         run_note& note, std::atomic<std::uint64_t>& runs) {
-  auto what = control.family().dropped_work();
-  if (what.empty())
-    return false;
-  note.detail = note.detail.empty() ? what : what + "; " + note.detail;
-  auto count = ++runs;
-  if (std::has_single_bit(count))
-    log_line("the work on " + printable(work_id) + " has succeeded, but " + what
-             + "; wait for that child before you finish, if its work matters"
-             + (count == 1
-                  ? ""
-                  : " (" + std::to_string(count)
-                      + " such runs so far; their histories say which)"));
-  return true;
 }
 
 void add_child_failures(work_control& control, std::string& text) {

@@ -26,12 +26,6 @@ run_facts end_work(work_control& control, const caf::actor& worker,
                    const caf::error& exit_reason,
                    std::optional<work_result>& result);
 
-/// Call it after a success. If a child has not completed its work, it says so
-/// in `note` and in the log, and returns true. `runs` counts such runs, and the
-/// log gets a line each time that their number has doubled.
-bool report_dropped_work(work_control& control, std::string_view work_id,
-                         run_note& note, std::atomic<std::uint64_t>& runs);
-
 /// Appends to a `text` for the history how children of the worker have failed.
 void add_child_failures(work_control& control, std::string& text);
 

@@ -33,7 +33,7 @@ protected:
     // it sends an exit message, so either the reason is visible here, or the
     // exit message comes after `wake`.
     if (job_.control && job_.control->stop_reason() != release_reason::none)
-      finish(this, job_, unused());
+      finish(this, job_, internal::unused_result(job_.found.exit));
     return {[this](internal::wake) { finish(this, job_, run()); }};
   }
 
@@ -42,15 +42,6 @@ protected:
   }
 
 private:
-  work_result unused() const {
-    work_result result{ec::cancelled,
-                       "stopped before the work began",
-                       {},
-                       release_reason::unused};
-    result.exit = internal::unused_exit(job_.found.exit);
-    return result;
-  }
-
   work_result run() {
     try {
       internal::work_context context{system(), job_};

@@ -11,6 +11,7 @@
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/worker.hpp"
+#include "leasehold/worker/family.hpp"
 
 #include <algorithm>
 #include <csignal>
@@ -239,11 +240,16 @@ private:
     auto& how = end.how;
     if (plan_.is_stopping && was_stopped_by_others(how)) {
       how.stop_requested = plan_.is_stopping();
-      if (how.stop_requested)
-        job_.control->request_stop(release_reason::stop);
-      else if (!std::exchange(end.has_waited, true))
+      if (!how.stop_requested && !std::exchange(end.has_waited, true))
         return remind(end, signal_spread);
     }
+    if (how.stop_requested && !how.is_cut_off && overdue_ == ec::none)
+      job_.control->request_stop(release_reason::stop);
+    if (!how.cut_process.empty())
+      job_.control->family().note_cut_work(
+        "its background process " + how.cut_process
+        + " had to be stopped; end the script with `wait`, or start a daemon "
+          "with `leasehold detach`");
     // `on_killed` is not called after a lost lease, because `on_lost` reports
     // that case.
     if (how.killed && how.stop_requested && !how.is_cut_off
@@ -275,6 +281,7 @@ private:
     }
     result_.exit = exit_mode::abandoned;
     result_.reason = release_reason::stop;
+    note_.is_dry_run = true;
   }
 
   // -- the final state --------------------------------------------------------
@@ -431,11 +438,11 @@ private:
   // -- the result -------------------------------------------------------------
 
   void report() {
-    auto has_failed = result_.code == ec::work_failed
-                      || result_.code == ec::work_permanent
-                      || overdue_ == ec::work_failed
-                      || (overdue_ != ec::none && result_.code != ec::retire
-                          && result_.exit == exit_mode::none);
+    auto has_failed
+      = result_.code == ec::work_failed || result_.code == ec::work_permanent
+        || overdue_ == ec::work_failed || !exit_.cut_process.empty()
+        || (overdue_ != ec::none && result_.code != ec::retire
+            && result_.exit == exit_mode::none);
     if (errors_ && has_failed)
       note_.output = errors_->text();
     result_.note = note_;
@@ -614,7 +621,7 @@ work_result result_of(const process::child_exit& how,
       && internal::is_one_of(how.code, rules.retired_codes))
     return retired();
   auto text = how.detail;
-  if (how.how == kind::exited)
+  if (how.how == kind::exited && text.empty())
     text = "the command exited with " + std::to_string(how.code);
   else if (how.how == kind::signalled)
     text = std::string{"the command was ended by signal "}

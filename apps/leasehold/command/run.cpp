@@ -421,7 +421,12 @@ CLI::Option* add_places(CLI::App& cmd, run_words& words) {
     ->check(CLI::Range(1u, internal::max_places));
 }
 
-void add_spare_children(CLI::App& cmd, run_words& words) {
+void add_stop_options(CLI::App& cmd, run_words& words) {
+  cmd
+    .add_option("--grace", words.grace,
+                "Time from a stop to KILL, and for leftover processes to "
+                "finish; never outlasts the lease")
+    ->capture_default_str();
   cmd.add_flag("--spare-children", words.settings.spares_children,
                "Send the stop signal, TERM and INT to the command alone, which "
                "stops its children itself; KILL still reaches all");
@@ -430,15 +435,10 @@ void add_spare_children(CLI::App& cmd, run_words& words) {
 void add_process_options(CLI::App& cmd, run_words& words) {
   auto& settings = words.settings;
   cmd
-    .add_option("--grace", words.grace,
-                "Time from the stop signal to KILL when the lease is lost, and "
-                "for leftover processes to finish; never outlasts the lease")
-    ->capture_default_str();
-  cmd
     .add_option("--stop-signal", words.stop_signal,
                 "Signal sent to the command when the lease is lost")
     ->capture_default_str();
-  add_spare_children(cmd, words);
+  add_stop_options(cmd, words);
   cmd
     .add_option("--retired-exit", settings.retired_codes,
                 "Exit code that retires the work, so that later runs with this "
@@ -511,10 +511,11 @@ was stopped); 126 or 127 if the command could not be started; 69 if the store
 was unavailable, even if only the release failed; 80 if the work is paused; 81
 if it was handed over; 124 after --time-limit.
 
-Signals are forwarded to the command and its child processes. A second TERM or
-INT, at least a second after the first, kills them. On a terminal, Ctrl-C only
-reaches the command; if it ignores that, press Ctrl-\ or send TERM to leasehold
-twice.
+Signals are forwarded to the command and its child processes. TERM and INT stop
+the run: exit code 0 is then no success, and run ends by that signal instead.
+The command is killed after --grace, or at a second TERM or INT that comes at
+least a second later. On a terminal, Ctrl-C stops the run but kills nothing; if
+the command ignores it, press Ctrl-\ or send TERM to leasehold.
 
 A SQLite file and its table are created on first use. On a server, run
 leasehold schema apply once. With --config, store.schema decides.)");
@@ -581,7 +582,7 @@ other. The records of places stay.)");
     ->excludes(alone)
     ->excludes(places)
     ->excludes("--contact");
-  add_spare_children(cmd, words);
+  add_stop_options(cmd, words);
   add_held_exit(cmd, words, "-E,--conflict-exit-code");
 }
 
@@ -594,7 +595,7 @@ void add_lead(CLI::App& app, globals& flags, chosen& run) {
 
 When the command exits or the lease is lost or handed over, lead stands by
 again, as it does during a pause. TERM or INT ends it with exit code 0. With
---once, the exit codes are those of run.
+--once, the other exit codes are those of run.
 
 On a terminal, Ctrl-C goes to the command. If that kills the command or it exits
 with 130, lead ends as well. After any other exit code, lead starts the command

@@ -92,6 +92,9 @@ void child::start() {
     guard_deadline_ = guard_time();
     prepared_.plan.reserve = spec_.kill_before / 2;
   }
+  if (spec_.notes_interrupts && !witness_.emplace())
+    return fail_to_start(errno,
+                         "cannot start a process: " + explain_shortage(errno));
   auto process = launch(prepared_.plan, guard_deadline_);
   if (process.error != 0) {
     fail_to_start(process.error,
@@ -190,22 +193,28 @@ bool child::read_captured() {
   return false;
 }
 
-void child::stop(std::string_view reason) {
+void child::stop(std::string_view reason, int number) {
   if (!alive() || is_stopping_)
     return;
   note_reason(reason);
   is_stopping_ = true;
-  if (phase_ < phase::leaving)
-    result_.stop_requested = true;
-  ask(spec_.stop_signal);
+  ask(number != 0 ? number : spec_.stop_signal);
   grace_end_ = context_.loop.now() + spec_.grace;
   check();
 }
 
+void child::interrupt() {
+  if (phase_ >= phase::leaving)
+    return stop();
+  note_reason("stop");
+  ask(SIGINT);
+}
+
 void child::ask(int number) {
-  has_spared_rest_ = spec_.spares_children && phase_ < phase::leaving;
-  tell(has_spared_rest_ ? guard_message::ask_command : guard_message::ask_all,
-       number);
+  result_.stop_requested |= phase_ < phase::leaving;
+  auto spares = spec_.spares_children && phase_ < phase::leaving;
+  has_asked_all_ |= !spares && number == spec_.stop_signal;
+  tell(spares ? guard_message::ask_command : guard_message::ask_all, number);
 }
 
 void child::kill() {
@@ -220,16 +229,6 @@ void child::kill() {
 void child::signal(int number) {
   if (alive())
     tell(guard_message::pass_signal, number);
-}
-
-void child::ask_to_stop(int number) {
-  if (!alive())
-    return;
-  asked_to_stop_ = number;
-  note_reason("stop");
-  ask(number);
-  if (phase_ == phase::leaving)
-    await_leftovers();
 }
 
 void child::check() {
@@ -300,7 +299,7 @@ void child::serve(socket_file socket) {
 
 void child::answer(child_request request, child_events::answer_function reply) {
   child_reply result;
-  result.stop_requested = result_.stop_requested || asked_to_stop_ != 0;
+  result.stop_requested = result_.stop_requested;
   if (request.op == checkpoint_op::window && spec_.window) {
     result.window_left
       = std::chrono::duration_cast<duration>(spec_.window->left());
@@ -345,9 +344,12 @@ void child::on_status(bool ended) {
     result_.code = message.error;
     result_.step = message.step;
     result_.detail = explain_start_failure(message, prepared_.plan);
-  } else if (events_.on_start) {
-    events_.on_start(pid_);
+    return;
   }
+  if (witness_)
+    witness_->join(pid_);
+  if (events_.on_start)
+    events_.on_start(pid_);
 }
 
 bool child::take_pid(ssize_t size, const launch_message& message) noexcept {
@@ -387,6 +389,8 @@ void child::on_message(const guard_message& message) {
         events_.on_stopped(message.number);
       break;
     case guard_message::left_over:
+      if (message.number != 0 && result_.cut_process.empty())
+        result_.cut_process = plain(message.name);
       if (left_over_.size() < max_names)
         left_over_.emplace(message.pid, plain(message.name));
       break;
@@ -414,6 +418,8 @@ void child::on_end(const guard_message& message) {
     on_status(true);
   if (result_.detail.empty())
     set_result(message);
+  result_.is_interrupted = witness_ && witness_->end();
+  result_.stop_requested |= result_.is_interrupted;
   if (phase_ == phase::killing)
     return;
   phase_ = phase::leaving;
@@ -426,11 +432,12 @@ void child::on_end(const guard_message& message) {
 // Leftovers get time to finish: a wrapper shell exits at once while the real
 // work saves its checkpoint, and a `tee` or a mailer briefly outlives its job.
 void child::await_leftovers() {
-  if (is_stopping_ && !has_spared_rest_)
-    return;
-  if (is_stopping_ || asked_to_stop_ != 0) {
-    context_.loop.arm(leftover_timer_, context_.loop.now() + escalation_delay,
-                      [this] { stop_leftovers(); });
+  if (result_.stop_requested) {
+    // Many programs take a repeated signal as a request to abort.
+    if (!has_asked_all_)
+      context_.loop.arm(
+        leftover_timer_, context_.loop.now() + escalation_delay,
+        [this] { is_stopping_ ? ask(spec_.stop_signal) : stop(); });
     return;
   }
   grace_end_ = context_.loop.now() + spec_.grace;
@@ -440,20 +447,6 @@ void child::await_leftovers() {
                         context_.options.on_rest_waits(
                           spec_.label, spec_.grace - escalation_delay);
                       });
-  check();
-}
-
-void child::stop_leftovers() {
-  // The command has not stopped them, and the grace period is running already.
-  if (is_stopping_ && has_spared_rest_)
-    return ask(spec_.stop_signal);
-  // Many programs take a repeated signal as a request to abort.
-  if (asked_to_stop_ != spec_.stop_signal || has_spared_rest_) {
-    stop();
-    return;
-  }
-  is_stopping_ = true;
-  grace_end_ = context_.loop.now() + spec_.grace;
   check();
 }
 
@@ -548,12 +541,16 @@ void child::report_exit() {
   if (result_.how == child_exit::kind::exited && result_.code == 0) {
     // After a stop, incomplete work has not failed.
     if (has_reported_failure_
-        || (is_complete_ == false && !result_.stop_requested))
+        || (is_complete_ == false && !result_.stop_requested)) {
       result_.code = 1;
-    else
+      result_.detail = "the command exited with 0, but has reported that its "
+                       "work failed or is incomplete";
+    } else {
       result_.is_complete = is_complete_;
+    }
   }
-  if (!left_over_.empty() && context_.options.on_left_over) {
+  if (!left_over_.empty() && !result_.stop_requested
+      && context_.options.on_left_over) {
     std::vector<std::string> names;
     for (auto& [pid, name] : left_over_)
       names.push_back(fmt::format("{} ({})", name, pid));

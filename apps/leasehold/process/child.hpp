@@ -3,6 +3,7 @@
 
 #include "leasehold/process/checkpoint/checkpoint_server.hpp"
 #include "leasehold/process/guard/guard_loop.hpp"
+#include "leasehold/process/interrupt_witness.hpp"
 #include "leasehold/process/output/file_relay.hpp"
 #include "leasehold/process/output/output_pump.hpp"
 #include "leasehold/process/supervisor.hpp"
@@ -71,13 +72,13 @@ public:
   /// May end the child at once, and with it this object.
   void start();
 
-  void stop(std::string_view reason = "stop");
+  void stop(std::string_view reason = "stop", int number = 0);
 
   void kill();
 
   void signal(int number);
 
-  void ask_to_stop(int number);
+  void interrupt();
 
   /// Compares the window with the clock, does what is due and sets the next
   /// look.
@@ -125,8 +126,6 @@ private:
   void on_end(const guard_message& message);
   void set_result(const guard_message& message);
   void await_leftovers();
-  void stop_leftovers();
-
   /// Sends a signal that asks for a stop.
   void ask(int number);
   void start_killing();
@@ -144,11 +143,10 @@ private:
   prepared_child prepared_;
   phase phase_ = phase::starting;
   child_exit result_;
-  /// The signal; 0 if it was not.
-  int asked_to_stop_ = 0;
+  /// The grace period of a stop has begun.
   bool is_stopping_ = false;
-  /// The last signal of `ask` has gone to the command alone.
-  bool has_spared_rest_ = false;
+  /// All processes have got `stop_signal`, and not only the command.
+  bool has_asked_all_ = false;
   /// The command has asked that its exit code 0 count as 1.
   bool has_reported_failure_ = false;
   /// What the command has last said of its work, if anything.
@@ -162,6 +160,7 @@ private:
   descriptor line_;
   descriptor status_;
   descriptor captured_;
+  std::optional<interrupt_witness> witness_;
   std::optional<window_time> grace_end_;
   window_time guard_deadline_{0};
   /// What was killed after the command had ended by itself.

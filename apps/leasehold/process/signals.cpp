@@ -80,8 +80,10 @@ signal_loop::signal_loop(const std::vector<int>& signals,
   signals_ = open_signalfd(set);
   auto on_readable = [this, on_signal = std::move(on_signal)](auto) {
     signalfd_siginfo info{};
-    if (read(signals_.get(), &info, sizeof(info)) > 0)
-      on_signal(static_cast<int>(info.ssi_signo));
+    if (read(signals_.get(), &info, sizeof(info)) <= 0)
+      return;
+    origin_ = info.ssi_code;
+    on_signal(static_cast<int>(info.ssi_signo));
   };
   if (signals_)
     watch_ = loop_.add(signals_.get(), EPOLLIN, std::move(on_readable));

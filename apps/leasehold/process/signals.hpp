@@ -62,7 +62,13 @@ public:
     loop_.stop();
   }
 
+  /// Whether a terminal has sent the signal that is being handled.
+  bool is_from_terminal() const noexcept {
+    return origin_ == SI_KERNEL;
+  }
+
 private:
+  int origin_ = 0;
   process::event_loop loop_;
   process::descriptor signals_;
   process::event_loop::watch watch_;

@@ -276,9 +276,10 @@ child_id supervisor::start(child_spec spec, child_events events) {
   return impl_->start(std::move(spec), std::move(events));
 }
 
-void supervisor::stop(child_id id, std::string reason) {
+void supervisor::stop(child_id id, std::string reason, int number) {
   impl_->post(
-    id, [why = std::move(reason)](child& x) { x.stop(why); }, true);
+    id, [why = std::move(reason), number](child& x) { x.stop(why, number); },
+    true);
 }
 
 void supervisor::kill(child_id id) {
@@ -289,8 +290,8 @@ void supervisor::signal(child_id id, int number) {
   impl_->post(id, [number](child& x) { x.signal(number); });
 }
 
-void supervisor::ask_to_stop(child_id id, int number) {
-  impl_->post(id, [number](child& x) { x.ask_to_stop(number); });
+void supervisor::interrupt(child_id id) {
+  impl_->post(id, &child::interrupt, true);
 }
 
 void supervisor::check_now(child_id id) {

@@ -65,6 +65,8 @@ struct child_spec {
   /// Our controlling terminal, if the child is to take its foreground; the
   /// descriptor stays ours. -1: it stays in the background.
   int terminal = -1;
+  /// Find out whether a terminal sends it INT. Needs `owns_all_children`.
+  bool notes_interrupts = false;
   /// Signals that stay ignored in the child.
   std::vector<int> ignored_signals;
   /// Descriptors that the child gets besides the standard streams. Let go as
@@ -103,7 +105,8 @@ struct child_exit {
   int code = 0;
   /// Set for a failed start: what failed.
   start_step step = start_step::prepare;
-  /// The stop signal was sent, by `stop` or because of the window.
+  /// It was asked to stop: by `stop`, `interrupt` or a terminal, or because of
+  /// the window.
   bool stop_requested = false;
   /// SIGKILL was sent while the child was alive.
   bool killed = false;
@@ -120,6 +123,11 @@ struct child_exit {
   std::shared_ptr<std::string> output;
   /// Set if it has exited with 0, and has said whether its work is complete.
   std::optional<bool> is_complete = {};
+  /// Its process group has got INT; see `notes_interrupts`.
+  bool is_interrupted = false;
+  /// The name of a process that it has left behind, that has no session of its
+  /// own, and that had to be signalled. Empty if there was none.
+  std::string cut_process = {};
 };
 
 /// What a shell would report: the code, 128 + signal, 127 for a program that
@@ -239,8 +247,9 @@ public:
 
   /// Sends SIGCONT and the stop signal to all that the child has started, and
   /// SIGKILL after the grace. Does nothing for a child that is stopping or
-  /// gone. `reason` is a word for the child and its stop command.
-  void stop(child_id child, std::string reason = "stop");
+  /// gone. `reason` is a word for the child and its stop command. A `number`
+  /// replaces the stop signal.
+  void stop(child_id child, std::string reason = "stop", int number = 0);
 
   /// Sends SIGKILL to all of it.
   void kill(child_id child);
@@ -248,9 +257,9 @@ public:
   /// Forwards a signal to its process group.
   void signal(child_id child, int number);
 
-  /// Sends SIGCONT and a signal to all of it, and the child is told over its
-  /// socket that it should stop. Sets no limit.
-  void ask_to_stop(child_id child, int number);
+  /// Passes a terminal's Ctrl-C on. That is a stop without a grace period,
+  /// since an interactive child may go on.
+  void interrupt(child_id child);
 
   /// Checks the child's window now. Call it after the window was marked lost:
   /// otherwise the supervisor notices only at its next scheduled check.

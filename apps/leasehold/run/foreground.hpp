@@ -21,6 +21,10 @@ class foreground {
 public:
   foreground();
 
+  bool exists() const noexcept {
+    return static_cast<bool>(terminal_);
+  }
+
   /// For process::child_spec::terminal. -1 in the background, and in a pipeline
   /// whose other members may read the terminal; the child then gets it on its
   /// first access.

@@ -39,6 +39,7 @@ child_plan leased_command::plan() {
   result.events.on_exit = [this](auto& how) { on_exit(how); };
   result.result = [this](auto& how) { return collect_result(how); };
   result.state_time = [this] { return state_out_->written(); };
+  result.is_stopping = [this] { return stop_signal_ != 0; };
   result.keeps_stderr = settings_.keeps_stderr;
   result.is_afresh = settings_.afresh;
   result.is_lock = settings_.is_lock;
@@ -66,6 +67,7 @@ process::child_spec leased_command::begin_term(const assignment& job) {
     term_.report.prior = job.found.exit;
     term_.report.prior_holder = job.found.holder_id;
     term_.window = job.window;
+    term_.control = job.control;
   }
   process::child_spec spec;
   spec.argv = settings_.argv;
@@ -73,6 +75,8 @@ process::child_spec leased_command::begin_term(const assignment& job) {
   spec.input = process::input_mode::inherit;
   spec.output = process::output_mode::inherit;
   spec.terminal = terminal_.for_child();
+  spec.notes_interrupts
+    = terminal_.exists() && std::ranges::count(ignored_signals_, SIGINT) == 0;
   spec.ignored_signals = ignored_signals_;
   spec.passed = settings_.repeats() ? passed_ : std::move(passed_);
   spec.stop_signal = settings_.stop_signal;
@@ -96,7 +100,7 @@ void leased_command::on_start(process::child_id child) {
   for (auto signal : term_.deferred_signals)
     children_.signal(child, signal);
   if (stop_signal_ != 0)
-    children_.ask_to_stop(child, stop_signal_);
+    stop_child();
 }
 
 // -- signals ------------------------------------------------------------------
@@ -110,11 +114,20 @@ bool leased_command::forward(int signal, bool may_defer) {
   return term_.child.has_value();
 }
 
-void leased_command::ask_to_stop(int signal) {
+void leased_command::ask_to_stop(int signal, bool is_from_terminal) {
   std::lock_guard guard{mtx_};
   stop_signal_ = signal;
+  has_grace_ = !is_from_terminal;
   if (term_.child)
-    children_.ask_to_stop(*term_.child, signal);
+    stop_child();
+}
+
+void leased_command::stop_child() {
+  term_.control->request_stop(release_reason::stop);
+  if (has_grace_)
+    children_.stop(*term_.child, "stop", stop_signal_);
+  else
+    children_.interrupt(*term_.child);
 }
 
 // -- end ----------------------------------------------------------------------
@@ -145,8 +158,10 @@ work_result leased_command::collect_result(const child_exit& how) {
   auto result = result_of(how, rules);
   if (std::lock_guard guard{mtx_}; result.exit == exit_mode::finished)
     term_.report.is_complete = true;
-  else if (stop_signal_ != 0 && result.code != ec::retire)
-    result.reason = release_reason::stop;
+  // The verdict on a run does not apply to a lock, which is never a success.
+  else if (settings_.is_lock && result.code == ec::none && how.stop_requested
+           && (stop_signal_ != 0 || how.is_interrupted))
+    result.code = ec::cancelled;
   if (!state_out_ || how.how != child_exit::kind::exited)
     return result;
   if (auto code = state_out_->read(result.state)) {
@@ -170,8 +185,7 @@ void leased_command::on_lease_lost(std::string reason) {
   term_.why_lost = std::move(reason);
 }
 
-term_report leased_command::end_term(const run_report& run,
-                                     bool killed_by_user) {
+term_report leased_command::end_term(const run_report& run) {
   std::lock_guard guard{mtx_};
   auto ended = std::exchange(term_, {});
   auto& x = ended.report;
@@ -183,17 +197,21 @@ term_report leased_command::end_term(const run_report& run,
     x.recorded = run.recorded;
   }
   auto is_loss = x.code == ec::fenced || x.code == ec::lease_window_exhausted;
+  if (x.code == ec::cancelled)
+    x.gave_up = stop_signal_ == 0 && x.child && x.child->is_interrupted
+                  ? SIGINT
+                  : stop_signal_.load();
   if (!x.child) {
     x.lost = is_loss;
     return x;
   }
   // The supervisor stops a command shortly before its lease runs out, so a
-  // stopped command suggests a lost lease. For `lock`, only a stop for that
-  // reason counts: a lock that an operator's pause or handover has stopped is
-  // not lost, even if its release fails.
-  auto was_stopped = x.child->stop_requested || x.child->killed;
-  auto was_cut_off = !killed_by_user
-                     && (settings_.is_lock ? x.child->is_cut_off : was_stopped);
+  // stopped command suggests a lost lease. For `lock`, and after a signal, only
+  // a stop for that reason counts, even if the release fails.
+  auto was_cut_off
+    = settings_.is_lock || stop_signal_ != 0 || x.child->is_interrupted
+        ? x.child->is_cut_off
+        : x.child->stop_requested || x.child->killed;
   x.lost = x.code != ec::none && !x.obeyed_wish() && !x.timed_out()
            && (x.lost || was_cut_off || is_loss || x.code == ec::lease_expired);
   // Prefer the explanation from `on_lease_lost`, unless the store has rejected

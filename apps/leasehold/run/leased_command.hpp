@@ -9,6 +9,7 @@
 #include "leasehold/run/wait_display.hpp"
 #include "leasehold/runner.hpp"
 
+#include <atomic>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -40,19 +41,21 @@ public:
   bool forward(int signal, bool may_defer);
 
   /// Sends the signal to all of the command's processes, now or at its start.
-  void ask_to_stop(int signal);
+  /// That begins the grace period, unless the signal is a terminal's Ctrl-C.
+  void ask_to_stop(int signal, bool is_from_terminal);
 
   void on_lease_lost(std::string reason);
 
   /// Returns the report of the term that has just ended. It combines `run`, the
   /// library's report on the lease, with the command's outcome. Resets `term_`
   /// for the next term.
-  term_report end_term(const run_report& run, bool killed_by_user);
+  term_report end_term(const run_report& run);
 
 private:
   struct term {
     term_report report;
     lease_window_ptr window;
+    std::shared_ptr<work_control> control;
     /// Set while the command runs.
     std::optional<process::child_id> child;
     std::vector<int> deferred_signals;
@@ -62,6 +65,9 @@ private:
   std::string prepare_files(const assignment& job);
   process::child_spec begin_term(const assignment& job);
   void on_start(process::child_id child);
+  /// The caller must hold the mutex.
+  void stop_child();
+
   void reclaim_terminal(const process::child_exit& how);
   void on_exit(const process::child_exit& how);
   work_result collect_result(const process::child_exit& how);
@@ -81,7 +87,8 @@ private:
   // supervisor's thread must not wait.
   std::mutex mtx_;
   term term_;
-  int stop_signal_ = 0;
+  std::atomic<int> stop_signal_{0};
+  bool has_grace_ = true;
 };
 
 } // namespace leasehold::app

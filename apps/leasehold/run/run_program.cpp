@@ -208,9 +208,10 @@ private:
   runner_actor spawn_command_runner(caf::actor_system& sys,
                                     const backend_actor& store) {
     auto options = setup<runner_options>(store);
-    return settings_.is_shared
-             ? internal::spawn_reader_runner(sys, std::move(options))
-             : *spawn_runner(sys, std::move(options));
+    auto terms = internal::terms_of(options, internal::run_owner::caller);
+    terms.is_reader = settings_.is_shared;
+    return runner_actor{
+      internal::spawn_runner_impl(sys, std::move(options), terms)};
   }
 
   backend_actor spawn_store(caf::actor_system& sys) {
@@ -249,6 +250,13 @@ private:
     plan.on_state_waits = [this] {
       tell_of_wait("waiting for the store, to store --state-out and release "
                    + internal::printable(settings_.work_id));
+    };
+    plan.on_killed = [this](auto&) {
+      if (!killed_)
+        print_diagnostic(
+          fmt::format("the command was killed, since it did not stop within "
+                      "{}; raise --grace if it needs longer",
+                      internal::format_duration(settings_.grace)));
     };
     plan.events.on_stopped = [this](int number) {
       loop_.post([this, number] { terminal_.follow_child(number); });
@@ -314,7 +322,7 @@ private:
   /// Reports the outcome of a term: one attempt to get the lease and run the
   /// command. Returns the pause before the next term, if there is one.
   std::optional<duration> on_term(const run_report& run) {
-    auto x = command_.end_term(run, killed_);
+    auto x = command_.end_term(run);
     if (auto holder = display_.holder_text();
         holder && x.code == ec::deadline_exceeded && stop_signal_ == 0) {
       x.code = ec::lease_held;
@@ -332,8 +340,6 @@ private:
       x.took = std::chrono::duration_cast<duration>(steady_clock::now()
                                                     - granted_at_.load());
     }
-    if (!x.child && x.code == ec::cancelled)
-      x.gave_up = stop_signal_;
     auto code = exit_code_of(x, settings_.held_exit);
     // Being stopped is how `lead` normally ends.
     if (settings_.repeats() && x.stopped)
@@ -347,7 +353,9 @@ private:
     auto repeats = should_repeat(x, settings_);
     // If a stop signal comes before the next term, the program exits with this
     // code.
-    exit_code_ = repeats && !settings_.once ? exit_code::ok : code;
+    exit_code_ = repeats && !settings_.once ? exit_code::ok
+                 : x.was_cut_short()        ? exit_code::by_signal(x.gave_up)
+                                            : code;
     if (!repeats)
       return std::nullopt;
     // If the store has rejected our token, try again at once. Only another
@@ -410,7 +418,8 @@ private:
       stop_signal_ = number;
       stopped_at_ = now;
       post_anon(caller_, stop_mode::drain);
-      command_.ask_to_stop(number);
+      command_.ask_to_stop(number,
+                           number == SIGINT && loop_.is_from_terminal());
     } else if (now - stopped_at_ >= debounce) {
       killed_ = true;
       post_anon(caller_, stop_mode::now);

@@ -26,7 +26,9 @@ std::string cause_of(const term_report& x) {
     return "timed_out";
   if (x.obeyed_wish() || x.code == ec::not_due)
     return to_string(x.code);
-  if (x.gave_up != 0)
+  if (x.was_cut_short())
+    return "stopped";
+  if (x.gave_up != 0 && !x.child)
     return "gave_up";
   if (x.io_failed)
     return "state_file";
@@ -37,6 +39,8 @@ std::string cause_of(const term_report& x) {
       case exit_kind::signalled:
         return "signalled";
       default:
+        if (x.code == ec::work_failed && !x.child->cut_process.empty())
+          return "left_over";
         return x.child->code == 0 && x.code != ec::none ? "store" : "exited";
     }
   if (x.code == ec::none)
@@ -90,6 +94,10 @@ void print_notice(const term_report& x, const run_settings& settings) {
                   x.had_terminal ? " (press Ctrl-C now to quit)" : ""));
   else if (x.obeyed_wish() && x.child)
     print_diagnostic(x.detail + "; the command was stopped");
+  else if (cause == "stopped" && !settings.is_lock)
+    print_diagnostic(work
+                     + " was stopped, so the command's exit code 0 is no "
+                       "success; to let it count, add --completed-exit 0");
   else if (cause == "paused" || cause == "not_due")
     print_diagnostic(x.detail);
 }
@@ -139,11 +147,11 @@ void print_outcome(const term_report& x, const run_settings& settings,
     print_diagnostic(
       fmt::format("the lease on {} is lost: {}; the command was not started",
                   work, x.detail));
-  } else if (cause == "not_started" && x.child) {
+  } else if (x.child && !x.child->detail.empty()) {
     print_diagnostic(x.child->detail);
   } else if (cause == "timed_out") {
     print_diagnostic(work + " was stopped: " + x.detail);
-  } else if (cause == "state_file") {
+  } else if (cause == "state_file" || cause == "left_over") {
     print_diagnostic(x.detail);
   } else if (cause == "store") {
     if (x.child)

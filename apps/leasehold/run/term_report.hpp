@@ -40,7 +40,7 @@ struct term_report {
   /// The lease was lost, either while the command ran or before it started.
   bool lost = false;
 
-  /// The signal that ended the wait before the command started; 0 if none did.
+  /// The signal that has ended the wait, or has stopped the run; 0 if none has.
   int gave_up = 0;
 
   /// The file of `--state-in` or `--state-out` could not be used.
@@ -59,6 +59,13 @@ struct term_report {
   /// A pause or a handover has prevented or ended the run.
   bool obeyed_wish() const {
     return code == ec::paused || code == ec::handover;
+  }
+
+  /// The command has exited with 0, but a signal keeps that from being a
+  /// success.
+  bool was_cut_short() const {
+    return gave_up != 0 && !lost && child
+           && process::shell_exit_code(*child) == 0;
   }
 
   bool timed_out() const {

@@ -71,12 +71,12 @@ void prepare_process() {
 }
 
 void run_and_exit(const std::function<int()>& command) {
-  // _Exit skips the exit handlers. They would clean up libraries that a thread
+  // The exit handlers are skipped. They would clean up libraries that a thread
   // may still be using to connect to an unresponsive server.
   try {
-    std::_Exit(finish_output(command()));
+    end_process(finish_output(command()));
   } catch (const command_failed& x) {
-    std::_Exit(finish_output(x.exit_code));
+    end_process(finish_output(x.exit_code));
   }
 }
 

@@ -16,11 +16,12 @@ from ._awaiting import (Done, Pending, await_event, is_on_event_loop,
                         is_unstarted, mark_as_coroutine, on_own_thread,
                         shield_from_anyio, watching)
 from ._errors import LeaseLost, error
-from ._job import ENDED, BaseJob, encode, is_exit_of_script
+from ._job import ENDED, BaseJob, encode
 from ._library import in_seconds
 from ._log import WARNING, log
-from ._run import (ABANDONED, ON_ANSWER, ON_LOSS, ON_STOP, ON_TIME_LIMIT,
-                   Grant, Patience, Request, Run)
+from ._run import (ON_ANSWER, ON_LOSS, ON_STOP, ON_TIME_LIMIT, Grant, Patience,
+                   Request, Run)
+from ._term import holds
 
 if TYPE_CHECKING:
     from ._drivers import Driver
@@ -28,6 +29,8 @@ if TYPE_CHECKING:
 #: A task is cancelled this long before its window ends, since a timer may fire
 #: late.
 LEAD_SECONDS = 0.01
+NOT_AWAITED = ("a checkpoint of %r was never awaited, so it was not stored; "
+               "write `await` before the call")
 
 
 class CancelledByLoss(asyncio.CancelledError):
@@ -131,6 +134,7 @@ class AsyncJob(BaseJob):
     def _replace_last_call(self, call: Pending | None) -> None:
         """Warns if the previous call was not awaited and never can be, because
         nothing else refers to it."""
+        holds.watch()
         last, self._last_call = self._last_call, call
         if last and is_unstarted(last):
             reference, last = weakref.ref(last), None
@@ -139,8 +143,7 @@ class AsyncJob(BaseJob):
 
     def _warn_of_await(self) -> None:
         if not self._has_warned_of_await:
-            log(WARNING, "a checkpoint of %r was never awaited, so it was not "
-                "stored; write `await` before the call", self.work_id)
+            log(WARNING, NOT_AWAITED, self.work_id)
         self._has_warned_of_await = True
 
     async def _let_calls_start(self) -> None:
@@ -151,11 +154,10 @@ class AsyncJob(BaseJob):
 
     def _check_last_call(self) -> None:
         last, self._last_call = self._last_call, None
-        if last and is_unstarted(last):
+        if last and is_unstarted(last) and self._request.is_dry_run:
             self._warn_of_await()
-            if self._exit != ABANDONED and not self._request.is_dry_run:
-                self._run.deny_success("fail")
-                self._fail("its last checkpoint was never awaited")
+        elif last and is_unstarted(last):
+            self._failure = NOT_AWAITED % self.work_id
 
     @contextmanager
     def _cancelling_at_once(self) -> Iterator[None]:
@@ -333,9 +335,6 @@ async def async_block(request: Request) -> AsyncIterator[AsyncJob]:
         except BaseException as cause:
             if os.getpid() == process:
                 job._last_commit.let_connection_go()
-                if is_exit_of_script(request, cause):
-                    await job._ask(job._check_exit)
-                    job._check_last_call()
                 await job._ask(job._end, cause, is_last=True)
             raise
         await job._ask(job._end, None, is_last=True)

@@ -31,9 +31,6 @@ class Driver:
     def __init__(self, connection: Any) -> None:
         self.db = connection
         self.is_async = hasattr(connection, "__aenter__")
-        # The handle from a connection pool, which rolls back when it is
-        # released.
-        self.loan: Any = None
 
     def commits_by_itself(self) -> bool:
         return getattr(self.db, "autocommit", None) is True
@@ -43,20 +40,9 @@ class Driver:
         answer True. This may raise after a close."""
         return False
 
-    def is_open(self) -> bool:
-        """Whether the connection is open. This may raise after a close."""
-        return False
-
     def may_be_in_transaction(self) -> bool:
         with suppress(Exception):
             return self.has_begun()
-        return False
-
-    def is_still_open(self) -> bool:
-        """Whether it is a driver's own connection, and was neither closed nor
-        returned to a pool of SQLAlchemy."""
-        with suppress(Exception):
-            return self.is_open() and getattr(self.loan, "is_valid", True)
         return False
 
     def has_seen_rollback(self) -> bool:
@@ -143,9 +129,6 @@ class Sqlite(Driver):
     def has_begun(self) -> bool:
         return bool(self.db.in_transaction)
 
-    def is_open(self) -> bool:
-        return self.db.in_transaction is not None
-
 
 class Psycopg(Driver):
     dialect = "postgresql"
@@ -160,10 +143,7 @@ class Psycopg(Driver):
         return bool(self.db.autocommit and not self.db.info.transaction_status)
 
     def has_begun(self) -> bool:
-        return self.is_open() and bool(self.db.info.transaction_status)
-
-    def is_open(self) -> bool:
-        return not self.db.closed
+        return not self.db.closed and bool(self.db.info.transaction_status)
 
 
 class Asyncpg(Driver):
@@ -178,10 +158,7 @@ class Asyncpg(Driver):
         return not self.db.is_in_transaction()
 
     def has_begun(self) -> bool:
-        return self.is_open() and bool(self.db.is_in_transaction())
-
-    def is_open(self) -> bool:
-        return not self.db.is_closed()
+        return not self.db.is_closed() and bool(self.db.is_in_transaction())
 
     async def execute_async(self, call: Call) -> None:
         text, values = call.render(self.dialect, self.marks)
@@ -202,10 +179,8 @@ class PyMySql(Driver):
 
     def has_begun(self) -> bool:
         in_transaction = 1
-        return self.is_open() and bool(self.db.server_status & in_transaction)
-
-    def is_open(self) -> bool:
-        return bool(not self.db.closed if self.is_async else self.db.open)
+        is_open = not self.db.closed if self.is_async else self.db.open
+        return bool(is_open and self.db.server_status & in_transaction)
 
     async def fetch_status(self) -> None:
         if self.db.get_autocommit():
@@ -219,7 +194,7 @@ class MySqlClient(Driver):
         return self.db.get_autocommit() is True and not self._ask_if_begun()
 
     def has_begun(self) -> bool:
-        return self.is_open()
+        return bool(self.db.open)
 
     def _ask_if_begun(self) -> bool:
         """Whether a transaction is open. The driver does not tell, so this
@@ -234,9 +209,6 @@ class MySqlClient(Driver):
                 raise
             return True
         return False
-
-    def is_open(self) -> bool:
-        return bool(self.db.open)
 
 
 #: The driver for each package that defines a class of connections.

@@ -199,9 +199,7 @@ def find_driver(given: Any) -> Driver | None:
         if package == "peewee":
             return below_peewee(given)
         if package == "sqlalchemy" and hasattr(given, "driver_connection"):
-            if driver := find_driver(given.driver_connection):
-                driver.loan = given
-            return driver
+            return find_driver(given.driver_connection)
         if package == "sqlalchemy" and hasattr(given, "begin_nested"):
             return Alchemy(given)
     inner = getattr(given, "__wrapped__", None)

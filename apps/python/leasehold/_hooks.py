@@ -2,10 +2,9 @@
 """The hooks through which `leasehold.testing` changes the package's
 behaviour."""
 
-import atexit
 import os
 from contextlib import suppress
-from typing import Any, Callable
+from typing import Any
 
 #: In the child processes of tests, the first variable has the store of the
 #: test that has started the child. A child may outlive that test, as the fork
@@ -45,10 +44,6 @@ class Hooks:
         """The advice for a connection whose database lacks the lease."""
         return ("connect to the SQL database of the leases, check table=, or "
                 "run `leasehold schema apply`")
-
-    def at_end_of_script(self, function: Callable[[], None]) -> None:
-        atexit.unregister(function)
-        atexit.register(function)
 
     def on_end(self, job: Any) -> None:
         """Called before the lease is released."""

@@ -8,13 +8,14 @@ from functools import cached_property
 from typing import TYPE_CHECKING, Any, Iterator
 
 from . import _hooks as hooks
-from ._errors import Error, LeaseLost, error
+from ._errors import Error, LeaseLost, Stopped, error
 from ._last_commit import LastCommit
 from ._library import in_seconds
 from ._log import DEBUG, WARNING, log
 from ._run import (ABANDONED, FINISHED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED,
-                   WITHOUT_ROUTINES, Grant, Patience, Request, Run, wait_for)
+                   RETURNED, WITHOUT_ROUTINES, Grant, Patience, Request, Run)
 from ._state import State
+from ._term import holds
 
 if TYPE_CHECKING:
     from datetime import datetime, timedelta
@@ -47,13 +48,12 @@ class BaseJob:
         self.was_stopped = False
         self._request, self._run, self._grant = request, run, grant
         self._state = State(run, grant, request.address)
-        self._last_commit = LastCommit(request, run, grant, self._state)
-        # Why the run has failed, if its block raises nothing.
+        self._last_commit = LastCommit(run, grant, self._state)
+        # Why the run has failed, unless it was stopped.
         self._failure: str | None = None
         self._loss: tuple[str, str] | None = None
-        self._exit, self._is_complete = FINISHED, False
-        # The reason of a stop that the block has neither read nor overruled.
-        self._unread_stop: str | None = None
+        # What the block has said of its work.
+        self._mode, self._has_read_stop = RETURNED, False
         if request.is_dry_run and request.is_afresh and (
                 self.prior.completed or not grant.state):
             self._state.pretend(b"")
@@ -96,12 +96,11 @@ class BaseJob:
 
     @property
     def stop_reason(self) -> str | None:
-        """Why the work should end, such as "handover" or "lost"; or None. Once
-        the block has read a reason, it ends as stopped, unless it calls
-        `complete` or `retire`."""
+        """Why the work should end, such as "handover" or "lost"; or None. The
+        run then counts as stopped, unless the block calls `complete` or
+        `retire`."""
         reason = self._status()[1]
-        if reason and self._exit == FINISHED and not self._is_complete:
-            self._exit = ABANDONED
+        self._has_read_stop |= reason is not None
         return reason
 
     @property
@@ -119,14 +118,13 @@ class BaseJob:
         """Says that the work is done, so that the block ends as a success even
         after a stop request. It does not make up for a passed time limit."""
         self.check()
-        self._is_complete = True
-        if self._exit == ABANDONED:
-            self._exit = FINISHED
+        if self._mode != RETIRED:
+            self._mode = FINISHED
 
     def retire(self) -> None:
         """Records, when the block ends, that the unit is done for good."""
         self.check()
-        self._exit = RETIRED
+        self._mode = RETIRED
 
     def _decode(self, state: bytes) -> Any:
         try:
@@ -218,97 +216,74 @@ class BaseJob:
         reason = self._status()[1]
         if self._loss:
             raise error(*self._loss)
-        if self._exit == FINISHED and not self._is_complete:
-            self._unread_stop = reason
-        if reason == "timeout":
-            self._is_complete = False
-        if self._last_commit.check(patience, self._may_call_routine(),
-                                   self._exit == ABANDONED):
-            self._fail("its checkpoint was rolled back")
-
-    def _check_exit(self, patience: Patience) -> None:
-        """Checks the last commit when the script exits inside its block. A
-        pool sees only the exit code, so it must be told of a failure."""
-        # After a stop request, a checkpoint that was rolled back is no
-        # failure, so do not wait for the store in order to check for one.
-        if self.stop_requested:
-            patience.end()
-        try:
-            self._check_end(patience)
-        except Error as why:
-            if why.code == "invalid_argument":
-                self._run.deny_success("fail")
+        if reason == "timeout" and self._mode == FINISHED:
+            self._mode = RETURNED
+        # A script that its pool is stopping must not wait for the store.
+        if reason and self._request.is_pooled and self._mode == RETURNED:
+            return
+        if self._last_commit.is_missing(patience, self._may_call_routine()):
+            self._failure = (
+                f"the last checkpoint_in of {self.work_id!r} was never "
+                "committed; commit before the session or the block ends, or "
+                "pass dry_run=True if the rollback is meant")
 
     def _is_done_at(self, ending: SystemExit) -> bool:
-        """Whether the block ends normally although the script exits in it. A
-        pool needs that only to get the exit code for a retirement."""
-        return ending.code in (None, 0) and (self._exit == RETIRED or (
-            self._is_complete and not self._request.is_pooled))
-
-    def _fail(self, why: str) -> None:
-        """Ends the run as a failure, though its block raises nothing."""
-        self._exit = FINISHED if self._request.is_pooled else ABANDONED
-        self._failure = why
+        """Whether the block ends normally although the script exits in it."""
+        return ending.code in (None, 0) and (
+            self._mode != RETURNED or self._request.is_pooled)
 
     def _end(self, cause: BaseException | None, patience: Patience) -> None:
-        """Releases the lease after its block."""
+        """Tells the lease's holder how the block has ended, and raises if it
+        has failed without an exception."""
         hooks.active.on_end(self)
+        if cause is not None:
+            self._note_exception(cause, patience)
+        self._loss = ENDED
+        log(DEBUG, "the block of %r has ended", self.work_id)
+        mode = self._mode if cause is None and not self._failure else RETURNED
+        if mode == RETURNED and (self._has_read_stop or (
+                cause is not None and not self._failure)):
+            mode = ABANDONED
+        self.was_stopped = mode == ABANDONED
+        try:
+            self._run.release(mode, self._failure, patience)
+        except Stopped:
+            self.was_stopped = True
+            if cause is None and not self._request.is_place:
+                log(WARNING, "the block of %r has ended after a stop that it "
+                    "never read, so its run counts as stopped; call "
+                    "job.complete() when the work is done", self.work_id)
+        except Error as why:
+            self.was_stopped &= not isinstance(why, LeaseLost)
+            if cause is None:
+                raise
+        if cause is None and self._failure:
+            if self._mode != RETURNED or not self.was_stopped:
+                raise error("invalid_argument", self._failure)
+            log(WARNING, "%s", self._failure)
+
+    def _note_exception(self, cause: BaseException,
+                        patience: Patience) -> None:
         if self._state.is_in_doubt and isinstance(cause, Exception):
             # Read the state, so that `state` is correct after the block.
             with suppress(Error):
                 self._state.read_briefly()
-        self._loss = ENDED
-        log(DEBUG, "the block of %r has ended", self.work_id)
-        is_normal = cause is None or is_exit_of_script(self._request, cause)
-        self.was_stopped = self._exit == ABANDONED and not self._failure
-        if self._unread_stop and is_normal and not self._failure:
-            self._note_unread_stop()
-        if self._request.is_dry_run:
-            self._end_dry_run()
-        else:
-            self._run.end_block(None if is_normal else cause, self.was_stopped,
-                                self._is_complete)
-        if cause is None:
-            return self._run.release(self._exit, self._failure, patience)
         if not isinstance(cause, Exception) or (
                 self._last_commit.may_be_in_transaction):
             patience.end()
         patience.is_hurried |= all(isinstance(x, KeyboardInterrupt)
                                    for x in (cause, cause.__context__))
         # The history gets only the exception's type, because its message may
-        # be private.
-        failure = f"its block raised {type(cause).__name__}"
-        is_green_timeout = type(cause).__name__ == "Timeout"
-        has_failed = isinstance(cause, Exception) or is_green_timeout or (
-            isinstance(cause, SystemExit) and cause.code)
-        if not is_normal:
-            self.was_stopped = not has_failed
-        with suppress(Error):
-            # The user's transaction may have noticed the loss first, so give
-            # the library a moment to notice it too.
-            if isinstance(cause, LeaseLost):
-                wait_for(self._run, ON_LOSS, 0.05)
-            self._run.release(ABANDONED, failure if has_failed else None,
-                              patience)
-
-    def _note_unread_stop(self) -> None:
-        """The block has ended after a stop that it never read. Nothing shows
-        whether it has done its work, or has noticed the stop in its own way.
-        """
-        request = self._request
-        if request.is_pooled:
-            self.was_stopped = True
-        elif (request.is_afresh or self._grant.due) and not (
-                request.is_dry_run or self._unread_stop == "timeout"):
-            log(WARNING, "the block of %r has ended after a stop request that "
-                "it never read, so it counts as a success and will not be "
-                "resumed; read job.stop_requested before you leave early, or "
-                "call job.complete() when the work is done", self.work_id)
-
-    def _end_dry_run(self) -> None:
-        self._run.deny_success("stop")
-        if self._exit == RETIRED:
-            self._exit = FINISHED
+        # be private. gevent's Timeout is no Exception.
+        name = type(cause).__name__
+        if isinstance(cause, Exception) or name == "Timeout" or (
+                isinstance(cause, SystemExit) and cause.code):
+            self._failure = f"its block raised {name}"
+        # The user's transaction may have noticed the loss first, so give the
+        # library a moment to notice it too.
+        if isinstance(cause, LeaseLost):
+            with suppress(Error):
+                self._run.wait(ON_LOSS, 0.05)
 
 
 class Job(BaseJob):
@@ -317,6 +292,7 @@ class Job(BaseJob):
     def checkpoint(self, state: object) -> None:
         """Stores progress as JSON, or bytes as they are, and extends the
         lease. None clears it. Waits out an outage while the lease lasts."""
+        holds.watch()
         self._store(encode(state), None)
 
     def checkpoint_in(self, connection: Any, state: object, *,
@@ -325,19 +301,15 @@ class Job(BaseJob):
         connection, of Django, or of a SQLAlchemy session. Call it last, and
         then commit."""
         from ._frameworks import driver_of
+        holds.watch()
         self._store_in(driver_of(connection), encode(state), table)
 
     def sleep(self, seconds: "float | timedelta" = float("inf")) -> bool:
         """Returns True after that time, or False once the work should stop."""
         self.check()
-        wait_for(self._run, ON_STOP, in_seconds(seconds))
+        self._run.wait(ON_STOP, in_seconds(seconds))
         self.check()
         return not self.stop_requested
-
-
-def is_exit_of_script(request: Request, cause: BaseException) -> bool:
-    return (request.is_pooled and isinstance(cause, SystemExit)
-            and not cause.code)
 
 
 @contextmanager
@@ -345,7 +317,7 @@ def block(request: Request) -> Iterator[Job]:
     if not request.is_prepared():
         request.prepare(Patience())
     with request.begin() as run:
-        wait_for(run, ON_ANSWER)
+        run.wait(ON_ANSWER)
         job, process = Job(request, run, run.grant()), os.getpid()
         try:
             job.check()
@@ -355,13 +327,12 @@ def block(request: Request) -> Iterator[Job]:
                 # `Hold` lets the exception go on after the release.
                 if not job._is_done_at(ending):
                     raise
-            if os.getpid() == process:
-                job._last_commit.let_connection_go()
-                job._check_end(Patience())
-                job._end(None, Patience())
+            if os.getpid() != process:
+                return
+            job._last_commit.let_connection_go()
+            job._check_end(Patience())
         except BaseException as cause:
             job._last_commit.let_connection_go()
-            if os.getpid() == process and is_exit_of_script(request, cause):
-                job._check_exit(Patience())
             job._end(cause, Patience())
             raise
+        job._end(None, Patience())

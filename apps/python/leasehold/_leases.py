@@ -14,12 +14,10 @@ from ._client import Clients
 from ._hold import Hold
 from ._lock import Lock
 from ._request import OwnRequest
+from ._signals import Handler, signal
 
 if TYPE_CHECKING:
     from datetime import date, timedelta
-
-# A literal, because the module `signal` takes long to import.
-SIGTERM = 15
 
 
 class Holder(NamedTuple):
@@ -77,6 +75,10 @@ class Leases:
         raises TimedOut. A `dry_run` only pretends to store checkpoints, and
         does not count as a run.
 
+        On the main thread, TERM asks the block to stop. Without a handler of
+        the program, it also ends the block as Ctrl-C does, and the process
+        dies after the release, or after `grace` at the latest.
+
         `due` names the night that the run is for: a date, a datetime with a
         time zone, or the text of `leasehold run --due`. If that night has
         succeeded, entering raises NotDue, unless `again` is true. With
@@ -130,20 +132,18 @@ class Leases:
 
     def stop(self) -> None:
         """Asks all jobs to stop. Holds that wait, and later ones, raise
-        Stopped. A signal handler may call this; a second call gives up the
-        releases that are waiting for the store."""
+        Stopped. So do locks and places, but inside a block only after its
+        `grace` or a second call. That call also gives up the releases that
+        are waiting for the store. A signal handler may call this."""
         self._clients.stop()
 
-    def stop_on_signal(self, number: int = SIGTERM) -> None:
+    def stop_on_signal(self, number: int = signal.SIGTERM) -> None:
         """Makes the signal `number` call `stop`, unless that was called
         before, and then the signal's previous handler. Does nothing outside
         the main thread, for example when a test client runs the program.
         A forked child gets the previous handler back.
         """
-        from signal import getsignal
-
-        from ._signals import Handler
-        getsignal(number)  # This raises for a number that is no signal.
+        signal.getsignal(number)  # This raises for a number that is no signal.
 
         def stop_once() -> None:
             if not self._clients.is_stopped:

@@ -37,7 +37,7 @@ class Terms(Structure):
                 ("time_limit", c_double), ("grace", c_double),
                 ("dry_run", c_int64), ("due", c_char_p), ("again", c_int64),
                 ("late_after", c_double), ("lock", c_int64),
-                ("shared", c_int64)]
+                ("shared", c_int64), ("stop_delay", c_double)]
 
 
 class Grant(Structure):

@@ -11,7 +11,7 @@ from . import _hooks as hooks
 from ._errors import Error, LeaseLost, error
 from ._own_run import OwnRun, leave_release
 from ._request import OwnRequest
-from ._run import FINISHED, ON_ANSWER, Patience, wait_for
+from ._run import FINISHED, ON_ANSWER, Patience
 
 
 def caller() -> object:
@@ -114,7 +114,7 @@ class Lock:
             request.prepare(Patience())
         with ExitStack() as cleanup:
             run = cleanup.enter_context(request.begin())
-            wait_for(run, ON_ANSWER)
+            run.wait(ON_ANSWER)
             turn = Turn(request, run)
             turn.cleanup = cleanup.pop_all()
             self._turns.setdefault(turn.owner, []).append(turn)

@@ -14,7 +14,7 @@ from . import _library as c
 from ._errors import Error, Unavailable, error
 from ._events import Events, Key
 from ._log import follow_library
-from ._run import FINISHED, ON_ANSWER, Grant, Patience, Prior
+from ._run import FINISHED, FOR_EVER, ON_ANSWER, Grant, Patience, Prior
 
 #: How long an interrupted block waits for its release. After that, the release
 #: goes on in the background.
@@ -33,7 +33,7 @@ def await_socket(call: c_void_p, seconds: float) -> None:
 
 
 def continue_call(call: c_void_p, began: float,
-                  end: float = float("inf")) -> None:
+                  end: float = FOR_EVER) -> None:
     """Sleeps until the call has its result or is left, at most until `end`."""
     library = c.library()
     left = min(max(end - time.monotonic(), 0), green.LONGEST_POLL_SECONDS)
@@ -44,7 +44,7 @@ def continue_call(call: c_void_p, began: float,
             else:
                 green.yield_to_others(began)
     elif green.is_main_thread():
-        await_socket(call, min(left, green.INTERRUPT_SECONDS))
+        await_socket(call, left)
     else:
         library.leasehold_set_step(left)
         try:
@@ -88,11 +88,12 @@ class OwnRun:
 
     def __init__(self, handle: c_void_p, is_place: bool,
                  is_reader: bool = False) -> None:
-        self._handle, self._is_released = handle, False
+        self._handle, self.is_released = handle, False
         self._is_place, self.is_reader = is_place, is_reader
-        # Unlike `_is_released`, this stays false if an interrupt cuts the
+        # Unlike `is_released`, this stays false if an interrupt cuts the
         # release short.
         self.has_ended = False
+        self.is_granted = False
         if green.patcher():
             c.library().leasehold_set_step(0)
 
@@ -101,7 +102,7 @@ class OwnRun:
             c.call(name, self._handle, *arguments, **recoded)
         except Error as why:
             # Another thread has released the lease meanwhile.
-            if self._is_released:
+            if self.is_released:
                 raise error("lease_expired", str(why)) from None
             raise
 
@@ -115,7 +116,7 @@ class OwnRun:
             if patience:
                 patience.at_end(partial(c.library().leasehold_give_up, call))
             began = time.monotonic()
-            end = began + (patience.seconds if patience else float("inf"))
+            end = began + (patience.seconds if patience else FOR_EVER)
             while call:
                 if time.monotonic() > end:
                     c.library().leasehold_leave(call)
@@ -125,7 +126,7 @@ class OwnRun:
         except BaseException as why:
             if call:
                 give_up(call)
-            elif self._is_released and isinstance(why, Error):
+            elif self.is_released and isinstance(why, Error):
                 raise error("lease_expired", str(why)) from None
             raise
 
@@ -139,7 +140,7 @@ class OwnRun:
         self._call("leasehold_follow", events.handle, event)
         return self._handle.value or 0, event
 
-    def wait(self, event: int, seconds: float) -> None:
+    def wait(self, event: int, seconds: float = FOR_EVER) -> None:
         """Waits without a descriptor of its own, except on the main thread,
         whose signal handlers must run meanwhile."""
         end, step = time.monotonic() + seconds, STEP_SECONDS
@@ -166,6 +167,7 @@ class OwnRun:
         found = POINTER(c.Grant)()
         self._call("leasehold_await", byref(found),
                    deadline_exceeded="lease_held")
+        self.is_granted = True
         if self._is_place:
             # The warning about a plain lock of this name precedes the block.
             follow_library(os.getpid())()
@@ -195,18 +197,14 @@ class OwnRun:
     def renew(self, patience: Patience) -> None:
         self._call_in_steps(patience, "leasehold_begin_renew")
 
-    def deny_success(self, ending: str) -> None:
-        """Does nothing: `release` itself records how the run has ended."""
-
-    def end_block(self, cause: BaseException | None, is_stopped: bool,
-                  is_complete: bool) -> None:
-        """Does nothing, for the same reason."""
+    def stop(self) -> None:
+        c.library().leasehold_stop_job(self._handle)
 
     def begin_release(self) -> c_void_p:
         """Begins the release of a lock without waiting for the store. Returns
         its call, which is null if the release is complete."""
         call = c_void_p()
-        self._is_released = self.has_ended = True
+        self.is_released = self.has_ended = True
         with without_steps():
             c.call("leasehold_begin_release", self._handle, FINISHED, None,
                    byref(call))
@@ -214,7 +212,7 @@ class OwnRun:
 
     def release(self, mode: int, failure: str | None,
                 patience: Patience) -> None:
-        self._is_released = True
+        self.is_released = True
         call, began = c_void_p(), time.monotonic()
         end = began + CLEANUP_SECONDS
 
@@ -236,7 +234,7 @@ class OwnRun:
             if call:
                 patience.at_end(leave_if_due)
             while call:
-                limit = end if time.monotonic() < end else float("inf")
+                limit = end if time.monotonic() < end else FOR_EVER
                 if must_leave():
                     return leave_if_due()
                 continue_call(call, began, limit)

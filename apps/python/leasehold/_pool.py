@@ -7,7 +7,6 @@ import os
 import signal
 import socket
 import struct
-import sys
 import time
 from contextlib import ExitStack, contextmanager, suppress
 from functools import partial
@@ -17,9 +16,8 @@ from . import _hooks as hooks
 from ._errors import Error, LeaseLost, Unavailable, error
 from ._green import is_readable, wait_and_close
 from ._hold import Hold
-from ._log import WARNING, log
-from ._run import (ABANDONED, FINISHED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED,
-                   Grant, Patience, Prior, Request, wait_for)
+from ._run import (ABANDONED, FINISHED, FOR_EVER, ON_ANSWER, ON_LOSS, ON_STOP,
+                   RETIRED, RETURNED, Grant, Patience, Prior, Request, Step)
 from ._signals import Handler
 
 # How long to wait for the pool to recreate a socket that a cleaner of /tmp has
@@ -29,8 +27,8 @@ OUTAGE_EXIT_CODE = 69
 RESEND_SECONDS = 30
 INTAKE_SECONDS = 0.1
 
-#: For each process: the exception that has left its last block, if one has.
-last_exception: dict[int, str] = {}
+#: For each token: the signal that has stopped a block, and stops later ones.
+stop_signals: dict[str, int] = {}
 
 
 def current_job(*, retired_exit: int | None = None,
@@ -61,7 +59,7 @@ class PoolRequest(Request):
 
     @contextmanager
     def begin(self, task: object = None) -> Iterator["PoolRun"]:
-        run = PoolRun(variable("SOCKET"))
+        run = PoolRun(variable("SOCKET"), self.is_dry_run)
         with ExitStack() as undo:
             for number in self._signals:
                 try:
@@ -71,8 +69,9 @@ class PoolRequest(Request):
                         f"cannot handle signal {number}: {why}; outside the "
                         "main thread, write current_job(signals=[])") from None
                 undo.callback(handler.remove)
+            undo.callback(setattr, Step(), "is_open", False)
             yield run
-        if run.exit == RETIRED:
+        if run.exit == RETIRED and not self.is_dry_run:
             raise SystemExit(self._retired_exit or (
                 "leasehold: job.retire() needs current_job(retired_exit=N), "
                 "with a code from the pool's exit-codes.retired"))
@@ -84,17 +83,6 @@ class PoolRequest(Request):
 
 def variable(name: str) -> Any:
     return os.environ.get(f"LEASEHOLD_{name}", "")
-
-
-def warn_of_caught_exception() -> None:
-    name = last_exception.pop(os.getpid(), None)
-    # Python sets `last_value` when it prints an exception that nobody caught.
-    if name and not hasattr(sys, "last_value"):
-        log(WARNING, "the last block of %r has raised %s, which the script "
-            "has caught; %s", variable("WORK_ID"), name,
-            "exit code 0 counts as 1, so that the checkpoint stays"
-            if variable("AFRESH")
-            else "exit with another code than 0 if the run has failed")
 
 
 def is_foreign(link: socket.socket) -> bool:
@@ -131,7 +119,7 @@ def exchange(path: str, request: bytes, patience: Patience | None) -> bytes:
         # it.
         with suppress(ConnectionError):
             link.sendall(request, socket.MSG_NOSIGNAL)
-        if patience and patience.seconds < float("inf"):
+        if patience and patience.seconds < FOR_EVER:
             if not is_readable(link.fileno(), patience.seconds):
                 return b""
         elif patience:
@@ -146,14 +134,15 @@ def exchange(path: str, request: bytes, patience: Patience | None) -> bytes:
 class PoolRun:
     """Implements the protocol `Run` through the pool's checkpoint socket."""
 
-    def __init__(self, path: str) -> None:
-        self.exit, self.signal, self.is_stopped_by_pool = 0, 0, False
+    def __init__(self, path: str, is_dry_run: bool) -> None:
+        self.exit, self.is_stopped_by_pool = 0, False
+        self.signal = stop_signals.get(variable("TOKEN"), 0)
         self._path, self._process = path, os.getpid()
         self._pipes = {x: os.pipe() for x in (ON_ANSWER, ON_STOP, ON_LOSS)}
         self._passed: set[int] = set()
-        # A signal that the pool knows nothing of has stopped the block.
-        self._is_cut_short = False
-        self._announce(ON_ANSWER)
+        self._announce(ON_ANSWER, *[ON_STOP] * bool(self.signal))
+        if is_dry_run:
+            self._tell("stop")
 
     def __del__(self) -> None:
         for descriptor in (x for ends in self._pipes.values() for x in ends):
@@ -166,7 +155,7 @@ class PoolRun:
                 os.write(self._pipes[event][1], b"!")
 
     def on_signal(self, number: int) -> None:
-        self.signal = number
+        self.signal = stop_signals[variable("TOKEN")] = number
         self.request_stop()
 
     def request_stop(self) -> None:
@@ -202,7 +191,7 @@ class PoolRun:
                 return self._ask(patience, **request)
             except Unavailable:
                 if not (patience and patience.is_over):
-                    wait_for(self, ON_LOSS, pause)
+                    self.wait(ON_LOSS, pause)
                 # This raises if the lease is lost.
                 self.window()
                 if time.monotonic() > end or (patience and patience.is_over):
@@ -212,7 +201,7 @@ class PoolRun:
     def watch(self, event: int) -> int:
         return os.dup(self._pipes[event][0])
 
-    def wait(self, event: int, seconds: float) -> None:
+    def wait(self, event: int, seconds: float = FOR_EVER) -> None:
         wait_and_close(self.watch(event), seconds)
 
     def grant(self) -> Grant:
@@ -238,7 +227,7 @@ class PoolRun:
         # Closing it would lose the answer, and a late read, unlike a late
         # write, cannot overwrite anything.
         ask = self._ask if patience and patience.is_over else self._ask_store
-        if patience and patience.is_over and patience.seconds == float("inf"):
+        if patience and patience.is_over and patience.seconds == FOR_EVER:
             patience = None
         reply = ask(patience, op="get")
         return binascii.a2b_base64(reply["state_base64"] or "")
@@ -259,36 +248,21 @@ class PoolRun:
         with suppress(Error):
             self._ask(None, op=word)
 
-    def deny_success(self, ending: str) -> None:
-        self._tell(ending)
-
-    def end_block(self, cause: BaseException | None, is_stopped: bool,
-                  is_complete: bool) -> None:
+    def release(self, mode: int, failure: str | None,
+                patience: Patience) -> None:
+        """Tells the pool what the script's exit code may hide; the last block
+        counts. The pool releases the lease when the script has ended."""
+        is_stopped, self.exit = ON_STOP in self._passed, mode
+        self._announce(ON_STOP, ON_LOSS)
         if os.getpid() != self._process:
             return
         # This frees a descriptor, in case the block has used up all others.
         for descriptor in self._pipes.pop(ON_ANSWER, ()):
             os.close(descriptor)
-        last_exception.clear()
-        if cause is not None and not self.is_stopped_by_pool and (
-                not isinstance(cause, (LeaseLost, SystemExit))):
-            last_exception[self._process] = type(cause).__name__
-            hooks.active.at_end_of_script(warn_of_caught_exception)
-        self._is_cut_short = is_stopped and not self.is_stopped_by_pool
-        if cause is not None or self._is_cut_short:
-            self._tell("incomplete" if variable("AFRESH") else "retract")
+        is_cut_short = mode == ABANDONED or (mode == RETURNED and is_stopped)
+        if failure or (is_cut_short and not self.is_stopped_by_pool):
+            self._tell("incomplete")
         else:
-            self._tell("complete" if is_complete else "retract")
-
-    def release(self, mode: int, failure: str | None,
-                patience: Patience) -> None:
-        """Only notes the exit mode. The pool releases the lease, according to
-        the script's exit code."""
-        self.exit = mode
-        if mode == FINISHED and self._is_cut_short:
-            # The block has not read the signal, so the script goes on.
-            log(WARNING, "the block of %r has ended after a stop signal, so "
-                "its run is no success; call job.complete() when the work is "
-                "done", variable("WORK_ID"))
-            self.deny_success("stop")
-        self._announce(ON_STOP, ON_LOSS)
+            self._tell("complete" if mode == FINISHED else "retract")
+        if mode == RETURNED and is_stopped:
+            raise error("cancelled", "the script was asked to stop")

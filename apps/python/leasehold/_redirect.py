@@ -12,7 +12,7 @@ from ctypes import sizeof
 from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
-from typing import Any, Callable, Iterator
+from typing import Any, Iterator
 
 from . import _hooks as hooks
 from . import _library as c
@@ -72,7 +72,6 @@ class Pool:
         self.endings: set[str] = set()
         # The last of the requests "complete", "incomplete" and "retract".
         self.last_word = "retract"
-        self.exit_handlers: list[Callable[[], None]] = []
 
     def answer(self, request: dict[str, str]) -> dict[str, Any]:
         run, reply = self.job._run, dict[str, Any](ok=True)
@@ -193,10 +192,6 @@ class Redirect(hooks.Hooks):
         return ("in a test, connect to lease_store.path, or on a server to "
                 "lease_store.url; for Django's connection, use the fixture "
                 "django_lease_store")
-
-    def at_end_of_script(self, function: Callable[[], None]) -> None:
-        if self._pool:
-            self._pool.exit_handlers.append(function)
 
     def on_grant(self, job: BaseJob) -> None:
         self._jobs.append(job)

@@ -6,14 +6,17 @@ import os
 import time
 from contextlib import contextmanager, suppress
 from ctypes import byref, c_void_p
+from functools import partial
 from typing import Iterator
 
+from . import _green as green
 from . import _library as c
 from ._client import Clients
 from ._errors import Error, Unavailable, error
 from ._log import WARNING, log
 from ._own_run import OwnRun
-from ._run import ABANDONED, Patience, Request
+from ._run import ABANDONED, Patience, Request, Step
+from ._term import holds
 
 REOPEN_SECONDS, WARNING_SECONDS = 1, 60
 STOPPED = "cancelled", "stopped before the work began"
@@ -29,7 +32,12 @@ class OwnRequest(Request):
         self._work = c.text("work_id", work_id)
         self.address, self.has_time_limit = clients.url, bool(terms.time_limit)
         self.is_afresh = bool(terms.afresh)
-        self.is_dry_run = bool(terms.dry_run)
+        self.is_dry_run, self.is_place = bool(terms.dry_run), terms.places > 0
+        self._is_spared = bool(self._step())
+
+    def _step(self) -> Step | None:
+        """The block that a stop must not keep from this lock or place."""
+        return Step.current() if self._terms.lock or self.is_place else None
 
     def is_prepared(self) -> bool:
         return self._clients.own() is not None
@@ -41,8 +49,10 @@ class OwnRequest(Request):
         end = began + (terms.timeout or float("inf")) if terms.wait else began
 
         def is_stopped() -> bool:
-            return clients.is_stopped or patience.is_over or (
-                clients.is_closed and next_try > began)
+            if next_try > began and (clients.is_stopped or clients.is_closed):
+                return True
+            return patience.is_over or (
+                clients.is_stopped and not self._is_spared)
 
         while not self.is_prepared():
             clients.wait_until(lambda: is_stopped() or self.is_prepared(),
@@ -66,28 +76,35 @@ class OwnRequest(Request):
 
     @contextmanager
     def begin(self, task: object = None) -> Iterator[OwnRun]:
-        clients = self._clients
-        run = OwnRun(job := c_void_p(), is_place=bool(self._terms.places),
-                     is_reader=bool(self._terms.shared))
-        if clients.is_stopped and clients.is_closed:
+        clients, terms, outer = self._clients, self._terms, self._step()
+        run = OwnRun(job := c_void_p(), self.is_place, bool(terms.shared))
+        if (clients.is_stopped and clients.is_closed) or (
+                clients.terminated_in == os.getpid()
+                and not (terms.lock or outer)):
             raise error(*STOPPED)
+        # The library would take 0 for its default.
+        terms.stop_delay = outer.grace if outer else 1e-9
         client = clients.open()
         # A request that times out may leave a grant to be given back.
         c.await_releases_in_child(os.getpid())
-        key = (os.getpid(), _thread.get_ident(), self.name,
-               bool(self._terms.places),
+        key = (os.getpid(), _thread.get_ident(), self.name, self.is_place,
                id(clients) if clients.is_in_memory else clients.url)
         others = unended.setdefault(key, {})
         own = others.setdefault(task, set())
+        step = Step(terms.grace)
         try:
-            if self._terms.wait:
+            if terms.wait:
                 self._warn_if_blocked_by(others, task)
             own.add(run)
             client.runs[run] = _thread.get_ident()
             c.call("leasehold_request", client.handle, self._work,
-                   byref(self._terms), byref(job))
+                   byref(terms), byref(job))
+            if not terms.lock and green.is_main_thread():
+                holds.add(run, partial(self._note_term, run, bool(outer)),
+                          task, terms.grace)
             yield run
         finally:
+            step.is_open = False
             own.discard(run)
             if not own:
                 others.pop(task, None)
@@ -100,6 +117,12 @@ class OwnRequest(Request):
             finally:
                 client.runs.pop(run, None)
                 clients.announce()
+                holds.remove(run)
+
+    def _note_term(self, run: OwnRun, is_spared: bool) -> None:
+        self._clients.terminated_in = os.getpid()
+        if run.is_granted or not is_spared:
+            run.stop()
 
     def _warn_if_blocked_by(self, others: dict[object, set[OwnRun]],
                             task: object) -> None:

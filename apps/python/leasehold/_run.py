@@ -1,12 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a job needs of its lease, whether the library holds it or a pool."""
 
+from contextvars import ContextVar
 from typing import Callable, ContextManager, Literal, NamedTuple, Protocol
 
 # The values of the enums in leasehold.h.
 ON_ANSWER, ON_STOP, ON_LOSS, ON_TIME_LIMIT = range(4)
-FINISHED, ABANDONED, RETIRED = 1, 2, 3
+FINISHED, ABANDONED, RETIRED, RETURNED = 1, 2, 3, 4
 
+FOR_EVER = float("inf")
 #: These stores have no SQL routine that could change the state unseen.
 WITHOUT_ROUTINES = "memory", "redis", "etcd", "kubernetes", "soci"
 
@@ -40,7 +42,7 @@ class Patience:
     end the retries."""
 
     def __init__(self, is_over: bool = False,
-                 seconds: float = float("inf")) -> None:
+                 seconds: float = FOR_EVER) -> None:
         # A read gives up after this many seconds without an answer.
         self.seconds = seconds
         self.is_over = is_over
@@ -63,23 +65,35 @@ class Run(Protocol):
     """The operations on one lease, modelled on the calls of leasehold.h."""
 
     def watch(self, event: int) -> int: ...
-    def wait(self, event: int, seconds: float) -> None: ...
+    def wait(self, event: int, seconds: float = FOR_EVER) -> None: ...
     def grant(self) -> Grant: ...
     def window(self) -> tuple[float, str | None]: ...
     def read(self, patience: Patience | None) -> bytes: ...
     def checkpoint(self, state: bytes, patience: Patience | None) -> None: ...
     def renew(self, patience: Patience) -> None: ...
 
-    def deny_success(self, ending: Literal["fail", "stop"]) -> None:
-        """Tells a pool how to record the run if the script exits with 0."""
-
-    def end_block(self, cause: BaseException | None, is_stopped: bool,
-                  is_complete: bool) -> None:
-        """Tells a pool how a block has ended, which the script's exit code
-        may hide. The last block counts."""
-
     def release(self, mode: int, failure: str | None,
                 patience: Patience) -> None: ...
+
+
+class Step:
+    """A block of a job or a lock. A stop leaves the locks and places inside it
+    alone for its `grace`."""
+
+    _innermost: "ContextVar[Step | None]" = ContextVar("step", default=None)
+
+    def __init__(self, grace: float = 0) -> None:
+        self.outer, self.is_open = Step.current(), True
+        self.grace: float = max(
+            grace, self.outer.grace if self.outer else 0) or 10
+        Step._innermost.set(self)
+
+    @staticmethod
+    def current() -> "Step | None":
+        step = Step._innermost.get()
+        while step and not step.is_open:
+            step = step.outer
+        return step
 
 
 class Request:
@@ -87,7 +101,7 @@ class Request:
 
     address = ""  #: of the store or the pool
     name = ""  #: the work ID, or the name of its semaphore
-    has_time_limit = is_afresh = is_dry_run = is_pooled = False
+    has_time_limit = is_afresh = is_dry_run = is_pooled = is_place = False
 
     def is_prepared(self) -> bool:
         return True
@@ -99,7 +113,3 @@ class Request:
         """Asks for the lease. Leaving the context ends a run that no job has
         released."""
         raise NotImplementedError
-
-
-def wait_for(run: Run, event: int, seconds: float = float("inf")) -> None:
-    run.wait(event, seconds)

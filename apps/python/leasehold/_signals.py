@@ -2,23 +2,33 @@
 """Turns signals into stop requests, in this process only."""
 
 import os
-import signal
-import threading
 from ctypes import CDLL, create_string_buffer
-from typing import Any, Callable
+from typing import TYPE_CHECKING, Any, Callable
 
+if TYPE_CHECKING:
+    import signal as signal
+    from threading import local
+else:
+    # The public modules take long to import, and slow each call down.
+    from _thread import _local as local
+
+    import _signal as signal
+
+libc = CDLL(None)
 # This is larger than `struct sigaction` on any system.
 SIGACTION_BYTES = 512
 
 #: The signals that have had a Handler. They are blocked during a fork, since
 #: Python would drop any that arrive then.
 taken: set[int] = set()
-forking = threading.local()
+forking = local()
 
 
 class Handler:
     """Makes a signal call `stop`, and then the signal's previous handler.
     Raises ValueError outside the main thread."""
+
+    is_fatal = False
 
     def __init__(self, number: int, stop: Callable[[], None]) -> None:
         self._number, self._stop = number, stop
@@ -37,9 +47,12 @@ class Handler:
                 self._former is not signal.default_int_handler):
             self._former(number, frame)
 
+    def deactivate(self) -> None:
+        self._process = 0
+
     def remove(self) -> None:
         """Also removes a handler that the block has set meanwhile."""
-        self._process = 0
+        self.deactivate()
         if not isinstance(signal.getsignal(self._number), Handler):
             set_handler(self._number, self)
         restore(self._number)
@@ -52,13 +65,19 @@ def restore(number: int) -> None:
         set_handler(number, x._former or signal.SIG_DFL)
 
 
+def action_of(number: int) -> Any:
+    """The `struct sigaction` of a signal, which begins with its handler."""
+    libc.sigaction(int(number), None,
+                   action := create_string_buffer(SIGACTION_BYTES))
+    return action
+
+
 def set_handler(number: int, handler: Any) -> None:
     """Like `signal.signal`, but keeps the flag SA_RESTART, which web servers
     set."""
-    libc, action = CDLL(None), create_string_buffer(SIGACTION_BYTES)
-    libc.sigaction(int(number), None, action)
-    former = signal.signal(number, handler)
-    if callable(former) and callable(handler):
+    action, former = action_of(number), signal.signal(number, handler)
+    if callable(former) and callable(handler) and not (
+            isinstance(former, Handler) and former.is_fatal):
         libc.sigaction(int(number), action, None)
 
 

@@ -15,7 +15,6 @@ from ._django_store import clear_table, url_of_test_database
 from ._errors import error
 from ._leases import Leases
 from ._redirect import Event, Redirect
-from ._run import ABANDONED
 
 __all__ = ["Store"]
 
@@ -130,15 +129,13 @@ class Store:
                     raise
                 if ending.code:
                     return job.retire()
-            for handler in pool.exit_handlers:
-                handler()
             if "fail" in pool.endings or (
                     pool.last_word == "incomplete" and not job.stop_requested):
                 raise SystemExit(1)
             if pool.last_word == "complete" and not pool.endings:
                 return job.complete()
             if job.stop_requested or "stop" in pool.endings:
-                job._exit = ABANDONED
+                job._has_read_stop = True
 
 
 def restore_handler(handler: Any) -> None:

@@ -104,8 +104,10 @@ private:
     ::send(task_.line, &what, sizeof(what), MSG_NOSIGNAL | MSG_DONTWAIT);
   }
 
-  void report_process(guard_message::kind what, pid_t pid) const noexcept {
+  void report_process(guard_message::kind what, pid_t pid,
+                      int number = 0) const noexcept {
     guard_message message;
+    message.number = number;
     message.what = what;
     message.pid = pid;
     read_name(pid, message.name);
@@ -266,20 +268,26 @@ private:
     return message;
   }
 
-  /// Reports the processes that a command has left behind after its own exit.
+  /// Reports the processes that a command has left behind at its exit.
   void report_leftovers() const noexcept {
-    if (!has_exited_itself_)
+    if (!has_exited_ || stop_by_ != 0)
       return;
     pid_list children;
     children.add_children(::getpid());
     // Only a few are reported, because a full socket would lose the final
     // message.
     std::size_t named = 0;
-    for (auto pid : children)
-      if (named < max_names && !is_detached(pid)) {
-        report_process(guard_message::left_over, pid);
+    auto has_named_work = false;
+    for (auto pid : children) {
+      auto session = ::getsid(pid);
+      auto is_work = session == ::getsid(0) || session == task_.command;
+      if ((named < max_names || (is_work && !has_named_work))
+          && !is_detached(pid)) {
+        report_process(guard_message::left_over, pid, is_work ? 1 : 0);
+        has_named_work |= is_work;
         ++named;
       }
+    }
   }
 
   // Kills the direct children. Their children are then reparented to us, and
@@ -342,6 +350,7 @@ private:
                                                : guard_message::ended;
     if (message.what == guard_message::ended) {
       has_ended_ = true;
+      has_exited_ = !is_killing_;
       has_exited_itself_ = !is_stopping_ && !is_killing_;
       // Docker exits with 125, and ssh with 255, when it has lost contact with
       // the real work, which may still be running.
@@ -509,7 +518,8 @@ private:
   /// The command has exited by itself, with a code that does not suggest that
   /// its work goes on elsewhere. No stop command is needed then.
   bool is_done_ = false;
-  /// The command has ended without being stopped or killed.
+  /// The command has ended without being killed, or without even a stop.
+  bool has_exited_ = false;
   bool has_exited_itself_ = false;
   bool has_children_ = true;
   bool is_stopping_ = false;

@@ -36,8 +36,8 @@ struct guard_message {
     ended = 'x',
     /// The command was suspended by the signal `number`.
     stopped = 't',
-    /// The command has ended by itself and has left the process `pid`, `name`
-    /// behind, which has to end too.
+    /// The command has left the process `pid`, `name` behind, which has to end
+    /// too. `number` is 0 if that process has a session of its own.
     left_over = 'l',
     /// The process `pid`, `name` has to be killed, but the guard lacks the
     /// permission. `pid` is 0 if the process is unknown because /proc is not
