@@ -27,7 +27,7 @@ foreach(target IN LISTS components shared)
 endforeach()
 
 foreach(folder backends conformance actors config apps network lint simulation
-  chaos model ordinary misbehaving fuzz)
+  chaos model ordinary misbehaving endings fuzz)
   add_subdirectory(${folder})
 endforeach()
 

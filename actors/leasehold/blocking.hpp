@@ -303,8 +303,8 @@ struct elect_options {
   /// The function has returned, and the lease was fenced or its window ran out.
   std::function<void(const token&, const failure&)> on_lost{};
 
-  /// The function has returned and the lease was released, as finished or
-  /// retired.
+  /// The function has not failed, and the lease was released: as finished,
+  /// retired, or after a stop as abandoned.
   std::function<void(const token&, exit_mode)> on_relinquished{};
 
   /// As in run_options.

@@ -87,7 +87,7 @@ enum class event_kind : std::uint8_t {
   elected,
   /// The lease was fenced, or its window ran out. `result`
   leader_lost,
-  /// The lease was released with the `exit` finished or retired. With
+  /// The work has not failed, and its lease was released. `exit`. With
   /// `skips_retired`, this alone reports that the work had retired.
   relinquished,
 

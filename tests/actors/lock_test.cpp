@@ -6,6 +6,7 @@
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/caf.hpp"
 #include "leasehold/lock.hpp"
+#include "leasehold/protocol/invariant.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -288,8 +289,39 @@ BOOST_AUTO_TEST_CASE(a_loss_that_nobody_wants_to_hear_of_is_seen_all_the_same) {
   steal("l");
   while (l.locked())
     std::this_thread::yield();
+  BOOST_TEST(l.release().matches(ec::lost));
   BOOST_TEST(l.release().ok());
   BOOST_TEST(rows().size() == 1u);
+}
+
+// contract 271
+BOOST_AUTO_TEST_CASE(a_loss_that_only_the_release_finds_is_told_too) {
+  static losses logged;
+  internal::log_taker = [](const std::string& line) {
+    logged.add({ec::lost, ec::none, line});
+    return true;
+  };
+  auto lose = [this](named_lock& l) -> named_lock& {
+    if (!rows().empty())
+      bring_back("l");
+    l.lock();
+    steal("l");
+    return l;
+  };
+  losses told;
+  named_lock heard{locks, "l", {.on_lost = [&](auto& why) { told.add(why); }}};
+  BOOST_TEST(lose(heard).release().matches(ec::lost));
+  lose(heard).unlock();
+  BOOST_TEST(told.wait().matches(ec::fenced));
+  {
+    named_lock unheard{locks, "l"};
+    lose(unheard).unlock();
+    BOOST_TEST(logged.wait().detail.starts_with("the lock \"l\" was lost"));
+    lose(unheard);
+  }
+  logged.wait(2);
+  internal::log_taker = nullptr;
+  BOOST_TEST(told.seen.size() == 1u);
 }
 
 // contract 285

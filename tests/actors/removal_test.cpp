@@ -91,10 +91,18 @@ BOOST_DATA_TEST_CASE(a_reload_records_a_removal, sizes, is_large) {
 
 // contract 435
 BOOST_DATA_TEST_CASE(so_does_a_restart, sizes, is_large) {
+  start("host:1:aaaa", list_of(is_large, {"zz"}));
+  leave("host:1:aaaa");
+  start("host:2:bbbb", list_of(is_large, {}));
+  expect_removed("zz");
+}
+
+// contract 520
+BOOST_DATA_TEST_CASE(a_lone_start_on_another_host_does_not, sizes, is_large) {
   start("a", list_of(is_large, {"zz"}));
   leave("a");
   start("b", list_of(is_large, {}));
-  expect_removed("zz");
+  expect_lost("zz");
 }
 
 // contract 435

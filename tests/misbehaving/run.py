@@ -99,7 +99,7 @@ class Scene(worlds.World):
             raise AssertionError(f"it needs no {remedy}")
         if remedy == "handover":
             return self.run("handover", "w")
-        return a.kill() if remedy == "kill" else a.terminate()
+        return a.kill()
 
     def runs(self):
         return self.run("history", "w", "-o", "json").json()["runs"][::-1]

@@ -43,14 +43,14 @@ WAYS = {
         Cell("failed", SOON, CRITICAL, 1),
         Cell("failed", SOON, CRITICAL, 124),
         Cell("handed_over", SOON, OK, 81, "handover"),
-        Cell("stopped", SOON, OK, 137, "second signal"),
+        Cell("stopped", SOON, OK, 137, says="raise --grace"),
         Cell("succeeded", SOON, OK, 0)),
     "lead": (
         Cell("failed", SOON, CRITICAL, 0),
         Cell("failed", SOON, CRITICAL, 0),
         Cell("failed", SOON, CRITICAL, 0),
         Cell("handed_over", SOON, OK, 0, "handover"),
-        Cell("stopped", SOON, OK, 1, "second signal"),
+        Cell("stopped", SOON, OK, 0, says="raise --grace"),
         Cell("succeeded", SOON, OK, 0)),
     "pool": (
         Cell("failed failed", SOON, CRITICAL, 0),
@@ -71,7 +71,7 @@ WAYS = {
         Cell("failed", SOON, CRITICAL, 1),
         Cell("failed", SOON, CRITICAL, 124),
         Cell("handed_over", SOON, OK, 81, "handover"),
-        Cell("stopped", SOON, OK, 137, "second signal"),
+        Cell("stopped", SOON, OK, 137, says="raise --grace"),
         Cell("succeeded", SOON, OK, 0)),
     "service-pool": (
         Cell("failed failed", SOON, CRITICAL, 0),

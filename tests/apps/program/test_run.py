@@ -204,7 +204,7 @@ class Run(RunTest):
                                             "true").code, 0)
 
     def test_a_second_signal_kills(self):
-        process = self.start("w", "--", self.world.script(
+        process = self.start("w", "--grace=1h", "--", self.world.script(
             "trap '' TERM; sleep 1000 & echo >\"$OUT/ready\"; wait; wait\n"
             "while :; do sleep 1; done"))
         self.await_file("ready")
@@ -599,6 +599,27 @@ class Terminal(RunTest):
         self.heard("type\r\n")
         self.say("hello\n")
         self.heard("got-hello")
+
+    # contract 518
+    def test_a_command_survives_a_key_but_its_run_is_stopped(self):
+        command = self.world.script(
+            'trap "echo noted" INT; echo at-work\n'
+            'until [ -e "$OUT/go" ]; do sleep 0.02; done')
+        # In a pipeline, leasehold gets the key and passes it on.
+        for work, rest in ("w", ""), ("v", "| (trap '' INT; cat)"):
+            self.say(f'rm -f "$OUT/go"; leasehold run {work} --grace=100ms -- '
+                     f"{command} {rest}\n")
+            self.heard("at-work")
+            self.say("\x03")
+            self.heard("noted")
+            time.sleep(0.5)
+            self.world.write("go", "")
+            self.heard("READY> ")
+            self.assertIn("exit code 0 is no success", self.text)
+            self.say("echo code-${PIPESTATUS[0]}\n")
+            self.heard("code-130")
+            self.heard("READY> ")
+            self.assertEqual(self.world.show(work)["exit"], "abandoned")
 
     def test_a_terminal_that_goes_away_ends_a_wait(self):
         holder = self.start("w", "--", "sh", "-c", 'echo >"$OUT/a"; read x',

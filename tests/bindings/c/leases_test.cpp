@@ -199,6 +199,21 @@ BOOST_AUTO_TEST_CASE(a_stop_cancels_present_and_future_requests) {
   BOOST_TEST(gives(acquire("free"), LEASEHOLD_CANCELLED));
 }
 
+// contract 517
+BOOST_AUTO_TEST_CASE(a_stop_spares_the_locks_of_a_thread_that_has_a_job) {
+  auto lock = [this] {
+    leasehold_job* held = nullptr;
+    const leasehold_grant* found = nullptr;
+    auto code = leasehold_lock(client, "ledger", 0, &held, &found);
+    return code != 0 ? code : leasehold_release(held, LEASEHOLD_FINISHED, "");
+  };
+  BOOST_TEST(ok(leasehold_stop(client)));
+  BOOST_TEST(ok(lock()));
+  BOOST_TEST(std::async(std::launch::async, lock).get() == LEASEHOLD_CANCELLED);
+  BOOST_TEST(gives(release(LEASEHOLD_RETURNED), LEASEHOLD_CANCELLED));
+  BOOST_TEST(lock() == LEASEHOLD_CANCELLED);
+}
+
 BOOST_AUTO_TEST_CASE(the_jobs_of_a_closed_client_are_lost_but_valid) {
   auto answer = watch(waiter(), LEASEHOLD_ON_ANSWER);
   BOOST_TEST(ok(leasehold_close(client)));

@@ -25,7 +25,7 @@ leasehold_test_python(main sqlite test_arguments test_blocks test_pool
 leasehold_test_python(sqlite sqlite test_asyncio test_forks test_guide
   test_transactions test_db_clients test_unstored test_testing test_endings)
 leasehold_test_python(outages sqlite test_outages test_time_limits)
-leasehold_test_python(locks sqlite test_locks)
+leasehold_test_python(locks sqlite test_locks test_term)
 leasehold_test_python(nights sqlite test_nights)
 leasehold_test_python(relay sqlite test_relay)
 leasehold_test_python(recipes postgres test_recipes)

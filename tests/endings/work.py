@@ -1,0 +1,75 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A block that ends as it is told: work.py hold|async|current-job ENDING
+
+It prints what the `with` statement does, in the words of the manual's table.
+"""
+
+import asyncio
+import logging
+import os
+import signal
+import sqlite3
+import subprocess
+import sys
+import time
+
+import leasehold
+
+WAY, ENDING = sys.argv[1:]
+signals, warnings = [], []
+
+
+def work(job):
+    if ENDING in ("completes", "read", "unread"):
+        os.kill(os.getppid() if WAY == "current-job" else os.getpid(),
+                signal.SIGTERM)
+        while not signals:
+            time.sleep(0.02)
+    while ENDING in ("read", "late") and not job.stop_requested:
+        time.sleep(0.02)
+    if ENDING == "completes":
+        job.complete()
+    if ENDING == "fails":
+        raise OSError("as ordered")
+    if ENDING == "child":
+        subprocess.Popen(["sleep", "600"])
+    if ENDING == "lost":
+        subprocess.run("./take-away", check=True)
+    if ENDING == "unstored":
+        db = sqlite3.connect("leases.db")
+        with db:
+            job.checkpoint_in(db, 1)
+        job.checkpoint_in(db, 2)
+        db.rollback()
+
+
+async def in_task(block):
+    async with block as job:
+        work(job)
+
+
+def main():
+    signal.signal(signal.SIGTERM, lambda *_: signals.append(True))
+    if WAY == "current-job":
+        with leasehold.current_job() as job:
+            return work(job)
+    logging.getLogger("leasehold").addFilter(warnings.append)
+    block = leasehold.open().hold(
+        "w", afresh=True, grace=600,
+        time_limit=1 if ENDING == "late" else None)
+    try:
+        if WAY == "async":
+            asyncio.run(in_task(block))
+        else:
+            with block as job:
+                work(job)
+    except OSError:
+        print("raises")
+    except leasehold.Error as why:
+        print(type(why).__name__)
+    else:
+        print("warns" if any("complete()" in x.msg for x in warnings)
+              else "ends")
+
+
+main()
