@@ -5,6 +5,7 @@ It prints what the `with` statement does, in the words of the manual's table.
 """
 
 import asyncio
+import io
 import logging
 import os
 import signal
@@ -16,7 +17,7 @@ import time
 import leasehold
 
 WAY, ENDING = sys.argv[1:]
-signals, warnings = [], []
+signals, warnings = [], io.StringIO()
 
 
 def work(job):
@@ -53,7 +54,7 @@ def main():
     if WAY == "current-job":
         with leasehold.current_job() as job:
             return work(job)
-    logging.getLogger("leasehold").addFilter(warnings.append)
+    logging.basicConfig(stream=warnings)
     block = leasehold.open().hold(
         "w", afresh=True, grace=600,
         time_limit=1 if ENDING == "late" else None)
@@ -68,8 +69,7 @@ def main():
     except leasehold.Error as why:
         print(type(why).__name__)
     else:
-        print("warns" if any("complete()" in x.msg for x in warnings)
-              else "ends")
+        print("warns" if "complete()" in warnings.getvalue() else "ends")
 
 
 main()

@@ -11,6 +11,7 @@ from contextlib import suppress
 import leasehold
 import worlds
 from holders import LONG, HolderTest
+from leasehold._run import ON_STOP
 
 
 class DryRuns(HolderTest):
@@ -101,7 +102,7 @@ class Stops(HolderTest):
             raise KeyboardInterrupt
 
         for ending, steps in (
-                ("succeeded", []), ("stopped", [leasehold.Job.sleep]),
+                ("stopped", []), ("stopped", [leasehold.Job.sleep]),
                 ("succeeded", [leasehold.Job.sleep, leasehold.Job.complete]),
                 ("succeeded", [leasehold.Job.complete, leasehold.Job.sleep]),
                 ("retired", [leasehold.Job.sleep, leasehold.Job.retire]),
@@ -182,21 +183,34 @@ class Stops(HolderTest):
 
 # contract 482
 class UnreadStops(HolderTest):
-    def test_hold_warns_if_the_success_keeps_the_work_from_resuming(self):
-        for number, (terms, step, warns) in enumerate((
-                ({"afresh": True}, id, True), ({}, id, False),
-                ({"due": "2026-03-01"}, id, True),
-                ({"afresh": True, "dry_run": True}, id, False),
-                ({"afresh": True}, leasehold.Job.complete, False),
-                ({"afresh": True}, leasehold.Job.retire, False),
-                ({"afresh": True}, leasehold.Job.sleep, False))):
+    def test_a_block_that_never_read_its_stop_is_told_of_complete(self):
+        for number, (terms, step, is_stopped, warns) in enumerate((
+                ({}, id, True, True), ({"places": 2}, id, True, False),
+                ({"dry_run": True}, id, False, False),
+                ({}, leasehold.Job.complete, False, False),
+                ({}, leasehold.Job.retire, False, False),
+                ({}, leasehold.Job.sleep, True, False))):
             leases = self.open()
             with self.assertLogs("leasehold", "DEBUG") as log:
                 with leases.hold(f"w{number}", **terms) as job:
                     leases.stop()
                     step(job)
-            self.assertEqual("never read" in str(log.output), warns, number)
-            self.assertEqual(job.was_stopped, step is leasehold.Job.sleep)
+            self.assertEqual(
+                (job.was_stopped, "job.complete()" in str(log.output)),
+                (is_stopped, warns), number)
+
+    def test_a_pause_counts_only_if_it_is_read_or_a_stop_follows(self):
+        for ending, step in (("succeeded", lambda *_: None),
+                             ("paused", lambda job, _: job.stop_requested),
+                             ("paused", lambda _, leases: leases.stop())):
+            leases = self.open()
+            with leases.hold("w") as job:
+                self.world.run("pause", "w", "--stop", "--wait=1ms")
+                job._run.wait(ON_STOP, LONG)
+                step(job, leases)
+            self.assertEqual((self.last_run()["ending"], job.was_stopped),
+                             (ending, ending == "paused"))
+            self.command("resume", "w")
 
     def stop_script(self, work, victim, step, *options):
         """Runs a script that notices TERM in its own way."""
@@ -220,8 +234,8 @@ class UnreadStops(HolderTest):
             got = self.stop_script(f"w{number}", victim, step, *options)
             is_stopped = step == "pass"
             self.assertEqual(got.out, f"{is_stopped}\n", got.err)
-            self.assertEqual("is no success" in got.err,
-                             is_stopped and victim == victims[1], got.err)
+            self.assertEqual(("job.complete()" in got.err, got.code != 0),
+                             (is_stopped, is_stopped), got.err)
             self.assertEqual(self.last_run(f"w{number}")["ending"]
                              != "succeeded", is_stopped, number)
             self.assertEqual(self.successor(f"w{number}").state,
@@ -263,7 +277,7 @@ class Exits(HolderTest):
 class Exceptions(HolderTest):
     def ran(self, shell, *options):
         """Runs a line of shell, in which `job` has a block for each argument.
-        Returns the exit code, the checkpoint, and whether a warning came."""
+        Returns the exit code, the checkpoint, and whether a line says why."""
         job = shlex.join(self.python("""
             logging.getLogger("leasehold").filters.clear()
             for word in sys.argv[1:]:
@@ -280,21 +294,21 @@ class Exceptions(HolderTest):
         got = self.world.run("run", "w", *options, "--", "sh", "-c",
                              shell.replace("job", job))
         return (got.code, self.world.run("checkpoint", "get", "w").out.strip(),
-                "has raised OSError" in got.err)
+                "failed or is incomplete" in got.err)
 
     # contract 456
     def test_afresh_clears_the_checkpoint_only_if_the_last_block_ends(self):
         for shell, result in {
                 "job caught": (1, "7", True),
                 "job ends caught": (1, "7", True),
-                "job caught quit": (1, "7", False),
-                "job raises | cat": (1, "7", False),
+                "job caught quit": (1, "7", True),
+                "job raises | cat": (1, "7", True),
                 "job caught ends": (0, "", False),
                 "job raises || job ends": (0, "", False)}.items():
             self.assertEqual(self.ran(shell, "--afresh"), result, shell)
 
-    def test_without_afresh_the_exit_code_decides(self):
-        self.assertEqual(self.ran("job caught"), (0, "7", True))
+    def test_a_caught_exception_fails_the_run_without_afresh_too(self):
+        self.assertEqual(self.ran("job caught"), (1, "7", True))
 
     def test_the_block_that_ends_last_counts_and_restores_the_signals(self):
         got = self.command("run", "w", "--afresh", "--", *self.python("""

@@ -11,19 +11,6 @@ from contextlib import closing, suppress
 import leasehold
 from holders import HolderTest
 
-#: Each key says whether the connection is closed, whether `afresh` is set, and
-#: whether there was an earlier commit. Its value says whether `hold` raises,
-#: and how the run ends.
-VERDICTS = {
-    (False, False, False): (False, "failed"),
-    (False, False, True): (False, "succeeded"),
-    (False, True, False): (False, "failed"),
-    (False, True, True): (False, "failed"),
-    (True, False, False): (False, "failed"),
-    (True, False, True): (True, "failed"),
-    (True, True, False): (True, "failed"),
-    (True, True, True): (True, "failed")}
-
 
 def is_not_about_a_slow_release(record):
     return "confirm the release" not in record.getMessage()
@@ -45,22 +32,18 @@ class Unstored(HolderTest):
             job.checkpoint(1)
             raise KeyError
 
-    def test_a_rollback_always_warns_and_keeps_the_state(self):
-        for (closes, afresh, commits), verdict in VERDICTS.items():
+    def test_a_rollback_always_raises_and_keeps_the_state(self):
+        for closes, afresh, commits in itertools.product((0, 1), repeat=3):
             self.seed(work := f"{closes}-{afresh}-{commits}")
-            db, raises = self.connect(), True
-            with (self.assertLogs("leasehold") as log,
-                  suppress(leasehold.Error)):
+            db = self.connect()
+            with self.assertRaisesRegex(leasehold.Error, "never committed"):
                 with self.leases.hold(work, afresh=afresh) as job:
                     if commits:
                         with db:
                             job.checkpoint_in(db, 2)
                     job.checkpoint_in(db, 3)
                     db.close() if closes else db.rollback()
-                raises = False
-            self.assertIn("never committed", str(log.output), work)
-            self.assertEqual((raises, self.last_run(work)["ending"]), verdict,
-                             work)
+            self.assertEqual(self.last_run(work)["ending"], "failed", work)
             self.assertEqual(self.successor(work).state, 1 + commits, work)
 
     def test_a_rollback_after_a_stop_request_warns_too(self):
@@ -104,7 +87,7 @@ class Unstored(HolderTest):
             self.assertEqual(asyncio.run(in_task(db)), 3)
         self.assertEqual(self.successor().state, 1)
 
-    def test_a_script_with_afresh_keeps_its_state_without_an_exception(self):
+    def test_a_script_raises_for_a_rollback_unless_it_is_a_dry_run(self):
         for dry_run, afresh in itertools.product((False, True), repeat=2):
             self.seed(work := f"{dry_run}-{afresh}")
             got = self.world.run(
@@ -120,17 +103,17 @@ class Unstored(HolderTest):
                 """))
             self.assertEqual(
                 (got.out, got.code, "never committed" in got.err),
-                ("no exception\n", afresh and not dry_run, not dry_run), work)
-            self.assertEqual(
-                self.last_run(work)["ending"],
-                "stopped" if dry_run else "failed" if afresh else "succeeded")
+                ("no exception\n" * dry_run, not dry_run, not dry_run), work)
+            self.assertEqual(self.last_run(work)["ending"],
+                             "stopped" if dry_run else "failed")
             self.assertEqual(self.successor(work).state, 2 - dry_run, work)
 
-    def test_a_script_is_judged_by_what_it_has_committed_at_its_exit(self):
+    def test_a_script_must_commit_before_its_block_ends(self):
         for work, inside, after, code, state in (
                 ("exits", "db.rollback(); sys.exit(0)", "", 1, 2),
                 ("forgets", "", "", 1, 2),
-                ("commits", "", "db.commit()", 0, None)):
+                ("late", "", "db.commit()", 1, 2),
+                ("commits", "db.commit()", "", 0, None)):
             got = self.world.run(
                 "run", work, "--afresh", "--", *self.python(f"""
                 import sqlite3
@@ -153,12 +136,11 @@ class Unstored(HolderTest):
                 db.execute("insert into leasehold_leases_checkpoint values "
                            "('w', ?, 5)", [job.token])
 
-        with self.assertLogs("leasehold") as log:
+        with self.assertRaisesRegex(leasehold.Error, "never committed"):
             with self.leases.hold("w", afresh=True) as job:
                 own_sql(job)
                 with closing(self.connect()) as other:
                     job.checkpoint_in(other, 6)
-        self.assertIn("never committed", str(log.output))
         with self.assertNoLogs("leasehold", "WARNING"):
             with self.leases.hold("w") as job:
                 self.assertEqual(job.state, 5)
@@ -211,9 +193,8 @@ class Unstored(HolderTest):
 
         self.enterContext(warnings.catch_warnings(action="ignore"))
         for call in on_the_loop, on_a_thread:
-            with self.assertLogs("leasehold") as log:
+            with self.assertRaisesRegex(leasehold.Error, "never awaited"):
                 asyncio.run(main(work := call.__name__, call))
-            self.assertIn("never awaited", str(log.output))
             self.assertEqual(self.last_run(work)["ending"], "failed")
             self.assertEqual(self.successor(work).state, 1)
 
