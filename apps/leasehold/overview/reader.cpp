@@ -3,8 +3,9 @@
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/run_lines.hpp"
+#include "leasehold/fleet/absent_units.hpp"
+#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
-#include "leasehold/overview/later_units.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/store/readers.hpp"
@@ -98,21 +99,47 @@ bool lacks_states(const backend::listing& records) {
 
 /// Reads the records beyond the first `most_overview_rows`, and adds the units
 /// that are in trouble or in use to `all`, so that a large fleet hides no
-/// trouble.
+/// trouble. It adds at most `most_overview_rows` units in trouble and as many
+/// others, and only counts the rest.
 backend::listing read_later_units(backend::store& from, fleet::overview& all,
                                   backend::list_query query,
                                   overview_reading& result) {
-  later_units later{all, query.prefix, query.after, most_overview_rows};
+  const fleet::unit_judge judge{all.fleet};
+  fleet::absent_units absent{judge, query.prefix, query.after};
+  auto room_for_trouble = most_overview_rows;
+  auto room_for_others = most_overview_rows;
+  std::size_t omitted = 0;
+  auto add = [&](fleet::unit_report x) {
+    auto needs_look = x.condition <= fleet::unit_condition::paused;
+    auto is_in_use
+      = x.condition == fleet::unit_condition::running
+        || judge.named().contains(x.work_id)
+        || (!x.pool.empty() && x.condition != fleet::unit_condition::retired);
+    auto& room = is_trouble(x.condition) ? room_for_trouble : room_for_others;
+    if ((needs_look || is_in_use) && room > 0) {
+      --room;
+      all.units.push_back(std::move(x));
+    } else {
+      ++all.omitted[x.pool].at(static_cast<std::size_t>(x.condition));
+      ++omitted;
+    }
+  };
+  auto add_absent = [&](auto& id) { add(judge.judge_absent(id)); };
   std::size_t rows = 0;
   auto take = [&](backend::listing& page) {
     rows += page.rows.size();
     shorten_histories(page.rows, backend::default_history_runs + 1);
-    later.add_page(page);
+    all.fleet.now_us = page.now_us;
+    for (auto& x : page.rows) {
+      absent.before(x.work_id, add_absent);
+      if (judge.is_work(x))
+        add(judge.judge(std::move(x), page.now_us));
+    }
     return true;
   };
   auto got = list_pages(from, std::move(query), take, {.fits_histories = true});
   result.statements += static_cast<int>(rows / backend::history_page_rows) + 1;
-  auto omitted = later.finish();
+  absent.rest(add_absent);
   all.is_complete = omitted == 0;
   if (auto& caveat = result.found.caveat; omitted != 0 && caveat.empty())
     caveat = fmt::format("After the first {} records, only units in trouble or "
