@@ -23,23 +23,15 @@ void listed_work::follow(caf::actor_system& sys, const config::pool& x) {
     }
     keep([&](auto& pool) { return pool != x.name; });
   }
-  listing_options options;
-  options.pool = x.name;
-  options.source = x.source;
-  options.has_work = has_work;
-  options.run = x.run;
-  options.children = &context_.children;
-  options.log = &context_.log;
-  options.on_list = [this, pool = x.name](std::vector<std::string> work_ids) {
+  auto on_list = [this, pool = x.name](std::vector<std::string> work_ids) {
     {
       std::lock_guard guard{mtx_};
       fresh_[pool] = std::move(work_ids);
     }
     context_.has_updates();
   };
-  options.problems = &context_.problems;
-  options.is_stopping = &context_.is_stopping;
-  members_.push_back({x, spawn_work_lister(sys, std::move(options))});
+  members_.push_back(
+    {x, spawn_work_lister(sys, context_, x, has_work, on_list)});
 }
 
 void listed_work::keep(

@@ -28,10 +28,12 @@ constexpr duration pause_after_failure = 10s;
 
 class work_lister : public caf::event_based_actor {
 public:
-  work_lister(caf::actor_config& cfg, listing_options options)
-    : caf::event_based_actor(cfg), options_(std::move(options)),
-      failures_(*options_.log, {"pool", options_.pool}, "work_list_failed"),
-      has_work_(options_.has_work) {
+  work_lister(caf::actor_config& cfg, const pool_context* context,
+              config::pool pool, bool has_work, list_receiver on_list)
+    : caf::event_based_actor(cfg), context_(*context), pool_(std::move(pool)),
+      on_list_(std::move(on_list)),
+      failures_(context_.log, {"pool", pool_.name}, "work_list_failed"),
+      has_work_(has_work) {
     // nop
   }
 
@@ -49,10 +51,10 @@ protected:
         // Withdraw any problem that this actor has reported, unless the process
         // is stopping: the pool must then still know that its list of units may
         // be wrong.
-        if (!*options_.is_stopping)
-          options_.problems->set(problem_source::list, {.pool = options_.pool});
+        if (!context_.is_stopping)
+          context_.problems.set(problem_source::list, {.pool = pool_.name});
         if (running_)
-          options_.children->kill(child_);
+          context_.children.kill(child_);
         else
           quit();
       },
@@ -80,10 +82,10 @@ private:
     spec.capture_limit = config::max_unit_list_bytes();
     // The command runs through a shell, so that a script without #! works.
     spec.argv = {"/bin/sh", "-c", "exec \"$@\"", "work.command"};
-    spec.argv.insert(spec.argv.end(), options_.source.command.begin(),
-                     options_.source.command.end());
-    spec.label = options_.pool + " work.command";
-    withhold_variables(spec, options_.run);
+    spec.argv.insert(spec.argv.end(), pool_.source.command.begin(),
+                     pool_.source.command.end());
+    spec.label = pool_.name + " work.command";
+    withhold_variables(spec, pool_.run);
     // The command holds no lease, but it is killed when its `window` (normally
     // the time left on a lease) ends. So a fixed window serves as its timeout.
     auto& window_clock = internal::system_window_clock();
@@ -93,7 +95,7 @@ private:
     events.on_exit = [me = caf::actor{this}](const process::child_exit& how) {
       post_anon(me, child_ended{how});
     };
-    child_ = options_.children->start(std::move(spec), std::move(events));
+    child_ = context_.children.start(std::move(spec), std::move(events));
   }
 
   void on_end(const process::child_exit& how) {
@@ -113,13 +115,13 @@ private:
       got = config::parse_units(*how.output);
     else
       got.problem = result_of(how, {}).detail;
-    auto pause = options_.source.every;
+    auto pause = pool_.source.every;
     add_prefix(got);
     publish(got);
     if (!got.problem.empty()) {
-      options_.log->write(failures_.on_failure({}, got.problem),
-                          "work_list_failed",
-                          {{"pool", options_.pool}, {"detail", got.problem}});
+      context_.log.write(failures_.on_failure({}, got.problem),
+                         "work_list_failed",
+                         {{"pool", pool_.name}, {"detail", got.problem}});
       pause = pause > 0s ? std::min(pause, pause_after_failure)
                          : pause_after_failure;
     } else if (needs_confirmation(got)) {
@@ -127,8 +129,8 @@ private:
     } else {
       has_work_ = !got.units.empty();
       if (has_work_)
-        warn_of_header(got.units.front().substr(options_.source.prefix.size()));
-      options_.on_list(std::move(got.units));
+        warn_of_header(got.units.front().substr(pool_.source.prefix.size()));
+      on_list_(std::move(got.units));
     }
     if (again_) {
       start();
@@ -142,7 +144,7 @@ private:
 
   void add_prefix(config::unit_list& got) const {
     for (auto& id : got.units) {
-      id.insert(0, options_.source.prefix);
+      id.insert(0, pool_.source.prefix);
       if (auto why = config::work_id_problem(id); !why.empty())
         got.problem = fmt::format("with work.prefix, work {} {}",
                                   internal::printable(id), why);
@@ -155,7 +157,7 @@ private:
   void publish(const config::unit_list& got) {
     if (got.problem.empty())
       failures_.on_success({});
-    options_.problems->set(
+    context_.problems.set(
       problem_source::list,
       {!got.problem.empty() ? "work.command fails, so the list of units is "
                               "missing or out of date; see "
@@ -164,7 +166,7 @@ private:
          ? "work.command prints nothing; if there is no work, let it print "
            "\"# none\""
          : "",
-       options_.pool});
+       pool_.name});
   }
 
   /// Whether to hold back an empty list until a later run confirms it. Empty
@@ -194,18 +196,20 @@ private:
   void warn_of_header(const std::string& first) {
     auto text = config::header_warning(first);
     if (!text.empty() && !std::exchange(has_warned_, true))
-      options_.log->write(log_level::warning, "work_list_header",
-                          {{"pool", options_.pool}, {"detail", text}});
+      context_.log.write(log_level::warning, "work_list_header",
+                         {{"pool", pool_.name}, {"detail", text}});
   }
 
   void log_empty_output(const std::string& consequence) {
-    options_.log->write(
+    context_.log.write(
       log_level::warning, "work_list_empty",
-      {{"pool", options_.pool},
+      {{"pool", pool_.name},
        {"detail", "work.command printed nothing: " + consequence}});
   }
 
-  listing_options options_;
+  const pool_context& context_;
+  const config::pool pool_;
+  list_receiver on_list_;
   repeat_filter failures_;
   /// Whether the last valid list had any units.
   bool has_work_ = false;
@@ -222,8 +226,12 @@ private:
 
 } // namespace
 
-caf::actor spawn_work_lister(caf::actor_system& sys, listing_options options) {
-  return caf::actor{sys.spawn<work_lister>(std::move(options))};
+caf::actor spawn_work_lister(caf::actor_system& sys,
+                             const pool_context& context,
+                             const config::pool& pool, bool has_work,
+                             list_receiver on_list) {
+  return caf::actor{
+    sys.spawn<work_lister>(&context, pool, has_work, std::move(on_list))};
 }
 
 } // namespace leasehold::app
