@@ -339,7 +339,7 @@ void running_pools::add_pool(const config::pool& x) {
      failure_hook(context_, live, alerts_), note_run});
   slots.skips_retired = true;
   slots.lease = add_lease(x, watched.events);
-  slots.work = pool_workers(context_, live, watched);
+  slots.work = command_workers(context_, live, watched);
   slots.timing = timing_of(x);
   slots.current_failures = [live] {
     auto now = live->get();
@@ -360,7 +360,7 @@ void running_pools::add_election(const config::pool& x) {
   auto live = std::make_shared<live_settings>(x);
   leader_options options;
   options.lease = add_lease(x, events);
-  options.work = election_workers(context_, live);
+  options.work = command_workers(context_, live);
   options.cleanup = x.cleanup;
   options.grace = timing_of(x).grace;
   options.observer = events;

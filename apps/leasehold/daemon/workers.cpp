@@ -117,27 +117,19 @@ process::child_spec spec_of(const config::pool& settings,
   return spec;
 }
 
-worker_factory pool_workers(const pool_context& context, live_settings_ptr live,
-                            const pool_watch& watched) {
+worker_factory command_workers(const pool_context& context,
+                               live_settings_ptr live,
+                               const pool_watch& watched) {
   return [&context, live = std::move(live), watched](caf::actor_system& sys,
                                                      assignment job) {
     auto settings = live->get();
     auto plan = plan_of(context, settings, job);
     plan.events.on_exit = watched.on_exit;
-    plan.on_lost = [note = watched.on_lost](auto& x) { note(x.tok); };
+    if (watched.on_lost)
+      plan.on_lost = [note = watched.on_lost](auto& x) { note(x.tok); };
     return spawn_child_worker(sys, std::move(job), std::move(plan),
                               context.children);
   };
-}
-
-worker_factory election_workers(const pool_context& context,
-                                live_settings_ptr live) {
-  return
-    [&context, live = std::move(live)](caf::actor_system& sys, assignment job) {
-      auto plan = plan_of(context, live->get(), job);
-      return spawn_child_worker(sys, std::move(job), std::move(plan),
-                                context.children);
-    };
 }
 
 } // namespace leasehold::app

@@ -11,11 +11,10 @@
 
 namespace leasehold::app {
 
-worker_factory pool_workers(const pool_context& context, live_settings_ptr live,
-                            const pool_watch& watched);
-
-worker_factory election_workers(const pool_context& context,
-                                live_settings_ptr live);
+/// Runs the command of a pool or an election. An election has no `watched`.
+worker_factory command_workers(const pool_context& context,
+                               live_settings_ptr live,
+                               const pool_watch& watched = {});
 
 /// Describes how to start one of a pool's commands, with the environment,
 /// directory and user from its `run` options.
