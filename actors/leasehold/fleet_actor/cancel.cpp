@@ -61,11 +61,9 @@ public:
 
   cancel_report run() {
     check_unit();
-    auto got = attempt([this] { return give_up(); });
-    steps_.try_to_withdraw(wish_);
-    if (!got.ok())
-      throw blocking::failure{got.why()};
-    return std::move(got).value();
+    cancel_report report;
+    steps_.withdraw_after(wish_, [&] { report = give_up(); });
+    return report;
   }
 
 private:

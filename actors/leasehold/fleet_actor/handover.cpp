@@ -41,16 +41,13 @@ public:
     select();
     let_finish();
     if (!wish_.units.empty()) {
-      auto done = attempt([this] { return direct(); });
-      // Delete the stored request unconditionally. try_to_withdraw would not
+      auto why = failure_in([this] { direct(); });
+      // Delete the stored request unconditionally. withdraw_after would not
       // recognise it, since `wish_` has changed since it was written. If the
       // deletion fails, the request soon expires.
-      (void)attempt([this] {
-        steps_.withdraw(wish_);
-        return true;
-      });
-      if (!done.ok())
-        throw blocking::failure{done.why()};
+      failure_in([this] { steps_.withdraw(wish_); });
+      if (why)
+        throw blocking::failure{*why};
     }
     handover_report report;
     for (auto& x : results_)
@@ -135,7 +132,7 @@ private:
 
   /// Waits for runs to end by themselves, while their holder starts no others.
   void let_finish() {
-    auto done = attempt([this] {
+    auto why = failure_in([this] {
       for (auto end = steps_.now_us() + request_.finish.count();
            !wish_.units.empty() && steps_.now_us() < end;) {
         steps_.rest(wish_.units.size());
@@ -157,17 +154,16 @@ private:
           wish_.units.erase(id);
         });
       }
-      return true;
     });
     if (drain_.stop && steps_.is_still_in_force(drain_)) {
       drain_.stop = false;
       steps_.write(drain_, request_.drain, drain_warning_);
     }
-    if (!done.ok())
-      throw blocking::failure{done.why()};
+    if (why)
+      throw blocking::failure{*why};
   }
 
-  bool direct() {
+  void direct() {
     wish_.subject = std::to_string(wish_.units.begin()->second.number) + '-'
                     + std::to_string(steps_.now_us());
     auto warning
@@ -185,7 +181,6 @@ private:
       steps_.rest(wish_.units.size());
       find(open_units(), [this](auto& id, auto* x) { follow(id, x); });
     }
-    return true;
   }
 
   void follow(const std::string& id, const backend::row* x) {

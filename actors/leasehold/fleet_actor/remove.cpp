@@ -144,10 +144,7 @@ private:
     hint_.reason = "no run starts; members look at a declared removal";
     hint_.subject = trigger_subject(hint_);
     if (!hint_.units.empty())
-      (void)attempt([this] {
-        steps_.write(hint_, writer_ttl, {});
-        return true;
-      });
+      failure_in([this] { steps_.write(hint_, writer_ttl, {}); });
   }
 
   session steps_;

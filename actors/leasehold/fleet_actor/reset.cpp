@@ -87,10 +87,7 @@ std::vector<reset_unit> reset_each(session steps,
   });
   hint.subject = trigger_subject(hint);
   if (!hint.units.empty())
-    (void)attempt([&] {
-      steps.write(hint, writer_ttl, {});
-      return true;
-    });
+    failure_in([&] { steps.write(hint, writer_ttl, {}); });
   return result;
 }
 

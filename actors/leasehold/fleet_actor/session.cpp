@@ -159,12 +159,15 @@ void session::write_history_mark(const borrowed_lease& lease,
   or_throw(apply(release_with_history_mark(lease.tok, lease.found.exit, note)));
 }
 
-void session::try_to_withdraw(const wish& x) {
-  (void)attempt([&] {
+void session::withdraw_after(const wish& x,
+                             const std::function<void()>& steps) {
+  auto why = failure_in(steps);
+  failure_in([&] {
     if (x.since_us != 0 && is_still_in_force(x))
       withdraw(x);
-    return true;
   });
+  if (why)
+    throw blocking::failure{*why};
 }
 
 backend::outcome session::acquire_within(const backend::operation& op,
@@ -196,6 +199,16 @@ bool session::unlock(const token& tok, std::optional<std::string> state,
   or_throw(got);
   or_throw(apply(backend::operation::release(tok, mode)));
   return got.now_us <= tok.expires_us();
+}
+
+std::optional<blocking::failure>
+failure_in(const std::function<void()>& steps) {
+  try {
+    steps();
+    return std::nullopt;
+  } catch (const blocking::failure& why) {
+    return why;
+  }
 }
 
 void reject(std::string detail) {

@@ -107,9 +107,10 @@ public:
   /// to the history as a mark (an entry without a run).
   void write_history_mark(const borrowed_lease& lease, const run_note& note);
 
-  /// Withdraws the stored request `x`, unless another has replaced it. Errors
-  /// are ignored, since the request expires by itself.
-  void try_to_withdraw(const wish& x);
+  /// Calls `steps`, and then withdraws the stored request `x`, also if they
+  /// have failed, unless another has replaced it. Errors of the withdrawal are
+  /// ignored, since the request expires by itself.
+  void withdraw_after(const wish& x, const std::function<void()>& steps);
 
   template <class Answer>
   Answer or_throw(Answer got) const {
@@ -197,5 +198,8 @@ auto attempt(F steps) -> blocking::result<decltype(steps())> {
     return why;
   }
 }
+
+/// Calls `steps`, and returns the blocking::failure that it throws, if any.
+std::optional<blocking::failure> failure_in(const std::function<void()>& steps);
 
 } // namespace leasehold::fleet

@@ -150,13 +150,7 @@ private:
   void start_units() {
     call_.subject = trigger_subject(call_);
     write(request_.timeout);
-    auto waited = attempt([this] {
-      await_starts();
-      return true;
-    });
-    steps_.try_to_withdraw(call_);
-    if (!waited.ok())
-      throw blocking::failure{waited.why()};
+    steps_.withdraw_after(call_, [this] { await_starts(); });
     for (auto& [id, x] : units_)
       if (x.awaits_start())
         x.report = {id, ec::deadline_exceeded,

@@ -76,12 +76,8 @@ public:
 
   std::vector<triggered_unit> run(const view& all) {
     choose(all);
-    if (!open_.empty()) {
-      auto waited = attempt([this] { return await(); });
-      steps_.try_to_withdraw(wish_);
-      if (!waited.ok())
-        throw blocking::failure{waited.why()};
-    }
+    if (!open_.empty())
+      steps_.withdraw_after(wish_, [this] { await(); });
     std::vector<triggered_unit> result;
     for (auto& [name, x] : reports_)
       result.push_back(std::move(x));
@@ -119,7 +115,7 @@ private:
     wish_.subject = trigger_subject(wish_);
   }
 
-  bool await() {
+  void await() {
     const auto* warning = "the alarm may be tried all the same";
     steps_.write(wish_, request_.timeout, warning);
     while (!open_.empty()) {
@@ -133,7 +129,6 @@ private:
           && wish_.until_us - steps_.now_us() < request_.timeout.count() / 2)
         steps_.write(wish_, request_.timeout, warning);
     }
-    return true;
   }
 
   void follow(const std::string& name, const backend::row* record,
