@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/snapshot_reader.hpp"
 #include "leasehold/backend/store_requests.hpp"
 #include "leasehold/fleet/port.hpp"
@@ -149,10 +150,9 @@ private:
       pass_on(node.mapped(), got);
   }
 
-  void give_up(std::uint64_t id, std::string detail) {
-    backend::listing none;
-    none.code = ec::unavailable;
-    none.detail = std::move(detail);
+  void give_up(std::uint64_t id, std::string_view detail) {
+    auto none
+      = internal::failed_with<backend::listing>(ec::unavailable, detail);
     answer(id, none);
   }
 

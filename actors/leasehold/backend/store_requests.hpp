@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/protocol/alarms.hpp"
@@ -161,11 +162,8 @@ private:
   }
 
   static void fail(waiting& x, ec code, const std::string& detail) {
-    backend::outcome none;
-    none.code = code;
-    none.detail = detail;
     store_reply reply;
-    reply.outcomes.assign(x.count, none);
+    reply.outcomes.assign(x.count, failed_with<backend::outcome>(code, detail));
     x.then(reply);
   }
 

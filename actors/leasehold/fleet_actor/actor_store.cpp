@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet_actor/actor_store.hpp"
 
+#include "leasehold/backend/calls.hpp"
+
 #include <utility>
 
 namespace leasehold::fleet {
@@ -48,10 +50,7 @@ private:
 
   template <class Answer>
   static Answer no_answer(const caf::error& err) {
-    Answer result;
-    result.code = code_of(err);
-    result.detail = render(err);
-    return result;
+    return internal::failed_with<Answer>(code_of(err), render(err));
   }
 
   caf::scoped_actor self_;
