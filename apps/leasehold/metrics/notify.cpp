@@ -1,11 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/metrics/notify.hpp"
 
+#include "leasehold/support/text.hpp"
+
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
 
-#include <charconv>
 #include <cstddef>
 #include <cstdlib>
 #include <cstring>
@@ -16,32 +17,25 @@ namespace leasehold::app {
 namespace {
 
 std::string take_variable(const char* name) {
-  auto* value = std::getenv(name);
-  std::string result = value == nullptr ? "" : value;
+  auto result = internal::environment_value(name);
   unsetenv(name);
-  return result;
-}
-
-std::optional<std::int64_t> to_number(const std::string& text) {
-  std::int64_t result = 0;
-  auto [end, err]
-    = std::from_chars(text.data(), text.data() + text.size(), result);
-  if (err != std::errc{} || end != text.data() + text.size() || result <= 0)
-    return std::nullopt;
   return result;
 }
 
 } // namespace
 
 service_manager::service_manager() : address_(take_variable("NOTIFY_SOCKET")) {
-  auto every = to_number(take_variable("WATCHDOG_USEC"));
+  auto every
+    = internal::parse_number<std::int64_t>(take_variable("WATCHDOG_USEC"))
+        .value_or(0);
   auto watched_pid = take_variable("WATCHDOG_PID");
   if (address_.empty() || address_.size() >= sizeof(sockaddr_un::sun_path)
       || (address_.front() != '/' && address_.front() != '@'))
     return;
   fd_.reset(socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0));
-  if (every && (watched_pid.empty() || watched_pid == std::to_string(getpid())))
-    watchdog_ = duration{*every};
+  if (every > 0
+      && (watched_pid.empty() || watched_pid == std::to_string(getpid())))
+    watchdog_ = duration{every};
 }
 
 void service_manager::ready() const {

@@ -2,6 +2,7 @@
 #include "leasehold/overview/summary.hpp"
 
 #include "leasehold/store/readers.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/records.hpp"
@@ -11,7 +12,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cctype>
 #include <map>
 
 namespace leasehold::app {
@@ -19,16 +19,6 @@ namespace leasehold::app {
 namespace {
 
 constexpr duration crash_memory = std::chrono::hours{1};
-
-bool contains_in_any_case(std::string_view text, std::string_view part) {
-  auto is_alike = [](unsigned char a, unsigned char b) {
-    return std::tolower(a) == std::tolower(b);
-  };
-  return part.empty()
-         || std::search(text.begin(), text.end(), part.begin(), part.end(),
-                        is_alike)
-              != text.end();
-}
 
 /// Removes the leading number from `name`, or else one byte, and returns it.
 std::string_view take_name_part(std::string_view& name) {
@@ -153,8 +143,7 @@ bool is_before_by_name(std::string_view x, std::string_view y) {
   while (!x.empty() && !y.empty()) {
     auto a = take_name_part(x);
     auto b = take_name_part(y);
-    auto are_numbers = std::isdigit(static_cast<unsigned char>(a[0])) != 0
-                       && std::isdigit(static_cast<unsigned char>(b[0])) != 0;
+    auto are_numbers = internal::is_digit(a[0]) && internal::is_digit(b[0]);
     if (a != b)
       return are_numbers && a.size() != b.size() ? a.size() < b.size() : a < b;
   }
@@ -162,12 +151,13 @@ bool is_before_by_name(std::string_view x, std::string_view y) {
 }
 
 unit_refs find_units(const fleet::overview& all, std::string_view text) {
+  auto matches = [part = internal::to_lower(text)](std::string_view name) {
+    return internal::to_lower(name).find(part) != std::string::npos;
+  };
   unit_refs result;
   for (auto& x : all.units)
-    if (contains_in_any_case(x.work_id, text)
-        || contains_in_any_case(present_holder(x), text)
-        || contains_in_any_case(x.pool, text)
-        || contains_in_any_case(to_string(x.condition), text))
+    if (matches(x.work_id) || matches(present_holder(x)) || matches(x.pool)
+        || matches(to_string(x.condition)))
       result.push_back(&x);
   std::ranges::sort(result, [](auto* x, auto* y) {
     return x->condition != y->condition
