@@ -4,8 +4,10 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
+#include "leasehold/text/runs.hpp"
 
 #include <fcntl.h>
+#include <fmt/chrono.h>
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include <poll.h>
@@ -62,18 +64,6 @@ process::descriptor reopened_stderr() {
     ::open("/proc/self/fd/2", O_WRONLY | O_NONBLOCK | O_CLOEXEC | O_NOCTTY)});
 }
 
-std::string wall_clock(const char* format, bool utc) {
-  auto now = std::time(nullptr);
-  std::tm parts{};
-  if (utc)
-    gmtime_r(&now, &parts);
-  else
-    localtime_r(&now, &parts);
-  std::array<char, 64> buf{};
-  auto size = std::strftime(buf.data(), buf.size(), format, &parts);
-  return {buf.data(), size};
-}
-
 // JOURNAL_STREAM is inherited even if standard error was redirected, so the
 // device and inode that it names must match.
 bool writes_to_journal() {
@@ -96,7 +86,8 @@ std::string text_of(std::string_view event,
 }
 
 std::string time_and_level(log_level level) {
-  return fmt::format("{} {:<5} ", wall_clock("%H:%M:%S", false),
+  return fmt::format("{} {:<5} ",
+                     local_time(std::time(nullptr) * 1'000'000, "%H:%M:%S"),
                      name_of(level));
 }
 
@@ -154,7 +145,8 @@ std::string logger::format(log_level level, std::string_view event,
   std::string line;
   if (format_ == log_format::json) {
     nlohmann::ordered_json entry;
-    entry["time"] = wall_clock("%Y-%m-%dT%H:%M:%SZ", true);
+    entry["time"]
+      = fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(std::time(nullptr)));
     entry["level"] = name_of(level);
     entry["event"] = event;
     for (auto& field : fields)
