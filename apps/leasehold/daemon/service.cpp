@@ -2,6 +2,7 @@
 #include "leasehold/daemon/service.hpp"
 
 #include "leasehold/daemon/holdings.hpp"
+#include "leasehold/fleet/control.hpp"
 #include "leasehold/http/fleet_json.hpp"
 #include "leasehold/http/fleet_page.hpp"
 #include "leasehold/http/page.hpp"
@@ -217,16 +218,14 @@ struct service::impl {
     auto& manager = watch.manager();
     auto pause = std::min<duration>(1s, manager.watchdog().value_or(2s) / 3);
     std::string last_sent;
-    std::mutex mtx;
-    std::condition_variable_any never;
-    std::unique_lock guard{mtx};
+    auto rest = fleet::wait_unless(stop);
     while (!stop.stop_requested()) {
       if (auto now = watch.summary(); now != last_sent)
         manager.status(last_sent = std::move(now));
       // The watchdog must fire if the actors hang while this thread runs.
       if (manager.watchdog() && pings->ping(health))
         manager.alive();
-      never.wait_for(guard, stop, pause, [] { return false; });
+      rest(pause);
     }
   }
 };

@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/log/certificate_watch.hpp"
 
+#include "leasehold/fleet/control.hpp"
 #include "leasehold/log/log.hpp"
 
 #include <chrono>
-#include <condition_variable>
-#include <mutex>
 #include <utility>
 
 namespace leasehold::app {
@@ -20,19 +19,11 @@ certificate_watch::certificate_watch(const backend::store_source& source,
     return;
   if (delay == duration::zero())
     check_certificates();
-  thread_ = std::jthread{
-    [this, delay](const std::stop_token& stop) { check_until(stop, delay); }};
-}
-
-void certificate_watch::check_until(const std::stop_token& stop,
-                                    duration delay) {
-  std::mutex mtx;
-  std::condition_variable_any never;
-  std::unique_lock guard{mtx};
-  while (!never.wait_for(guard, stop,
-                         std::exchange(delay, {}) + std::chrono::seconds{1},
-                         [&] { return stop.stop_requested(); }))
-    check_certificates();
+  thread_ = std::jthread{[this, delay](const std::stop_token& stop) mutable {
+    auto rest = fleet::wait_unless(stop);
+    while (rest(std::exchange(delay, {}) + std::chrono::seconds{1}))
+      check_certificates();
+  }};
 }
 
 void certificate_watch::check_certificates() {

@@ -38,8 +38,6 @@ public:
   }
 
 private:
-  void check_until(const std::stop_token& stop, duration delay);
-
   void check_certificates();
 
   /// Rereads the certificate files that have changed. Returns why the node's
