@@ -134,21 +134,16 @@ int run_service(const globals& flags,
   return run_pools(settings, origin, source, log);
 }
 
-int run_pool_command(const globals& flags,
-                     const std::optional<std::string>& holder,
+int run_pool_command(const globals& flags, const std::string& holder,
                      const std::string& contact, bool log_format_given) {
   if (flags.config.empty())
     fail(exit_code::usage, "no configuration file given; use --config FILE");
-  if (holder) {
-    if (auto problem = internal::identifier_problem(*holder); !problem.empty())
-      fail(exit_code::usage, "--holder " + internal::printable(*holder) + " "
-                               + std::string{problem});
-  }
+  require_text("--holder", holder);
   require_text("--contact", contact);
   auto read = [&] {
     auto got = read_config(flags);
-    if (holder)
-      got.value.node_holder = *holder;
+    if (!holder.empty())
+      got.value.node_holder = holder;
     for (auto* group : {&got.value.pools, &got.value.elections})
       for (auto& each : *group)
         if (!contact.empty())
@@ -218,19 +213,16 @@ at least one second later, kills the commands and exits 1.
 HUP reloads the file: pools and units of work are added and removed without
 disturbing the rest.)");
   auto holder = std::make_shared<std::string>();
-  auto* option
-    = cmd
-        ->add_option(
-          "--holder", *holder,
-          "Holder ID to record in the store (default: host:pid:random)")
-        ->envname("LEASEHOLD_HOLDER");
+  cmd
+    ->add_option("--holder", *holder,
+                 "Holder ID to record in the store (default: host:pid:random)")
+    ->envname("LEASEHOLD_HOLDER");
   auto contact = std::make_shared<std::string>();
   cmd->add_option("--contact", *contact,
                   "Address to publish with all leases, for `leasehold where`");
-  set_action(*cmd, run, [&app, &flags, holder, option, contact] {
-    auto format_given = app.count("--log-format") > 0;
-    auto name = option->count() > 0 ? std::optional{*holder} : std::nullopt;
-    return run_pool_command(flags, name, *contact, format_given);
+  set_action(*cmd, run, [&app, &flags, holder, contact] {
+    return run_pool_command(flags, *holder, *contact,
+                            app.count("--log-format") > 0);
   });
 }
 
