@@ -45,13 +45,10 @@ int jump_tokens(const globals& flags, const jump_options& options) {
     if (table.last_token() < target)
       refuse_store("its counter of tokens is missing; run `leasehold schema "
                    "apply`, and repeat this command");
-    if (wants_document(flags))
-      print_document(flags,
-                     {{"jumped_by", target - last}, {"last_token", target}});
-    else if (!flags.quiet)
-      print_stderr(
-        fmt::format("store {}: tokens jump by {}; the next is above {}",
-                    source.display(), target - last, target));
+    print_result(
+      flags, {{"jumped_by", target - last}, {"last_token", target}},
+      fmt::format("store {}: tokens jump by {}; the next is above {}",
+                  source.display(), target - last, target));
     // Warn if the store has no records: on Redis and etcd, a mistyped table
     // name in the URL causes no error, and looks like an empty table.
     if (first.rows.empty() && !flags.quiet)

@@ -56,12 +56,10 @@ int forget(const globals& flags, const forget_options& options) {
     if (found.session->execute({&op, 1}).front().ok() && !marker.empty())
       found.session->execute(std::vector{backend::operation::forget(marker)});
   }
-  if (wants_document(flags))
-    print_document(flags, {{"forgotten", to_json(x, now)}});
-  else if (!flags.quiet)
-    print_stderr(fmt::format("{} was deleted from {}",
-                             internal::printable(work_id),
-                             found.source.display()));
+  print_result(flags, {{"forgotten", to_json(x, now)}},
+               fmt::format("{} was deleted from {}",
+                           internal::printable(work_id),
+                           found.source.display()));
   return exit_code::ok;
 }
 

@@ -73,16 +73,15 @@ void spool_pipe(int fd) {
 void tell_imported(const globals& flags, const backend::store_source& source,
                    bool is_move, std::int64_t records,
                    const import_report& report) {
-  if (wants_document(flags))
-    print_document(flags, {{"imported", records},
-                           {"moved", is_move},
-                           {"jumped_by", report.jumped_by},
-                           {"left_over", report.left_over.count},
-                           {"deleted", report.deleted.count},
-                           {"replaced_newer", report.newer.count}});
-  else if (!flags.quiet)
-    print_stderr(fmt::format("{} imported into {}", count_of_records(records),
-                             source.display()));
+  print_result(flags,
+               {{"imported", records},
+                {"moved", is_move},
+                {"jumped_by", report.jumped_by},
+                {"left_over", report.left_over.count},
+                {"deleted", report.deleted.count},
+                {"replaced_newer", report.newer.count}},
+               fmt::format("{} imported into {}", count_of_records(records),
+                           source.display()));
   if (!is_move && !flags.quiet)
     print_diagnostic(fmt::format(
       "this export was made without --move, so tokens jump by {}, and its "
@@ -101,16 +100,6 @@ void tell_imported(const globals& flags, const backend::store_source& source,
                        + report.left_over.text()
                        + "; if an earlier import has left that, repeat this "
                          "one with --replace");
-}
-
-void tell_rehearsed(const globals& flags, const backend::store_source& source,
-                    bool is_move, std::int64_t records) {
-  if (wants_document(flags))
-    print_document(
-      flags, {{"imported", 0}, {"moved", is_move}, {"rehearsed", records}});
-  else if (!flags.quiet)
-    print_stderr(fmt::format("store {}: it has taken {}, and is empty again",
-                             source.display(), count_of_records(records)));
 }
 
 int import_store(const globals& flags, const import_options& options) {
@@ -152,11 +141,15 @@ int import_store(const globals& flags, const import_options& options) {
       else
         target.keep_tokens_ahead(from.end().last_token);
       target.unseal();
+      auto records = from.end().records;
       if (options.rehearses)
-        tell_rehearsed(flags, source, head.is_move, from.end().records);
+        print_result(
+          flags,
+          {{"imported", 0}, {"moved", head.is_move}, {"rehearsed", records}},
+          fmt::format("store {}: it has taken {}, and is empty again",
+                      source.display(), count_of_records(records)));
       else
-        tell_imported(flags, source, head.is_move, from.end().records,
-                      target.report());
+        tell_imported(flags, source, head.is_move, records, target.report());
     });
   } catch (const bad_line& e) {
     print_diagnostic(fmt::format(

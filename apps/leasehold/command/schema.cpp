@@ -40,10 +40,8 @@ struct apply_options {
 /// Says of a store that it is good, to people or to a program.
 void tell_good(const globals& flags, const backend::store_source& source,
                std::string_view words) {
-  if (wants_document(flags))
-    print_document(flags, {{"store", source.display()}, {"good", true}});
-  else if (!flags.quiet)
-    print_stderr(fmt::format("store {}: {}", source.display(), words));
+  print_result(flags, {{"store", source.display()}, {"good", true}},
+               fmt::format("store {}: {}", source.display(), words));
 }
 
 void print_statements(const globals& flags,

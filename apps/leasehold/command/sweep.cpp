@@ -127,11 +127,9 @@ int sweep(const globals& flags, const sweep_options& options) {
         fmt::format("{} leases were deleted before the error", got.deleted));
     return report(source, got.code, got.also, got.detail);
   }
-  if (wants_document(flags))
-    print_document(flags, {{"deleted", got.deleted}, {"dry_run", false}});
-  else if (!flags.quiet)
-    print_stderr(fmt::format("{} lease{} deleted from {}", got.deleted,
-                             got.deleted == 1 ? "" : "s", source.display()));
+  print_result(flags, {{"deleted", got.deleted}, {"dry_run", false}},
+               fmt::format("{} lease{} deleted from {}", got.deleted,
+                           got.deleted == 1 ? "" : "s", source.display()));
   return exit_code::ok;
 }
 

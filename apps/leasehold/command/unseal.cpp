@@ -38,12 +38,10 @@ int unseal_store(const globals& flags) {
     auto seal = table.seal();
     if (!seal.empty())
       take_seal_off(flags, source.display(), table, seal);
-    if (wants_document(flags))
-      print_document(flags, {{"unsealed", !seal.empty()}});
-    else if (!flags.quiet)
-      print_stderr(fmt::format("store {}: {}", source.display(),
-                               seal.empty() ? "it is not sealed"
-                                            : "it grants leases again"));
+    print_result(flags, {{"unsealed", !seal.empty()}},
+                 fmt::format("store {}: {}", source.display(),
+                             seal.empty() ? "it is not sealed"
+                                          : "it grants leases again"));
   });
 }
 

@@ -241,6 +241,14 @@ void print_document(const globals& flags, const nlohmann::ordered_json& what) {
   print(to_document(what, flags.output));
 }
 
+void print_result(const globals& flags, const nlohmann::ordered_json& what,
+                  std::string_view words) {
+  if (wants_document(flags))
+    print_document(flags, what);
+  else if (!flags.quiet)
+    print_stderr(words);
+}
+
 std::string to_json_text(const nlohmann::ordered_json& what, int indent) {
   document_writer out{indent < 0 ? "ndjson" : "json",
                       static_cast<std::size_t>(std::max(indent, 0))};

@@ -37,6 +37,11 @@ std::string to_document(const nlohmann::ordered_json& what,
 /// Prints a document in the format of `--output`.
 void print_document(const globals& flags, const nlohmann::ordered_json& what);
 
+/// Prints what a command has done: `what` if `--output` asks for a document,
+/// and else `words` on standard error, unless `--quiet` is given.
+void print_result(const globals& flags, const nlohmann::ordered_json& what,
+                  std::string_view words);
+
 /// JSON that is safe for a terminal; on one line if `indent` is -1.
 std::string to_json_text(const nlohmann::ordered_json& what, int indent);
 
