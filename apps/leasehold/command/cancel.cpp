@@ -38,8 +38,8 @@ int cancel_unit(const globals& flags, const cancel_options& options) {
   require_unit(request.work_id);
   require_text("--reason", request.reason);
   request.by = operator_name();
-  request.timeout = duration_flag(
-    "--wait", options.wait, std::chrono::seconds{1}, internal::max_duration);
+  request.timeout
+    = duration_flag("--wait", options.wait, std::chrono::seconds{1});
   auto source = choose_store(flags);
   require_leases(source, "cancel");
   auto store = source.open();

@@ -87,8 +87,7 @@ public:
     auto read = [](const char* flag, const std::string& value) {
       return value.empty()
                ? duration{0}
-               : duration_flag(flag, threshold_of(value), duration{1000},
-                               internal::max_duration);
+               : duration_flag(flag, threshold_of(value), duration{1000});
     };
     within_ = read("--within", options.within);
     warn_ = read("--warn", options.warn);
@@ -374,8 +373,7 @@ int answer_unknown(std::string_view why) {
 /// Limits the time of the whole check. The store's timeout is not enough: it
 /// applies to each call, and not to reading files or resolving names.
 void limit_check_time(const std::string& text) {
-  auto limit = duration_flag("-t", with_seconds(text), duration{1000},
-                             internal::max_duration);
+  auto limit = duration_flag("-t", with_seconds(text), duration{1000});
   internal::start_thread([limit] {
     std::this_thread::sleep_for(limit);
     fail_at_once(plugin_unknown, "no result within "

@@ -156,8 +156,7 @@ private:
 };
 
 int export_store(const globals& flags, const export_options& options) {
-  auto patience = duration_flag("--wait", options.wait, duration{0},
-                                internal::max_duration);
+  auto patience = duration_flag("--wait", options.wait, duration{0});
   if (options.moves && isatty(STDOUT_FILENO) != 0)
     fail(exit_code::usage, "--move would write the records to this terminal; "
                            "add `> FILE` or `| leasehold import -s URL`");

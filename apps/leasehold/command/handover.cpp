@@ -138,13 +138,10 @@ fleet::handover_request checked_handover(const handover_options& options) {
   require_text("--to", request.to);
   require_text("--reason", request.reason);
   request.by = operator_name();
-  request.timeout
-    = duration_flag("--wait", options.wait, 1s, internal::max_duration);
-  request.drain
-    = duration_flag("--for", options.drain, 1s, internal::max_duration);
+  request.timeout = duration_flag("--wait", options.wait, 1s);
+  request.drain = duration_flag("--for", options.drain, 1s);
   if (!options.finish.empty())
-    request.finish
-      = duration_flag("--finish", options.finish, 1ms, internal::max_duration);
+    request.finish = duration_flag("--finish", options.finish, 1ms);
   return request;
 }
 

@@ -40,8 +40,7 @@ public:
   run_collector(const history_options& options, std::size_t limit)
     : options_(options), limit_(limit) {
     if (!options.since.empty())
-      since_ = duration_flag("--since", options.since, duration{1000},
-                             internal::max_duration);
+      since_ = duration_flag("--since", options.since, duration{1000});
   }
 
   void take(backend::listing& page) {

@@ -102,14 +102,11 @@ int pause_work(const globals& flags, const pause_options& options) {
   require_prefix("pause", request.prefix, options.all);
   require_text("--reason", request.reason);
   request.by = operator_name();
-  request.timeout
-    = duration_flag("--wait", options.wait, 1ms, internal::max_duration);
+  request.timeout = duration_flag("--wait", options.wait, 1ms);
   if (!options.finish.empty())
-    request.finish
-      = duration_flag("--finish", options.finish, 1ms, internal::max_duration);
+    request.finish = duration_flag("--finish", options.finish, 1ms);
   if (!options.period.empty())
-    request.period
-      = duration_flag("--for", options.period, 1s, internal::max_duration);
+    request.period = duration_flag("--for", options.period, 1s);
   auto source = choose_store(flags);
   require_leases(source, "pause");
   auto store = source.open();

@@ -158,9 +158,8 @@ void add_unit_choice(CLI::App& cmd, Request& request) {
 
 int trigger_units(const globals& flags, const trigger_options& options) {
   auto request = options.request;
-  request.timeout
-    = duration_flag("--start-within", options.start_within,
-                    std::chrono::seconds{1}, internal::max_duration);
+  request.timeout = duration_flag("--start-within", options.start_within,
+                                  std::chrono::seconds{1});
   auto source = sign_and_open(flags, request, "trigger");
   auto store = source.open();
   // The URL may be wrong, so this first wait is announced.

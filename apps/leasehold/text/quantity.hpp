@@ -29,6 +29,6 @@ inline double to_seconds(std::chrono::duration<double> x) {
 
 /// Parses the value of a flag. Fails unless it is from `low` to `high`.
 duration duration_flag(std::string_view flag, const std::string& value,
-                       duration low, duration high);
+                       duration low, duration high = internal::max_duration);
 
 } // namespace leasehold::app
