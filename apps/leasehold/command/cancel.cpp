@@ -53,13 +53,10 @@ int cancel_unit(const globals& flags, const cancel_options& options) {
     fail(exit_code::not_acquired, answer.why().detail);
   auto got = require_value(source, std::move(answer));
   if (wants_document(flags))
-    print_document(
-      flags,
-      {{"work_id", request.work_id},
-       {"changed", got.is_changed},
-       {"due_at",
-        text_or_null(got.due_us == 0 ? "" : internal::rfc3339(got.due_us))},
-       {"holder_id", text_or_null(got.holder_id)}});
+    print_document(flags, {{"work_id", request.work_id},
+                           {"changed", got.is_changed},
+                           {"due_at", time_or_null(got.due_us)},
+                           {"holder_id", text_or_null(got.holder_id)}});
   else if (!got.is_changed)
     print_diagnostic(
       fmt::format("{} has no run to cancel, or it has just ended by "

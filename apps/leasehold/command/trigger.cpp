@@ -66,16 +66,14 @@ backend::store_source sign_and_open(const globals& flags, Request& request,
 }
 
 nlohmann::ordered_json unit_document(const fleet::triggered_unit& x) {
-  return {
-    {"work_id", x.work_id},
-    {"holder_id", x.holder_id},
-    {"token", x.number},
-    {"was_running", x.was_running},
-    {"due_at",
-     text_or_null(x.note.due_us == 0 ? "" : internal::rfc3339(x.note.due_us))},
-    {"ending", to_string(x.ending)},
-    {"why", text_or_null(x.note.detail)},
-    {"stderr", text_or_null(x.note.output)}};
+  return {{"work_id", x.work_id},
+          {"holder_id", x.holder_id},
+          {"token", x.number},
+          {"was_running", x.was_running},
+          {"due_at", time_or_null(x.note.due_us)},
+          {"ending", to_string(x.ending)},
+          {"why", text_or_null(x.note.detail)},
+          {"stderr", text_or_null(x.note.output)}};
 }
 
 nlohmann::ordered_json unit_document(const fleet::reset_unit& x) {
