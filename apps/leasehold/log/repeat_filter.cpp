@@ -22,7 +22,12 @@ log_level repeat_filter::on_failure(std::string_view work_id,
   if (x.failures == shown_failures + 1
       || now - x.summed_at >= summary_interval) {
     x.summed_at = now;
-    write(work_id, x, detail);
+    log_.write(log_level::warning, "repeated",
+               {owner_,
+                {"work", work_id.empty() ? "-" : std::string{work_id}},
+                {"of", std::string{event_}},
+                {"times", std::to_string(x.failures)},
+                {"detail", std::string{detail}}});
   }
   return log_level::debug;
 }
@@ -46,16 +51,6 @@ log_level repeat_filter::level_of(std::string_view work_id) const {
   auto is_summed = pos != all_.end() && pos->second.failures > shown_failures
                    && clock::now() - pos->second.failed_at < summary_interval;
   return is_summed ? log_level::debug : log_level::info;
-}
-
-void repeat_filter::write(std::string_view work_id, const series& x,
-                          std::string_view detail) {
-  log_.write(log_level::warning, "repeated",
-             {owner_,
-              {"work", work_id.empty() ? "-" : std::string{work_id}},
-              {"of", std::string{event_}},
-              {"times", std::to_string(x.failures)},
-              {"detail", std::string{detail}}});
 }
 
 } // namespace leasehold::app

@@ -45,9 +45,6 @@ private:
     clock::time_point summed_at{};
   };
 
-  void write(std::string_view work_id, const series& x,
-             std::string_view detail);
-
   logger& log_;
   const log_field owner_;
   const std::string_view event_;

@@ -3,7 +3,6 @@
 
 #include "leasehold/config/load_part.hpp"
 #include "leasehold/exit_code.hpp"
-#include "leasehold/session/source_parts.hpp"
 #include "leasehold/store/config_file.hpp"
 #include "leasehold/store/credentials.hpp"
 #include "leasehold/text/escape.hpp"
@@ -171,10 +170,6 @@ std::string store_flags(const globals& flags) {
 bool has_clock_tokens(const backend::store_source& source) {
   return parameter_of(internal::parts_of(source.display()), "tokens")
          == "clock";
-}
-
-bool has_fencing_tokens(const backend::store_source& source) {
-  return internal::has_fencing_tokens(source);
 }
 
 } // namespace leasehold::app

@@ -6,6 +6,7 @@
 #include "leasehold/backend/open.hpp"
 #include "leasehold/config/load.hpp"
 #include "leasehold/globals.hpp"
+#include "leasehold/session/source_parts.hpp"
 
 #include <string>
 #include <string_view>
@@ -57,7 +58,7 @@ std::string store_flags(const globals& flags);
 
 /// Whether the store's tokens grow, so that they reveal a late write. Those of
 /// plain locks do not.
-bool has_fencing_tokens(const backend::store_source& source);
+using internal::has_fencing_tokens;
 
 /// Whether the store was opened with tokens=clock.
 bool has_clock_tokens(const backend::store_source& source);

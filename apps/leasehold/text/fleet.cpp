@@ -14,14 +14,12 @@ namespace leasehold::app {
 using fleet::wish_kind;
 using nlohmann::ordered_json;
 
-std::string prefix_text(std::string_view prefix) {
-  return prefix.empty()
-           ? "all work"
-           : "work that starts with " + internal::printable(prefix);
-}
-
 std::string paused_text(const fleet::wish& x) {
-  return x.is_exact ? internal::printable(x.subject) : prefix_text(x.subject);
+  if (x.is_exact)
+    return internal::printable(x.subject);
+  return x.subject.empty()
+           ? "all work"
+           : "work that starts with " + internal::printable(x.subject);
 }
 
 std::array<std::int64_t, 3> next_due_times(const fleet::schedule& times,

@@ -14,9 +14,6 @@
 
 namespace leasehold::app {
 
-/// `work that starts with "shard-"`, or `all work`.
-std::string prefix_text(std::string_view prefix);
-
 /// Names the work that an operator's pause request applies to.
 std::string paused_text(const fleet::wish& x);
 
