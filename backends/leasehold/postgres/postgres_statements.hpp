@@ -88,16 +88,4 @@ private:
   statement_cache cache_;
 };
 
-/// See batch_store::list_page.
-listing read_page(postgres_statements& sql, const list_query& query,
-                  const std::string& from, bool inclusive, std::size_t limit,
-                  std::int64_t inline_limit);
-
-/// See batch_store::list_changes.
-changes ask_for_changes(postgres_statements& sql, const change_query& query);
-
-/// See digest_source::digests.
-std::optional<std::vector<digest>>
-read_digests(postgres_statements& sql, std::span<const std::string> bounds);
-
 } // namespace leasehold::internal

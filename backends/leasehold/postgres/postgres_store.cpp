@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/postgres/postgres_store.hpp"
 
+#include "leasehold/backend/run_lines.hpp"
 #include "leasehold/postgres/postgres_sequence.hpp"
 #include "leasehold/sql/batch_store.hpp"
 
@@ -56,7 +57,20 @@ public:
   std::optional<std::vector<digest>>
   digests(std::span<const std::string> bounds) override {
     start_call();
-    return read_digests(sql_, bounds);
+    binary_array lows{pg_type::text};
+    binary_array highs{pg_type::text};
+    for (std::size_t i = 1; i < bounds.size(); ++i) {
+      lows.add(std::string_view{bounds[i - 1]});
+      highs.add(std::string_view{bounds[i]});
+    }
+    auto res = sql_.run("digests", {lows.finish(), highs.finish()});
+    if (!res.ok())
+      return std::nullopt;
+    std::vector<digest> result(lows.size());
+    for (auto row = res.rows(); row.next();)
+      result.at(static_cast<std::size_t>(row.integer("ord") - 1))
+        = {row.integer("count"), row.integer("sum")};
+    return result;
   }
 
   postgres_connection& connection() noexcept {
@@ -537,11 +551,48 @@ private:
   listing list_page(const list_query& query, const std::string& from,
                     bool inclusive, std::size_t limit,
                     std::int64_t inline_limit) override {
-    return read_page(sql_, query, from, inclusive, limit, inline_limit);
+    auto count = binary_bigint(static_cast<std::int64_t>(limit));
+    auto size = binary_bigint(inline_limit);
+    auto first = binary_bigint(inclusive ? 1 : 0);
+    auto end = end_of(query);
+    auto call = list_call(query);
+    auto res = end.empty()
+                 ? sql_.run(call, {from, count, size, first})
+                 : sql_.run(call + " bounded", {from, count, size, first, end});
+    if (!res.ok())
+      return result_of<listing>(sql_.fault_of(res).why);
+    listing result;
+    auto row = res.first_row();
+    result.now_us = row.timestamp("now");
+    result.is_replica = row.integer("is_replica") != 0;
+    result.rows.reserve(row.size());
+    // An empty page still has one row, which carries the time and a null work
+    // ID.
+    for (auto more = !row.is_null("work_id"); more; more = row.next()) {
+      auto& listed = result.rows.emplace_back(read_row(row, query));
+      if (listed.history && !row.is_null("line_note")) {
+        auto newest = line_of(listed);
+        newest.note = row.bytes("line_note");
+        newest.reason = row.bytes("reason");
+        listed.history = to_text(newest).append(*listed.history);
+      }
+    }
+    return result;
   }
 
   changes list_changes(const change_query& query) override {
-    return ask_for_changes(sql_, query);
+    auto end = end_of({.prefix = query.prefix});
+    auto since = binary_bigint(query.since_us);
+    auto known = binary_bigint(query.digest);
+    auto res = sql_.run("changes", {query.prefix, end, since, known});
+    if (!res.ok())
+      return {result_of<listing>(sql_.fault_of(res).why)};
+    changes result;
+    auto header = res.first_row();
+    result.recent.now_us = header.timestamp("now");
+    result.recent.is_replica = header.integer("is_replica") != 0;
+    read_changes(res.rows(), result);
+    return result;
   }
 
   const postgres_options options_;
