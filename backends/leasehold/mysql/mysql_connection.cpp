@@ -77,11 +77,7 @@ std::optional<std::size_t> find_commit(std::string_view packet) {
   return std::ranges::count(packet.substr(0, pos), ';');
 }
 
-void mysql_rows::deleter::operator()(st_mysql_res* ptr) const noexcept {
-  mysql_free_result(ptr);
-}
-
-mysql_rows::mysql_rows(st_mysql_res* res) : res_(res) {
+mysql_rows::mysql_rows(st_mysql_res* res) : res_(res, mysql_free_result) {
   for (auto i = 0; auto* field = mysql_fetch_field(res); ++i)
     positions_.add(field->name, i);
 }

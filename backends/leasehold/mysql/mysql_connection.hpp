@@ -54,11 +54,7 @@ public:
   std::string_view bytes(column name) const;
 
 private:
-  struct deleter {
-    void operator()(st_mysql_res* ptr) const noexcept;
-  };
-
-  std::unique_ptr<st_mysql_res, deleter> res_;
+  std::unique_ptr<st_mysql_res, void (*)(st_mysql_res*)> res_{nullptr, nullptr};
   column_positions positions_;
   char** row_ = nullptr;
   unsigned long* lengths_ = nullptr;

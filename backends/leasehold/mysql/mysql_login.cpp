@@ -183,8 +183,7 @@ int on_login_wait(my_socket fd, my_bool is_read, int limit_ms) {
 mysql_login log_in_at(const std::string& host, login_attempt login) {
   const auto& options = login.options;
   const auto& who = login.who;
-  mysql_login result;
-  result.handle.reset(mysql_init(nullptr));
+  mysql_login result{{mysql_init(nullptr), mysql_close}};
   auto* conn = result.handle.get();
   if (conn == nullptr)
     throw std::bad_alloc{};
@@ -213,9 +212,9 @@ mysql_login log_in_at(const std::string& host, login_attempt login) {
     return result;
   }
   if (current_check.fault != nullptr)
-    return {nullptr, CR_SSL_CONNECTION_ERROR,
-            std::string{"TLS/SSL error: "} + current_check.fault};
-  return {nullptr, mysql_errno(conn), mysql_error(conn)};
+    return {.refused = CR_SSL_CONNECTION_ERROR,
+            .problem = std::string{"TLS/SSL error: "} + current_check.fault};
+  return {.refused = mysql_errno(conn), .problem = mysql_error(conn)};
 }
 
 mysql_login log_in_at(socket_address address, bool is_only_one,
@@ -236,9 +235,9 @@ mysql_login log_in_at(socket_address address, bool is_only_one,
     return log_in_at(address.host(), login);
   chosen_socket = connect_to(address, limit_clock::now() + options.timeout);
   if (!chosen_socket)
-    return {nullptr, CR_CONNECTION_ERROR,
-            "cannot connect to " + address.host() + ": "
-              + std::generic_category().message(errno)};
+    return {.refused = CR_CONNECTION_ERROR,
+            .problem = "cannot connect to " + address.host() + ": "
+                       + std::generic_category().message(errno)};
   auto result = log_in_at(options.host, login);
   chosen_socket = {};
   return result;
@@ -296,10 +295,6 @@ mysql_login log_in_as(const credentials& who,
 }
 
 } // namespace
-
-void mysql_login::closer::operator()(st_mysql* ptr) const noexcept {
-  mysql_close(ptr);
-}
 
 mysql_login log_in_to_mysql(const mysql_connection_options& options,
                             const opening& how) {

@@ -8,13 +8,9 @@
 namespace leasehold::internal {
 
 struct mysql_login {
-  struct closer {
-    void operator()(st_mysql* ptr) const noexcept;
-  };
-
   /// Null if the login failed; `refused` and `problem` then have the error
   /// number and the message.
-  std::unique_ptr<st_mysql, closer> handle;
+  std::unique_ptr<st_mysql, void (*)(st_mysql*)> handle{nullptr, nullptr};
   unsigned refused = 0;
   std::string problem = {};
 };

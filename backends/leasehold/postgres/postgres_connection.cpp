@@ -313,7 +313,7 @@ reply postgres_connection::finish(limit_clock::time_point end) {
       if (PQconsumeInput(conn()) == 0)
         return lost(true, PQerrorMessage(conn()));
     }
-    result_ptr next{PQgetResult(conn())};
+    result_ptr next{PQgetResult(conn()), PQclear};
     // libpq returns one null result at the end of a statement, and two in a row
     // at the end of a pipeline.
     if (!next && (was_null || !is_pipeline))

@@ -20,13 +20,7 @@
 
 namespace leasehold::internal {
 
-struct result_deleter {
-  void operator()(PGresult* ptr) const noexcept {
-    PQclear(ptr);
-  }
-};
-
-using result_ptr = std::unique_ptr<PGresult, result_deleter>;
+using result_ptr = std::unique_ptr<PGresult, decltype(&PQclear)>;
 
 /// A statement that is prepared at its first use on each connection.
 struct prepared_statement {
@@ -126,7 +120,7 @@ private:
 
 /// The server's response to a statement.
 struct reply : server_reply {
-  result_ptr result;
+  result_ptr result{nullptr, PQclear};
 
   std::string sqlstate;
 

@@ -58,15 +58,9 @@ private:
   const redisReply* value_ = nullptr;
 };
 
-struct redis_reply_deleter {
-  void operator()(redisReply* ptr) const noexcept {
-    freeReplyObject(ptr);
-  }
-};
-
 /// The result of a command: the server's reply, or why there is none.
 struct redis_answer : server_reply {
-  std::unique_ptr<redisReply, redis_reply_deleter> value;
+  std::unique_ptr<redisReply, void (*)(void*)> value{nullptr, freeReplyObject};
 
   /// The first word of a refusal, for example OOM.
   std::string code;
