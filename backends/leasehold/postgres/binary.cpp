@@ -31,7 +31,7 @@ void append(std::string& out, std::uint64_t value, std::size_t size) {
 
 } // namespace
 
-binary_array::binary_array(pg_type element) : element_(element) {
+binary_array::binary_array(pg_type element) {
   append(bytes_, 1, 4);
   append(bytes_, 0, 4);
   append(bytes_, static_cast<std::uint32_t>(element), 4);
@@ -71,10 +71,8 @@ void binary_array::add_null() {
 const std::string& binary_array::finish() {
   if (count_ == 0) {
     // An empty array has no dimensions.
-    bytes_.clear();
-    append(bytes_, 0, 4);
-    append(bytes_, 0, 4);
-    append(bytes_, static_cast<std::uint32_t>(element_), 4);
+    bytes_.resize(length_offset);
+    write(bytes_.data(), 0, 4);
     return bytes_;
   }
   write(&bytes_[null_flag_offset], has_null_ ? 1 : 0, 4);

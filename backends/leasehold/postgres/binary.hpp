@@ -42,7 +42,6 @@ public:
   std::optional<std::string_view> only() const noexcept;
 
 private:
-  pg_type element_;
   std::string bytes_;
   std::uint32_t count_ = 0;
   bool has_null_ = false;

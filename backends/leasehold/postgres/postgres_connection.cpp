@@ -404,8 +404,8 @@ reply postgres_connection::run_once(const prepared_statement& stmt,
   std::vector<int> lengths;
   std::vector<int> formats(params.size(), 1);
   for (auto& param : params) {
-    values.push_back(param.is_null ? nullptr : param.bytes.data());
-    lengths.push_back(static_cast<int>(param.bytes.size()));
+    values.push_back(param ? param->data() : nullptr);
+    lengths.push_back(param ? static_cast<int>(param->size()) : 0);
   }
   auto count = static_cast<int>(params.size());
   auto is_sent = false;

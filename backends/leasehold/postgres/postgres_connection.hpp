@@ -28,11 +28,9 @@ struct prepared_statement {
   std::string text;
 };
 
-/// A parameter in binary format. Refers to bytes that outlive the call.
-struct parameter {
-  std::string_view bytes;
-  bool is_null = false;
-};
+/// A parameter in binary format, or null. Refers to bytes that outlive the
+/// call.
+using parameter = std::optional<std::string_view>;
 
 /// The parameters of a statement. Refers to its arguments: strings for single
 /// values, arrays for columns with one value per row.
@@ -63,16 +61,11 @@ public:
 private:
   void add(binary_array& column) {
     is_single_ = column.size() == 1;
-    if (!is_single_)
-      list_.push_back({column.finish(), false});
-    else if (auto value = column.only())
-      add(*value);
-    else
-      list_.push_back({{}, true});
+    list_.push_back(is_single_ ? column.only() : parameter{column.finish()});
   }
 
   void add(std::string_view bytes) {
-    list_.push_back({bytes, false});
+    list_.emplace_back(bytes);
   }
 
   std::vector<parameter> list_;
