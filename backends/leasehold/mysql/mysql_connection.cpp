@@ -214,8 +214,7 @@ mysql_reply mysql_connection::connect(limit_clock::time_point end) {
   start_library(options_.encrypted);
   auto start = [&] {
     auto got = start_session(end);
-    if (auto shows_values = false;
-        classify_mysql_error(got.number, shows_values).is_unsupported)
+    if (classify_mysql_error(got.number).is_unsupported)
       return refuse(got.number, got.message);
     return got;
   };
@@ -310,7 +309,7 @@ mysql_reply mysql_connection::inspect_server(limit_clock::time_point end,
     }
   }
   if (result.state == mysql_reply::status::refused
-      && !is_transient_refusal(result.number))
+      && classify_mysql_error(result.number).why.code != ec::unavailable)
     result.state = mysql_reply::status::ok;
   return result;
 }

@@ -88,10 +88,6 @@ struct mysql_reply : server_reply {
 /// The position of the commit among the statements of a packet.
 std::optional<std::size_t> find_commit(std::string_view packet);
 
-/// Whether the error is temporary: the server is full, busy, starting or
-/// shutting down.
-bool is_transient_refusal(unsigned number);
-
 struct mysql_connection_options {
   /// For each of these that is empty or 0, libmariadb uses its default.
   std::string host;

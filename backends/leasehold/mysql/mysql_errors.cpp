@@ -5,11 +5,6 @@
 
 namespace leasehold::internal {
 
-bool is_transient_refusal(unsigned number) {
-  auto shows_values = false;
-  return classify_mysql_error(number, shows_values).why.code == ec::unavailable;
-}
-
 statement_fault explain_fault(const mysql_reply& res,
                               const mysql_options& options, bool uncertain) {
   if (res.state == mysql_reply::status::lost) {
@@ -20,12 +15,11 @@ statement_fault explain_fault(const mysql_reply& res,
   if (!uncertain && (res.number == 3819 || res.number == 4025)
       && res.message.find("leasehold_sealed_") != std::string::npos)
     return {{ec::store_failed, ec::none, sealed_text}};
-  auto shows_values = false;
-  auto fault = classify_mysql_error(res.number, shows_values);
+  auto fault = classify_mysql_error(res.number);
   auto& result = fault.why;
   auto advice = result.detail;
   result.detail
-    = "MySQL: " + (shows_values ? "the server refused it" : res.message);
+    = "MySQL: " + (fault.shows_values ? "the server refused it" : res.message);
   if (res.number != unfit_number)
     result.detail += " (error " + std::to_string(res.number) + ")";
   if (result.also == ec::schema_missing)

@@ -139,6 +139,8 @@ struct statement_fault {
 
   /// The server lacks a feature, unless a new connection succeeds.
   bool is_unsupported = false;
+  /// MySQL's message may contain more than the names of tables and users.
+  bool shows_values = false;
 
   /// Whether this looks like a missing privilege, which is the usual reason for
   /// a permanent failure without a known cause.

@@ -171,9 +171,8 @@ classify_soci_error(const std::exception& error) {
       lacks_feature(codes.postgres, text) ? "0A000" : codes.postgres);
     text += " (SQLSTATE " + codes.postgres + ')';
   } else if (codes.mysql != 0) {
-    auto shows_values = false;
-    result = classify_mysql_error(codes.mysql, shows_values);
-    text = (shows_values ? "the server refused it" : text) + " (error "
+    result = classify_mysql_error(codes.mysql);
+    text = (result->shows_values ? "the server refused it" : text) + " (error "
            + std::to_string(codes.mysql) + ')';
   } else if (codes.sqlite != 0) {
     result = classify_sqlite(codes.sqlite);

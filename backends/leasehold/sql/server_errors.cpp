@@ -71,7 +71,7 @@ bool is_refused_login(unsigned number) noexcept {
   }
 }
 
-statement_fault classify_mysql_error(unsigned number, bool& shows_values) {
+statement_fault classify_mysql_error(unsigned number) {
   statement_fault fault;
   auto& result = fault.why;
   result.code = ec::store_failed;
@@ -141,7 +141,7 @@ statement_fault classify_mysql_error(unsigned number, bool& shows_values) {
       fault.reconnect = true;
       break;
     case 1048: // no token: the counter has no row
-      shows_values = true;
+      fault.shows_values = true;
       [[fallthrough]];
     case 1049: // no database
     case 1054: // no column
@@ -158,7 +158,7 @@ statement_fault classify_mysql_error(unsigned number, bool& shows_values) {
     case 1062: // an added unique key
     case 1452: // an added foreign key
     case 1690: // integer overflow
-      shows_values = true;
+      fault.shows_values = true;
       [[fallthrough]];
     case 3819: // check constraint, MySQL
     case 4025: // check constraint, MariaDB
@@ -190,7 +190,7 @@ statement_fault classify_mysql_error(unsigned number, bool& shows_values) {
         result.detail = "check the user and password in the URL; a user that "
                         "requires TLS also needs ?ssl-ca=FILE";
       } else {
-        shows_values = true;
+        fault.shows_values = true;
       }
   }
   return fault;

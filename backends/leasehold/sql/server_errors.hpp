@@ -43,8 +43,7 @@ inline bool is_connection_limit(unsigned number) noexcept {
 }
 
 /// Classifies an error number of MySQL. The result's `detail` is the advice, if
-/// any. Sets `shows_values` if the server's message may contain more than the
-/// names of tables and users.
-statement_fault classify_mysql_error(unsigned number, bool& shows_values);
+/// any.
+statement_fault classify_mysql_error(unsigned number);
 
 } // namespace leasehold::internal
