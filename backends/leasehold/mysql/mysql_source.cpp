@@ -4,11 +4,11 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/mysql/mysql_store.hpp"
 #include "leasehold/session/first_session.hpp"
+#include "leasehold/support/loaded_function.hpp"
 #include "leasehold/support/socket.hpp"
 #include "leasehold/transaction/routines.hpp"
 #include "leasehold/url/url_reader.hpp"
 
-#include <dlfcn.h>
 #include <soci/mysql/soci-mysql.h>
 #include <soci/soci.h>
 
@@ -114,16 +114,8 @@ std::string libmariadb_version() {
 /// Whether a SOCI backend is a library that uses Oracle's client, as on Ubuntu.
 /// Its connections have another layout than those of libmariadb.
 bool uses_other_client(const soci::details::session_backend& backend) {
-  Dl_info place{};
-  auto* library = ::dladdr(&typeid(backend), &place) == 0
-                    ? nullptr
-                    : ::dlopen(place.dli_fname, RTLD_LAZY | RTLD_NOLOAD);
-  if (library == nullptr)
-    return false;
-  auto result = ::dlsym(library, "mysql_init") != nullptr
-                && ::dlsym(library, "mariadb_get_infov") == nullptr;
-  ::dlclose(library);
-  return result;
+  return symbol_beside(&typeid(backend), "mysql_init") != nullptr
+         && symbol_beside(&typeid(backend), "mariadb_get_infov") == nullptr;
 }
 
 std::string mysql_url_of(soci::session& sql) {

@@ -28,14 +28,9 @@ firebird_no_wait::firebird_no_wait(soci::session& sql) {
   // SOCI may have loaded Firebird's client library privately, so the function
   // is also looked up through the backend's library.
   const auto* name = "isc_start_transaction";
-  Dl_info symbol{};
-  if (find_loaded(start_, name) || ::dladdr(&typeid(*own), &symbol) == 0)
-    return;
-  if (auto* library = ::dlopen(symbol.dli_fname, RTLD_LAZY | RTLD_NOLOAD)) {
+  if (!find_loaded(start_, name))
     start_ = reinterpret_cast<decltype(start_)>(
-      ::dlsym(library, (private_prefix() + name).c_str()));
-    ::dlclose(library);
-  }
+      symbol_beside(&typeid(*own), private_prefix() + name));
 }
 
 void firebird_no_wait::begin() const {

@@ -5,8 +5,6 @@
 #include "leasehold/session/login_watch.hpp"
 #include "leasehold/support/loaded_function.hpp"
 
-#include <dlfcn.h>
-
 namespace leasehold::internal {
 
 namespace {
@@ -26,15 +24,8 @@ void open_in_turn(const std::string& server,
 /// Asks the libpq of a SOCI backend whether the server answers a login.
 bool answers_ping(const soci::backend_factory& factory,
                   const std::string& connection_string) {
-  Dl_info place{};
-  auto* library = ::dladdr(&typeid(factory), &place) == 0
-                    ? nullptr
-                    : ::dlopen(place.dli_fname, RTLD_LAZY | RTLD_NOLOAD);
-  if (library == nullptr)
-    return false;
   auto* ping = reinterpret_cast<int (*)(const char*)>(
-    ::dlsym(library, (private_prefix() + "PQping").c_str()));
-  ::dlclose(library);
+    symbol_beside(&typeid(factory), private_prefix() + "PQping"));
   // Without a password the login ends at the server's first question, before a
   // pooler can queue it.
   auto is_uri = connection_string.starts_with("postgresql://");

@@ -22,4 +22,18 @@ bool find_loaded(Function*& function, const char* name) {
   return function != nullptr;
 }
 
+/// Looks up a symbol in the library that contains `address`, or in those that
+/// it needs. That also finds libraries that were loaded privately.
+inline void* symbol_beside(const void* address, const std::string& name) {
+  Dl_info place{};
+  auto* library = ::dladdr(address, &place) == 0
+                    ? nullptr
+                    : ::dlopen(place.dli_fname, RTLD_LAZY | RTLD_NOLOAD);
+  if (library == nullptr)
+    return nullptr;
+  auto* result = ::dlsym(library, name.c_str());
+  ::dlclose(library);
+  return result;
+}
+
 } // namespace leasehold::internal
