@@ -97,8 +97,8 @@ api_session::connect(const cluster& to, const opening& how) {
   std::string problem = addresses.empty() ? ::gai_strerror(error) : "";
   for (auto& address : addresses) {
     try {
-      http_channel channel{
-        {address, to.tls->start(to.host, "http/1.1"), end, stopped.get()}};
+      http_channel channel{address, to.tls->start(to.host, "http/1.1"), end,
+                           stopped.get()};
       return std::make_unique<connection>(
         connection{std::move(channel), name_space, token});
     } catch (const certificate_error& e) {

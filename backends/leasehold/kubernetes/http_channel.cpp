@@ -99,11 +99,11 @@ std::optional<http_reply> reply_reader::take(std::string& bytes) {
 
 void http_channel::send(std::string_view request, socket_deadline end) {
   reader_ = std::make_unique<reply_reader>();
-  socket_.send(request, end);
+  server_socket::send(request, end);
 }
 
 std::optional<http_reply> http_channel::receive() {
-  while (socket_.receive(unread_, {}))
+  while (server_socket::receive(unread_, {}))
     if (auto reply = reader_->take(unread_))
       return reply;
   return std::nullopt;

@@ -37,28 +37,18 @@ private:
 
 /// One connection, with one request at a time. Errors are std::runtime_error,
 /// after which the channel must be discarded.
-class http_channel {
+class http_channel : private server_socket {
 public:
-  explicit http_channel(server_socket socket) : socket_(std::move(socket)) {
-    // nop
-  }
-
-  /// Whether the connection is still open, and has no unread input.
-  bool is_quiet() {
-    return socket_.is_quiet();
-  }
+  using server_socket::is_quiet;
+  using server_socket::native;
+  using server_socket::server_socket;
 
   void send(std::string_view request, socket_deadline end);
 
   /// Reads what has arrived, and returns the reply if that is now whole.
   std::optional<http_reply> receive();
 
-  int native() const noexcept {
-    return socket_.native();
-  }
-
 private:
-  server_socket socket_;
   std::unique_ptr<reply_reader> reader_;
   std::string unread_;
 };
