@@ -97,38 +97,16 @@ private:
     }
   }
 
-  /// Adds the past runs and the states that the query asks for.
-  void complete(page& to, const list_query& query) {
-    auto wants_state = [&](const observed_entry& x) {
-      auto size = x.stored.rec.external_state_bytes;
-      return query.with_state && size != 0
-             && (!query.only_small_states
-                 || size <= backend::small_state_bytes);
-    };
-    std::vector<std::string> keys;
-    for (auto& x : to.records) {
-      if (query.with_history)
-        keys.push_back(table_->keys.runs(x.work_id));
-      if (wants_state(x))
-        keys.push_back(table_->keys.state(x.work_id));
-    }
-    auto found = session_.get(keys, to.revision);
-    auto next = found.begin();
-    for (auto& x : to.records) {
-      if (query.with_history)
-        read_runs(next++->value, x.stored.rec);
-      if (wants_state(x))
-        x.stored.rec.state = std::move(next++->value);
-    }
-  }
-
   void add_rows(const list_query& query, listing& to) {
     // The time is taken before the first read. Otherwise a slow listing would
     // show held leases as lapsed.
     auto at = table_->clock.read();
     to.now_us = at.now_us;
+    auto state_limit
+      = query.only_small_states ? backend::small_state_bytes : INT64_MAX;
     for_each_page(query, [&](page& found) {
-      complete(found, query);
+      session_.complete(found, query.with_history,
+                        query.with_state ? state_limit : 0);
       for (auto& x : found.records)
         add_row(to, query, x.work_id, x.record_at(at));
     });

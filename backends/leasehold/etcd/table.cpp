@@ -68,6 +68,31 @@ page table_session::read_page(const key_range& range) {
   return result;
 }
 
+void table_session::complete(page& to, bool with_runs,
+                             std::int64_t state_limit) {
+  auto wants_state = [state_limit](const observed_entry& x) {
+    auto size = x.stored.rec.external_state_bytes;
+    return size != 0 && std::cmp_less_equal(size, state_limit);
+  };
+  std::vector<std::string> keys;
+  for (auto& x : to.records) {
+    if (with_runs)
+      keys.push_back(shared.keys.runs(x.work_id));
+    if (wants_state(x))
+      keys.push_back(shared.keys.state(x.work_id));
+  }
+  auto found = get(keys, to.revision);
+  auto next = found.begin();
+  for (auto& x : to.records) {
+    if (with_runs)
+      read_runs(next++->value, x.stored.rec);
+    if (wants_state(x)) {
+      x.stored.rec.state = std::move(next++->value);
+      x.stored.rec.external_state_bytes = 0;
+    }
+  }
+}
+
 std::int64_t table_session::timer_for(std::int64_t lasts_us, moment at) {
   if (auto id = shared.timers.find(lasts_us, at))
     return id;

@@ -50,6 +50,10 @@ public:
   /// `see` and `check_timers`.
   page read_page(const key_range& range);
 
+  /// Adds to the records of a page their states of up to `state_limit` bytes
+  /// and, if `with_runs` is set, their past runs.
+  void complete(page& to, bool with_runs, std::int64_t state_limit);
+
   /// Returns a timer (a lease of etcd) that ends no earlier than `lasts_us`
   /// after `at`. Starts one if necessary.
   std::int64_t timer_for(std::int64_t lasts_us, moment at);

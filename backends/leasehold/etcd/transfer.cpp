@@ -43,30 +43,12 @@ public:
   }
 
   record_page read(const std::string& after, std::size_t limit) override {
-    auto [all, revision, is_full] = read_entries(after, limit);
+    auto found = read_entries(after, limit);
     auto at = session_.shared.clock.read();
-    auto has_state = [limit](const backend::record& x) {
-      return x.external_state_bytes != 0
-             && std::cmp_less_equal(x.external_state_bytes,
-                                    state_limit_for(limit));
-    };
+    session_.complete(found, true, state_limit_for(limit));
     record_page result{at.now_us};
-    std::vector<std::string> wanted;
-    for (auto& x : all) {
+    for (auto& x : found.records)
       result.records.push_back({x.work_id, x.record_at(at)});
-      wanted.push_back(keys_.runs(x.work_id));
-      if (has_state(x.stored.rec))
-        wanted.push_back(keys_.state(x.work_id));
-    }
-    auto found = session_.get(wanted, revision);
-    auto next = found.begin();
-    for (auto& [work_id, rec] : result.records) {
-      read_runs(next++->value, rec);
-      if (has_state(rec)) {
-        rec.state = std::move(next++->value);
-        rec.external_state_bytes = 0;
-      }
-    }
     return result;
   }
 
