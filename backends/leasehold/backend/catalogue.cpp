@@ -71,11 +71,7 @@ kind_tag kind_tag_in(std::string_view work_id) noexcept {
 std::optional<std::uint32_t> plain_number(std::string_view digits) noexcept {
   if (digits.size() > 1 && digits.front() == '0')
     return std::nullopt;
-  std::uint32_t number = 0;
-  const auto* end = digits.data() + digits.size();
-  auto got = std::from_chars(digits.data(), end, number);
-  return got.ec == std::errc{} && got.ptr == end ? std::optional{number}
-                                                 : std::nullopt;
+  return internal::parse_number<std::uint32_t>(digits);
 }
 
 bool has_history_of_place(const backend::row& record) {

@@ -31,13 +31,6 @@ constexpr std::array<expected_column, 13> lease_columns{{
   {"free_since", "timestamp with time zone"},
 }};
 
-std::string join_statements(const std::vector<std::string>& all) {
-  std::string result;
-  for (auto& stmt : all)
-    result.append(stmt).append(";");
-  return result;
-}
-
 /// Checks and applies the schema within one timeout.
 class schema_session {
 public:
@@ -117,7 +110,7 @@ private:
     auto all = routine_statements(sql_);
     if (run("check_routines").rows().size() >= all.size())
       return {};
-    auto why = change(join_statements(all));
+    auto why = change(join(all, ";") + ';');
     return why.ok() ? why : routines_missing(options_.table, why.detail);
   }
 
@@ -312,9 +305,8 @@ failure apply_postgres_schema(postgres_options options) {
   auto sql = schema_sql(dialect::postgres, options.table);
   // The function for tokens=clock is created in a second step, so that adding
   // only that function neither locks nor alters the table.
-  auto why
-    = session.apply(false, join_statements(sql.render_all("create_tables"))
-                             + sql.render("repair_sequence"));
+  auto why = session.apply(false, join(sql.render_all("create_tables"), ";")
+                                    + ';' + sql.render("repair_sequence"));
   if (why.ok() && options.clock_tokens)
     why = session.apply(true, sql.render("create_clock_function"));
   return why.ok() ? session.upgrade() : why;

@@ -315,11 +315,9 @@ schedule::schedule(std::string_view cron, std::string_view zone) {
       + " expressions; combine some, as in 0 2,14 * * *"};
   auto all = std::make_shared<rules>();
   std::set<std::int64_t> ids;
-  for (std::size_t at = 0, end = 0; at <= cron.size(); at = end + 1) {
-    end = std::min(cron.find(';', at), cron.size());
-    auto& x = all->lines.emplace_back(
-      read_cron_line(cron.substr(at, end - at), zone));
-    all->text.append(at == 0 ? "" : "; ").append(x.text);
+  for (auto& line : internal::split(cron, ';')) {
+    auto& x = all->lines.emplace_back(read_cron_line(line, zone));
+    all->text.append(all->text.empty() ? "" : "; ").append(x.text);
     if (ids.insert(x.id).second)
       all->id ^= x.id;
   }

@@ -15,19 +15,12 @@ namespace {
 // What databases keep for themselves; empty if nothing speaks against it.
 std::string_view reserved_by(std::string_view schema, std::string_view base,
                              dialect kind) {
-  auto starts_with = [](std::string_view text, std::string_view prefix) {
-    return text.size() >= prefix.size()
-           && std::equal(
-             prefix.begin(), prefix.end(), text.begin(), [](char a, char b) {
-               return a == b || (b >= 'A' && b <= 'Z' && a == b - 'A' + 'a');
-             });
-  };
   if (kind == dialect::sqlite)
-    return starts_with(base, "sqlite_") ? "SQLite" : std::string_view{};
+    return to_lower(base).starts_with("sqlite_") ? "SQLite"
+                                                 : std::string_view{};
   if (kind == dialect::mysql)
-    return schema == "mysql" || schema == "sys"
-               || schema == "information_schema"
-               || schema == "performance_schema"
+    return is_one_of(schema, {"mysql", "sys", "information_schema",
+                              "performance_schema"})
              ? "the database"
              : std::string_view{};
   // Names are quoted, so only the exact spelling is theirs.
@@ -47,14 +40,9 @@ std::string quote(std::string_view schema, std::string_view base, char mark) {
 } // namespace
 
 bool is_sql_name(std::string_view text) {
-  if (text.empty() || text.size() > max_name_bytes
-      || (text[0] >= '0' && text[0] <= '9'))
-    return false;
-  for (auto c : text)
-    if (!((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z')
-          || (c >= '0' && c <= '9') || c == '_'))
-      return false;
-  return true;
+  auto is_allowed = [](char c) { return is_alphanumeric(c) || c == '_'; };
+  return !text.empty() && text.size() <= max_name_bytes && !is_digit(text[0])
+         && std::ranges::all_of(text, is_allowed);
 }
 
 std::string apply_command(const std::string& url) {

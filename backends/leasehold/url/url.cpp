@@ -104,12 +104,11 @@ std::string explain_scheme(std::string_view text) {
              + (at == std::string_view::npos ? "" : "USER:PASSWORD@")
              + std::string{location};
   }
-  std::string known;
+  std::vector<std::string> known;
   std::vector<std::string> candidates;
   for (auto& driver : store_drivers()) {
-    known.append(known.empty() ? "" : ", ")
-      .append(driver.scheme)
-      .append(driver.port.empty() ? ":" : "://");
+    known.push_back(std::string{driver.scheme}
+                    + (driver.port.empty() ? ":" : "://"));
     candidates.emplace_back(driver.scheme);
     candidates.insert(candidates.end(), driver.aliases.begin(),
                       driver.aliases.end());
@@ -117,7 +116,7 @@ std::string explain_scheme(std::string_view text) {
   auto advice = (is_missing ? "give the URL alone, without quotes, a # or a "
                               "name before it, and use one of "
                             : "use one of ")
-                + known;
+                + join(known);
   if (scheme.empty()
       || (is_missing && text.find('@') != std::string_view::npos))
     return "the store URL does not start with a scheme; " + advice;
