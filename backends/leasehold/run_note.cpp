@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <charconv>
+#include <concepts>
 #include <deque>
 
 namespace leasehold {
@@ -136,7 +137,7 @@ struct note_writer {
     }
   }
 
-  void operator()(std::string_view key, std::int64_t x) {
+  void operator()(std::string_view key, std::integral auto x) {
     if (x != 0)
       add(key, std::to_string(x));
   }
@@ -144,14 +145,6 @@ struct note_writer {
   void operator()(std::string_view key, duration x) {
     if (x > duration::zero())
       add(key, internal::format_duration(x));
-  }
-
-  void operator()(std::string_view key, std::int32_t x) {
-    (*this)(key, std::int64_t{x});
-  }
-
-  void operator()(std::string_view key, std::uint32_t x) {
-    (*this)(key, std::int64_t{x});
   }
 
   void operator()(std::string_view key, const std::optional<unit_standing>& x) {
@@ -203,8 +196,9 @@ void read_note_value(std::string_view text, run_ending& to) {
   from_string(text, to);
 }
 
-void read_note_value(std::string_view text, std::int32_t& to) {
-  to = internal::parse_number<std::int32_t>(text).value_or(to);
+template <std::integral T>
+void read_note_value(std::string_view text, T& to) {
+  to = internal::parse_number<T>(text).value_or(to);
 }
 
 /// Reads a time. One that is negative, or so large that arithmetic could
@@ -215,23 +209,21 @@ void read_note_value(std::string_view text, std::int64_t& to) {
     to = 0;
 }
 
-void read_note_value(std::string_view text, std::uint32_t& to) {
-  to = internal::parse_number<std::uint32_t>(text).value_or(to);
-}
-
 void read_note_value(std::string_view text, bool& to) {
   to = text == "1";
 }
 
 void read_note_value(std::string_view text, std::optional<unit_standing>& to) {
-  auto take = [&text]<class T>(T& field, std::int64_t unit) {
+  auto set = []<class T>(T& field, std::int64_t number, std::int64_t unit) {
+    auto most = 80 * internal::max_duration.count() / unit;
+    field = static_cast<T>(std::min<std::int64_t>(number, most) * unit);
+  };
+  auto take = [&](auto& field, std::int64_t unit) {
     auto item = text.substr(0, text.find(','));
     text.remove_prefix(std::min(item.size() + 1, text.size()));
     std::int64_t number = 0;
     read_note_value(item, number);
-    field = static_cast<T>(
-      std::min<std::int64_t>(number, 80 * internal::max_duration.count() / unit)
-      * unit);
+    set(field, number, unit);
   };
   auto& x = to.emplace();
   auto lettered
@@ -254,13 +246,9 @@ void read_note_value(std::string_view text, std::optional<unit_standing>& to) {
     if ((letter == 'c' || letter == 'a') && number != 0
         && tokens.size() < x.max_crashes)
       tokens.push_back(number);
-    each_lettered_field(x, [&]<class T>(char name, T& field,
-                                        std::int64_t unit) {
+    each_lettered_field(x, [&](char name, auto& field, std::int64_t unit) {
       if (name == letter)
-        field
-          = static_cast<T>(std::min<std::int64_t>(
-                             number, 80 * internal::max_duration.count() / unit)
-                           * unit);
+        set(field, number, unit);
     });
   }
 }
