@@ -18,12 +18,9 @@ namespace {
 /// login is `store_failed`.
 template <class Result>
 backend::outcome fault_in(const Result& got) {
-  backend::outcome result;
-  if (is_outage(got.code) || got.code == ec::store_failed) {
-    result.code = got.code;
-    result.detail = got.detail;
-  }
-  return result;
+  if (!is_outage(got.code) && got.code != ec::store_failed)
+    return {};
+  return failed_with<backend::outcome>(got.code, got.detail);
 }
 
 backend::outcome fault_in(const std::vector<backend::outcome>& all) {

@@ -29,12 +29,7 @@ operation with_token(op_kind kind, const token& tok) {
   return op;
 }
 
-outcome refused(ec code, std::string detail) {
-  outcome result;
-  result.code = code;
-  result.detail = std::move(detail);
-  return result;
-}
+constexpr auto refused = internal::failed_with<outcome>;
 
 bool is_in_range(const due_rule& rule) {
   auto is_span
