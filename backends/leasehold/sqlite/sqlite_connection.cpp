@@ -30,7 +30,7 @@ std::string_view last_part(std::string_view text) {
 
 failure classify(int code, std::string_view message, bool in_commit,
                  const sqlite_options& options) {
-  failure result;
+  failure result{ec::store_failed, ec::none, {}};
   result.detail = "SQLite: " + std::string{last_part(message)} + " (code "
                   + std::to_string(code) + ", " + options.path + ")";
   switch (code & 0xFF) {
@@ -57,14 +57,12 @@ failure classify(int code, std::string_view message, bool in_commit,
       result.code = ec::state_too_large;
       return result;
     case SQLITE_READONLY:
-      result.code = ec::store_failed;
       result.detail
         += code == SQLITE_READONLY_DBMOVED
              ? "; the file was moved or deleted while in use"
              : "; leasehold must be able to write the file and its directory";
       return result;
     case SQLITE_CANTOPEN:
-      result.code = ec::store_failed;
       // SQLite creates -wal and -shm files even if the database exists.
       if (auto directory = directory_of(options.path);
           ::faccessat(AT_FDCWD, directory.c_str(), W_OK | X_OK, AT_EACCESS)
@@ -76,12 +74,10 @@ failure classify(int code, std::string_view message, bool in_commit,
                         + " write there, or name another directory in the URL";
       return result;
     case SQLITE_NOTADB:
-      result.code = ec::store_failed;
       result.also = ec::not_a_store;
       result.detail += "; check the path, or choose a new file name";
       return result;
     case SQLITE_CORRUPT:
-      result.code = ec::store_failed;
       result.also = ec::not_a_store;
       result.detail += "; the file is damaged: stop all processes that use it, "
                        "then restore a backup, or remove it and run "
@@ -89,7 +85,6 @@ failure classify(int code, std::string_view message, bool in_commit,
                        + " (which loses all progress)";
       return result;
     default:
-      result.code = ec::store_failed;
       if (message.find("no such column") != std::string_view::npos
           || message.find("has no column") != std::string_view::npos) {
         result.also = ec::not_a_store;
