@@ -24,10 +24,7 @@ constexpr std::array units{
 };
 
 std::size_t count_digits(std::string_view text) {
-  std::size_t n = 0;
-  while (n < text.size() && internal::is_digit(text[n]))
-    ++n;
-  return n;
+  return std::min(text.find_first_not_of("0123456789"), text.size());
 }
 
 // As people write it out: "min", "Minutes", " sec". A letter of its own stays
@@ -111,10 +108,7 @@ std::optional<duration> parse_duration(std::string_view text) {
       text.remove_prefix(1 + fraction.size());
     }
     skip_blank(text);
-    std::size_t letters = 0;
-    while (letters < text.size() && !internal::is_digit(text[letters])
-           && text[letters] != ' ')
-      ++letters;
+    auto letters = std::min(text.find_first_of("0123456789 "), text.size());
     auto name = unit_name(text.substr(0, letters));
     text.remove_prefix(letters);
     skip_blank(text);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/error.hpp"
 
+#include <algorithm>
 #include <array>
 
 namespace leasehold {
@@ -86,13 +87,10 @@ std::string to_string(ec code) {
 }
 
 bool from_string(std::string_view name, ec& code) {
-  for (std::size_t i = 0; i < entries.size(); ++i) {
-    if (entries[i].name == name) {
-      code = static_cast<ec>(i);
-      return true;
-    }
-  }
-  return false;
+  auto pos = std::ranges::find(entries, name, &entry::name);
+  if (pos != entries.end())
+    code = static_cast<ec>(pos - entries.begin());
+  return pos != entries.end();
 }
 
 bool from_integer(std::uint8_t raw, ec& code) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <string>
@@ -25,13 +26,10 @@ struct enum_names {
 
   template <class E>
   bool from_string(std::string_view name, E& x) const {
-    for (std::size_t i = 0; i < N; ++i) {
-      if (names[i] == name) {
-        x = static_cast<E>(i);
-        return true;
-      }
-    }
-    return false;
+    auto pos = std::ranges::find(names, name);
+    if (pos != names.end())
+      x = static_cast<E>(pos - names.begin());
+    return pos != names.end();
   }
 
   template <class E>

@@ -46,10 +46,8 @@ bool mailbox::post(task what) {
     return false;
   }
   tasks_.push_back(std::move(what));
-  if (tasks_.size() == 1) {
-    std::uint64_t one = 1;
-    [[maybe_unused]] auto n = ::write(event_.get(), &one, sizeof(one));
-  }
+  if (tasks_.size() == 1)
+    ::eventfd_write(event_.get(), 1);
   return true;
 }
 
