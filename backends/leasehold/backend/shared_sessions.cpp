@@ -8,6 +8,7 @@
 
 #include <algorithm>
 #include <condition_variable>
+#include <functional>
 #include <mutex>
 
 namespace leasehold::internal {
@@ -274,7 +275,8 @@ public:
       std::ranges::any_of(ops, stores),
       [ops](auto& x) { return x.execute(ops); },
       [ops](const auto& why) {
-        return std::vector(ops.size(), outage_of<backend::outcome>(why));
+        return std::vector(ops.size(),
+                           failed_with<backend::outcome>(ec::unavailable, why));
       });
     for (std::size_t i = 0;
          lender_->only_waits && i < std::min(ops.size(), got.size()); ++i)
@@ -307,11 +309,6 @@ public:
   }
 
 private:
-  template <class Result>
-  static Result outage_of(const std::string& detail) {
-    return failed_with<Result>(ec::unavailable, detail);
-  }
-
   template <class Result, class F, class Fail>
   Result run(bool is_heavy, bool has_checkpoint, F fn, Fail fail) {
     // A session finds out only in a call that its connection has ended. If it
@@ -331,7 +328,8 @@ private:
   Result run_query(bool covers_table, F fn) {
     if (covers_table)
       lender_->only_waits = false;
-    return run<Result>(covers_table, false, fn, outage_of<Result>);
+    return run<Result>(covers_table, false, fn,
+                       std::bind_front(failed_with<Result>, ec::unavailable));
   }
 
   const std::shared_ptr<session_lender> lender_;

@@ -116,10 +116,10 @@ struct mysql_connection::session : mysql_login {
   explicit session(mysql_login made) : mysql_login(std::move(made)) {
     if (!handle)
       return;
-    mysql_options(conn(), MARIADB_OPT_IO_WAIT,
+    mysql_options(handle.get(), MARIADB_OPT_IO_WAIT,
                   reinterpret_cast<const void*>(on_io_wait));
     // On a blocking socket, OpenSSL would block without calling on_io_wait.
-    auto fd = mysql_get_socket(conn());
+    auto fd = mysql_get_socket(handle.get());
     ::fcntl(fd, F_SETFL, ::fcntl(fd, F_GETFL) | O_NONBLOCK);
   }
 
@@ -127,10 +127,6 @@ struct mysql_connection::session : mysql_login {
     // With a deadline in the past, closing sends the quit command only if that
     // does not block.
     wait_end = {};
-  }
-
-  MYSQL* conn() {
-    return handle.get();
   }
 };
 
@@ -147,7 +143,7 @@ mysql_connection::mysql_connection(mysql_connection_options options)
 mysql_connection::~mysql_connection() = default;
 
 st_mysql* mysql_connection::conn() const noexcept {
-  return session_->conn();
+  return session_->handle.get();
 }
 
 void mysql_connection::drop() noexcept {
