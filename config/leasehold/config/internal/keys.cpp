@@ -10,7 +10,6 @@
 #include <algorithm>
 #include <map>
 #include <optional>
-#include <set>
 #include <utility>
 
 namespace leasehold::config::internal {
@@ -98,14 +97,9 @@ std::string folded(std::string_view key) {
 }
 
 bool is_key(std::string_view word) {
-  static const auto known = [] {
-    std::set<std::string> result;
-    for (auto& [group, keys] : all_groups())
-      for (auto& key : keys)
-        result.insert(folded(key));
-    return result;
-  }();
-  return known.contains(folded(word));
+  return std::ranges::any_of(all_groups(), [word](auto& group) {
+    return !declared_key(group.first, word).empty();
+  });
 }
 
 const std::vector<std::string>& keys_in(const std::string& group) {
