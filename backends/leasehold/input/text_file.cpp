@@ -132,20 +132,13 @@ std::string_view trimmed(std::string_view text) noexcept {
 
 std::string_view trimmed(std::string_view text,
                          std::span<const std::string_view> blanks) noexcept {
-  auto cut = [&](auto is_at_end, auto remove) {
-    for (auto found = true; found;) {
-      found = false;
-      for (auto space : blanks)
-        if (is_at_end(space)) {
-          remove(space.size());
-          found = true;
-        }
-    }
-  };
-  cut([&](auto x) { return text.starts_with(x); },
-      [&](auto n) { text.remove_prefix(n); });
-  cut([&](auto x) { return text.ends_with(x); },
-      [&](auto n) { text.remove_suffix(n); });
+  auto is_at_start = [&](auto x) { return text.starts_with(x); };
+  auto is_at_end = [&](auto x) { return text.ends_with(x); };
+  auto pos = blanks.begin();
+  while ((pos = std::ranges::find_if(blanks, is_at_start)) != blanks.end())
+    text.remove_prefix(pos->size());
+  while ((pos = std::ranges::find_if(blanks, is_at_end)) != blanks.end())
+    text.remove_suffix(pos->size());
   return text;
 }
 

@@ -113,11 +113,8 @@ failure schema_report::summary() const {
     return aborted_;
   if (lines_.empty())
     return outdated_;
-  failure why{
-    ec::store_failed, differs_ ? ec::schema_missing : ec::none, {}, heals_};
-  for (auto& line : lines_)
-    why.detail += (why.detail.empty() ? "" : "\n") + line;
-  return why;
+  return {ec::store_failed, differs_ ? ec::schema_missing : ec::none,
+          join(lines_, "\n"), heals_};
 }
 
 failure schema_report::result() const {

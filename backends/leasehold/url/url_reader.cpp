@@ -43,8 +43,7 @@ void url_reader::refuse(const std::string& what) const {
 }
 
 bool url_reader::has(std::string_view key) const {
-  return std::any_of(query.begin(), query.end(),
-                     [&](auto& item) { return item.first == key; });
+  return parameter_of(*this, key).has_value();
 }
 
 std::string url_reader::take(std::string_view key, std::string_view fallback) {
