@@ -3,6 +3,7 @@
 #include "leasehold/run_note.hpp"
 #include "leasehold/support/text.hpp"
 
+#include <boost/locale/encoding_utf.hpp>
 #include <boost/test/unit_test.hpp>
 
 #include <algorithm>
@@ -45,7 +46,8 @@ BOOST_AUTO_TEST_CASE(any_text_is_cut_to_fit_between_characters) {
   for (int i = 0; i < 500; ++i) {
     std::string text;
     for (auto size = random() % 600; size > 0; --size)
-      internal::append_utf8(text, static_cast<char32_t>(random() % 0x900));
+      text += boost::locale::conv::utf_to_utf<char>(
+        std::u32string{static_cast<char32_t>(random() % 0x900)});
     auto stored = internal::encode_note({.exit_code = 1, .detail = text});
     BOOST_TEST_REQUIRE(stored.size() <= internal::max_note_bytes);
     BOOST_TEST_REQUIRE(

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/support/text.hpp"
 
+#include <boost/locale/encoding_utf.hpp>
 #include <boost/test/unit_test.hpp>
 
 using namespace leasehold::internal;
@@ -37,8 +38,8 @@ BOOST_AUTO_TEST_CASE(utf8_round_trips_at_the_edges_of_each_length) {
     {0, 1},      {0x7f, 1},   {0x80, 2},   {0x7ff, 2},   {0x800, 3},
     {0xd7ff, 3}, {0xe000, 3}, {0xffff, 3}, {0x10000, 4}, {0x10ffff, 4}};
   for (auto& edge : edges) {
-    std::string text;
-    append_utf8(text, edge.value);
+    auto text
+      = boost::locale::conv::utf_to_utf<char>(std::u32string{edge.value});
     BOOST_TEST(text.size() == edge.size);
     BOOST_TEST(is_utf8(text));
     auto found = decode_utf8(text + "x");

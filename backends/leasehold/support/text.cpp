@@ -189,14 +189,6 @@ utf8_character decode_utf8(std::string_view text) noexcept {
   return {value, size};
 }
 
-void append_utf8(std::string& to, char32_t value) {
-  constexpr char32_t leads[]{0, 0xC0, 0xE0, 0xF0};
-  auto rest = value < 0x80 ? 0 : value < 0x800 ? 1 : value < 0x10000 ? 2 : 3;
-  to += static_cast<char>(leads[rest] | value >> 6 * rest);
-  while (rest-- > 0)
-    to += static_cast<char>(0x80 | (value >> 6 * rest & 0x3F));
-}
-
 bool is_utf8(std::string_view text) noexcept {
   while (auto size = decode_utf8(text).size)
     text.remove_prefix(size);

@@ -108,8 +108,6 @@ struct utf8_character {
 /// The first character of `text`.
 utf8_character decode_utf8(std::string_view text) noexcept;
 
-void append_utf8(std::string& to, char32_t value);
-
 bool is_utf8(std::string_view text) noexcept;
 
 /// At most the first `size` bytes of `text`, without splitting a character.
