@@ -219,10 +219,8 @@ void read_note_value(std::string_view text, std::optional<unit_standing>& to) {
     field = static_cast<T>(std::min<std::int64_t>(number, most) * unit);
   };
   auto take = [&](auto& field, std::int64_t unit) {
-    auto item = text.substr(0, text.find(','));
-    text.remove_prefix(std::min(item.size() + 1, text.size()));
     std::int64_t number = 0;
-    read_note_value(item, number);
+    read_note_value(internal::take_until(text, ","), number);
     set(field, number, unit);
   };
   auto& x = to.emplace();

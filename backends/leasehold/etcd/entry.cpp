@@ -15,12 +15,6 @@ namespace {
 
 constexpr const char* frozen_tag = "sealed";
 
-std::string_view take_word(std::string_view& text) {
-  auto word = text.substr(0, text.find(' '));
-  text.remove_prefix(std::min(word.size() + 1, text.size()));
-  return word;
-}
-
 } // namespace
 
 std::int64_t token_at(std::int64_t revision, std::uint64_t position,
@@ -53,11 +47,11 @@ std::string entry_bytes(const entry& x, std::optional<std::uint64_t> position) {
 
 entry read_entry(const key_value& found) {
   std::string_view text = found.value;
-  auto tag = take_word(text);
+  auto tag = take_until(text, " ");
   auto position = parse_number<std::uint64_t>(tag);
-  auto lasts_us = parse_number<std::int64_t>(take_word(text));
-  auto timer = parse_number<std::int64_t>(take_word(text));
-  auto state_bytes = parse_number<std::uint32_t>(take_word(text));
+  auto lasts_us = parse_number<std::int64_t>(take_until(text, " "));
+  auto timer = parse_number<std::int64_t>(take_until(text, " "));
+  auto state_bytes = parse_number<std::uint32_t>(take_until(text, " "));
   auto rec = backend::record_from(text);
   if ((!position && tag != final_token_tag && tag != frozen_tag) || !lasts_us
       || !timer || !state_bytes || !rec)

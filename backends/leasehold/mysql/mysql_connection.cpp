@@ -346,8 +346,7 @@ mysql_reply mysql_connection::exchange_each(std::string_view sql,
   auto is_open = false;
   auto may_count = false;
   for (std::size_t position = 0; !sql.empty(); ++position) {
-    auto one = sql.substr(0, sql.find(';'));
-    sql.remove_prefix(std::min(one.size() + 1, sql.size()));
+    auto one = take_until(sql, ";");
     one.remove_prefix(std::min(one.find_first_not_of(" \n"), one.size()));
     auto is_commit = one == "commit";
     auto is_change = one.starts_with("insert") || one.starts_with("update")

@@ -130,8 +130,7 @@ refusal refusal_in(std::string_view text) {
   constexpr std::size_t code_size = 5;
   auto was_full = false;
   while (!text.empty()) {
-    auto line = text.substr(0, text.find('\n'));
-    text.remove_prefix(std::min(line.size() + 1, text.size()));
+    auto line = take_until(text, "\n");
     auto pos = line.find(":  ");
     if (pos == line.npos || line.substr(pos + 3 + code_size, 2) != ": ")
       continue;

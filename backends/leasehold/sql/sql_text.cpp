@@ -19,14 +19,6 @@ extern const std::string_view mysql_templates, postgres_templates,
 
 namespace {
 
-/// Returns the text before `delimiter`, and removes both.
-std::string_view take_until(std::string_view& text,
-                            std::string_view delimiter) {
-  auto result = text.substr(0, text.find(delimiter));
-  text.remove_prefix(std::min(result.size() + delimiter.size(), text.size()));
-  return result;
-}
-
 /// Appends `text`, and gives all its lines the indentation of the last line of
 /// `out`.
 void append_indented(std::string& out, std::string_view text) {

@@ -52,6 +52,13 @@ std::vector<std::string> split_list(std::string_view text, char separator) {
   return result;
 }
 
+std::string_view take_until(std::string_view& text,
+                            std::string_view delimiter) {
+  auto result = text.substr(0, text.find(delimiter));
+  text.remove_prefix(std::min(result.size() + delimiter.size(), text.size()));
+  return result;
+}
+
 std::string join(const std::vector<std::string>& parts,
                  std::string_view separator) {
   std::string result;

@@ -60,6 +60,9 @@ std::vector<std::string> split(std::string_view text, char separator);
 /// As `split`, but without an empty last part: as std::getline reads lines.
 std::vector<std::string> split_list(std::string_view text, char separator);
 
+/// Returns the text before `delimiter`, and removes both.
+std::string_view take_until(std::string_view& text, std::string_view delimiter);
+
 std::string join(const std::vector<std::string>& parts,
                  std::string_view separator = ", ");
 
