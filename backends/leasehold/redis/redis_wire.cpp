@@ -92,7 +92,8 @@ redis_answer redis_loss(std::string_view why, bool sent) {
 }
 
 redis_wire::redis_wire(server_socket socket)
-  : socket_(std::move(socket)), reader_(redisReaderCreate(), redisReaderFree) {
+  : server_socket(std::move(socket)),
+    reader_(redisReaderCreate(), redisReaderFree) {
   if (!reader_)
     throw std::bad_alloc{};
 }
@@ -103,7 +104,7 @@ redis_answer redis_wire::exchange(const redis_words& command,
   add_size(bytes, '*', command.count());
   bytes += command.bytes();
   try {
-    socket_.send(bytes, end);
+    send(bytes, end);
   } catch (const std::runtime_error& e) {
     // The command counts as not sent, because the server does not run a command
     // that it has received only in part.
@@ -139,7 +140,7 @@ redis_answer redis_wire::receive(limit_clock::time_point end, int stop) {
 void redis_wire::feed(limit_clock::time_point end, int stop) {
   for (auto now = limit_clock::now(); now < end; now = limit_clock::now()) {
     auto until = is_unwanted ? std::min(end, now + redis_check_interval) : end;
-    if (std::string bytes; socket_.receive(bytes, until, stop)) {
+    if (std::string bytes; server_socket::receive(bytes, until, stop)) {
       redisReaderFeed(reader_.get(), bytes.data(), bytes.size());
       return;
     }

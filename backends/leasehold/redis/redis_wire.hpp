@@ -153,7 +153,7 @@ inline constexpr std::chrono::milliseconds redis_check_interval{250};
 
 /// Sends commands on a socket, and parses the replies with hiredis. After an
 /// answer that `is_lost`, the object must be discarded.
-class redis_wire {
+class redis_wire : private server_socket {
 public:
   explicit redis_wire(server_socket socket);
 
@@ -163,10 +163,7 @@ public:
   /// The next reply. The wait also ends when `stop` is readable.
   redis_answer receive(limit_clock::time_point end, int stop = -1);
 
-  /// Whether the connection is still open, and has no unread input.
-  bool is_quiet() {
-    return socket_.is_quiet();
-  }
+  using server_socket::is_quiet;
 
   /// If set, a wait calls this after each `redis_check_interval`, and gives up
   /// if it returns true.
@@ -176,7 +173,6 @@ private:
   /// Gives the parser more bytes, or throws std::runtime_error.
   void feed(limit_clock::time_point end, int stop);
 
-  server_socket socket_;
   std::unique_ptr<redisReader, decltype(&redisReaderFree)> reader_;
 };
 
