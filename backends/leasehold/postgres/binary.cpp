@@ -46,11 +46,7 @@ void binary_array::add(std::string_view value) {
 }
 
 void binary_array::add(std::int64_t value) {
-  char item[12];
-  write(item, 8, 4);
-  write(item + 4, static_cast<std::uint64_t>(value), 8);
-  bytes_.append(item, sizeof item);
-  ++count_;
+  add(binary_bigint(value));
 }
 
 void binary_array::add(duration value) {
