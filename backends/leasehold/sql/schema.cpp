@@ -92,8 +92,7 @@ duration apply_timeout(duration store_timeout) noexcept {
 std::string substitute(std::string_view sql, substitutions values) {
   std::string result{sql};
   for (auto [name, value] : values)
-    if (result.find(name) != std::string::npos)
-      result = replace_all(result, name, value);
+    result = replace_all(result, name, value);
   return result;
 }
 

@@ -52,8 +52,7 @@ public:
     std::vector<std::size_t> chunk;
     std::size_t bytes = 0;
     auto flush = [&] {
-      if (!chunk.empty())
-        run(ops, chunk, results);
+      run(ops, chunk, results);
       chunk.clear();
       bytes = 0;
     };
