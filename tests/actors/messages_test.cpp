@@ -313,8 +313,9 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   check_wire<2>(internal::slot_recall{ec::paused, "w"});
   check_wire<4>(internal::slot_is{11, internal::unit_phase::dead});
   check_wire<4>(internal::slot_sleeps{12, duration{13}, ec::not_due});
-  check_wire<6>(internal::run_report{tok, ec::fenced, ec::lease_expired, "x",
-                                     exit_mode::retired, ec::fenced});
+  check_wire<8>(internal::run_report{tok, ec::fenced, ec::lease_expired, "x",
+                                     exit_mode::retired, ec::fenced,
+                                     ec::cancelled, release_reason::stop});
 }
 
 BOOST_AUTO_TEST_CASE(what_is_asked_of_a_fleet_arrives_whole) {
