@@ -2,6 +2,7 @@
 //
 // The end of a run loses no checkpoint, and hides neither a hang nor the work
 // that a child has left.
+#include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/run_history.hpp"
 #include "leasehold/test_kit.hpp"

@@ -162,8 +162,9 @@ BOOST_AUTO_TEST_CASE(a_release_and_a_new_reader_find_a_break_out) {
   break_lock(0s);
   auto writer = write(c);
   advance(2ms);
-  BOOST_TEST(matches(unlock(first).error(), ec::lost));
-  BOOST_TEST(matches(unlock(alone).error(), ec::lost));
+  for (const auto* lost : {&first, &alone})
+    BOOST_TEST(
+      matches(call<unlocked>(lost->lock, unlock_request{})->failed, ec::lost));
   BOOST_TEST((writer.is_inside() && !second.is_inside()));
   BOOST_TEST(read(a, 0s).refusal() == ec::locked);
 }
