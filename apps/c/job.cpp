@@ -173,12 +173,14 @@ call_state begin_checkpoint(leasehold_job* job, const void* state,
   auto x = jobs::get(job);
   // The size is checked before the state is copied, because a wrong size would
   // make the copy read beyond the caller's buffer.
-  if (size > x->max_state_bytes)
+  if (size > x->max_state_bytes) {
+    x->run.refuse_checkpoint(ec::state_too_large);
     refuse("the state has " + std::to_string(size)
              + " bytes, but max_state_bytes is "
              + std::to_string(x->max_state_bytes)
              + "; store less, or a reference to it",
            ec::state_too_large);
+  }
   if (state == nullptr && size != 0)
     refuse("state is NULL, but has a size; pass 0 to clear the checkpoint");
   auto* bytes = static_cast<const char*>(state);

@@ -19,6 +19,7 @@ constexpr internal::enum_names<18> ending_names{
    "paused", "stopped", "crashed", "lost", "broken", "gave_up", "skipped",
    "reset", "scheduled", "removed", "cancelled", "corrected"}};
 
+/// Notes up to 0.6 have `cancelled` and `corrected` here instead of in `end`.
 constexpr std::string_view exact_ending_key = "mark";
 
 /// Calls `f` with the key and the value of each field. Fields with free text
@@ -126,15 +127,8 @@ struct note_writer {
   }
 
   void operator()(std::string_view key, run_ending x) {
-    // Earlier versions do not know these two endings. So `end` gets an ending
-    // that they treat in the same way, and the exact one goes into a second
-    // field, which they ignore.
-    if (x == run_ending::cancelled || x == run_ending::corrected) {
-      add(key, x == run_ending::cancelled ? "reset" : "scheduled");
-      add(exact_ending_key, to_string(x));
-    } else if (x != run_ending::running) {
+    if (x != run_ending::running)
       add(key, to_string(x));
-    }
   }
 
   void operator()(std::string_view key, std::integral auto x) {

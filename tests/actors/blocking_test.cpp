@@ -988,7 +988,7 @@ BOOST_AUTO_TEST_CASE(a_stopped_run_ends_as_its_work_says) {
     [&](blocking::work_context& job) {
       other.request_stop();
       job.wait_for(patience);
-      return succeeded("in time");
+      return blocking::completed("in time");
     },
     options_with_stop);
   BOOST_TEST(got.ok());

@@ -52,6 +52,7 @@ struct world {
     runner_options options;
     options.lease = std::move(lease);
     options.work = std::move(work);
+    options.grace = grace;
     auto runner = *spawn_runner(sys, options);
     post_anon(runner, run_work{id});
     return runner;
@@ -91,6 +92,7 @@ struct world {
       caf::anon_send_exit(lease, caf::exit_reason::user_shutdown);
   }
 
+  duration grace = runner_options{}.grace;
   fair_threads cfg;
   caf::actor_system sys{cfg};
   caf::scoped_actor self{sys};
@@ -159,18 +161,18 @@ BOOST_AUTO_TEST_CASE(the_release_waits_for_a_handler_that_is_running) {
     {
       world own;
       entity_options type{"n", own.lasting, work, 1};
-      type.timeout = 5min;
+      own.grace = type.timeout = 1s;
       auto region = *spawn_entities(own.sys, type);
       auto runner
         = is_entity ? runner_actor{} : own.start("w", work, own.lasting);
       if (is_entity)
-        post_anon(entity(region, "x"), 1);
+        post_anon(entity(region, "x", 5min), 1);
       seen.at_work.wait();
       own.self->wait_for(
         own.succeed(is_entity ? "leasehold.entity/n:x" : "w", seen));
       if (!is_entity)
-        BOOST_TEST(own.detail_of_predecessor("w")
-                   == "a child was asked to stop with a handler running");
+        BOOST_TEST(own.detail_of_predecessor("w").starts_with(
+          "its children still had work"));
     }
     BOOST_TEST(seen.has_successor);
     BOOST_TEST(seen.ended_late == 0);

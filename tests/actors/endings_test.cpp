@@ -2,7 +2,6 @@
 //
 // The end of a run loses no checkpoint, and hides neither a hang nor the work
 // that a child has left.
-#include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/run_history.hpp"
 #include "leasehold/test_kit.hpp"
@@ -97,12 +96,13 @@ struct fixture {
   worker_factory hand_to_child() {
     // It answers after as many seconds as it is told.
     auto slow = kit.track(kit.sys.spawn([](plain* self) {
-      return caf::behavior{[self](int seconds) {
-        auto answer = self->make_response_promise();
-        internal::call_after(self->system(), seconds * 1s,
-                             [answer]() mutable { answer.deliver(0); });
-        return answer;
-      }};
+      auto answer = std::make_shared<caf::response_promise>();
+      return caf::behavior{
+        [=](int seconds) {
+          *answer = self->make_response_promise();
+          post(self, true).delay(seconds * 1s).send(caf::actor{self});
+        },
+        [=](bool) { answer->deliver(0); }};
     }));
     auto child = [slow, this](plain* me, const assignment& job) {
       return caf::behavior{[=, this, id = job.tok.work_id()](int row) {

@@ -113,7 +113,7 @@ BOOST_AUTO_TEST_CASE(a_unit_goes_to_the_named_successor_and_stays_there) {
   BOOST_TEST(hand_over({.work_ids = {"w"}, .to = "c"}) == "moved c");
   BOOST_TEST(
     (jobs.at("w").found
-     == prior{"so far", exit_mode::finished, "a", release_reason::handover}));
+     == prior{"so far", exit_mode::abandoned, "a", release_reason::handover}));
   advance(1min);
   BOOST_TEST(starts == 2);
   BOOST_TEST(hand_over({.work_ids = {"w"}, .to = "c"}) == "in_place c");

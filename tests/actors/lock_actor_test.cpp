@@ -332,7 +332,7 @@ BOOST_AUTO_TEST_CASE(a_release_after_a_loss_leaves_the_next_owner_alone) {
   advance(20s);
   // Refused once, lost at once.
   BOOST_TEST(!view->locked());
-  give_back(lock);
+  BOOST_TEST(matches(start_unlock(lock)->failed, ec::lost));
   BOOST_TEST(row_of("l")->holder_id == "thief");
 }
 
@@ -342,7 +342,7 @@ BOOST_AUTO_TEST_CASE(
   auto lock = lock_on(a);
   take(lock);
   steal("l");
-  give_back(lock);
+  BOOST_TEST(matches(start_unlock(lock)->failed, ec::lost));
   BOOST_TEST(row_of("l")->holder_id == "thief");
 }
 

@@ -585,7 +585,7 @@ BOOST_AUTO_TEST_CASE(a_reader_hears_of_its_loss) {
   one.lock_shared();
   steal("x");
   BOOST_TEST((told.wait().also == ec::lost));
-  BOOST_TEST((!one.locked() && one.release_shared().ok()));
+  BOOST_TEST((!one.locked() && one.release_shared().matches(ec::lost)));
 }
 
 BOOST_AUTO_TEST_CASE(a_close_ends_the_readers) {

@@ -78,7 +78,7 @@ report hold(const std::string& url, int ready) {
       std::this_thread::yield();
     result.microseconds
       = std::chrono::duration_cast<duration>(told.load() - now).count();
-    require(l.release().ok(), "a release after the loss succeeds");
+    require(l.release().matches(ec::lost), "a release tells of the loss");
   }
   (void)locks.close();
   result.losses = losses;

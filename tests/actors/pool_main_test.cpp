@@ -35,7 +35,7 @@ struct fixture {
     query.with_state = true;
     auto row = data.list(query).rows.at(0);
     BOOST_TEST(row.state.value_or("") == "saved");
-    BOOST_TEST((row.exit == exit_mode::finished));
+    BOOST_TEST((row.exit == exit_mode::abandoned));
   }
 
   backend::memory_store data;

@@ -445,8 +445,8 @@ BOOST_AUTO_TEST_CASE(a_stop_does_not_hide_that_all_slots_had_died) {
 }
 
 // contract 146
-BOOST_AUTO_TEST_CASE(work_that_finishes_while_stopping_is_finished) {
-  on_stop = [](puppet* me) { me->end(succeeded("all")); };
+BOOST_AUTO_TEST_CASE(work_that_completes_while_stopping_is_finished) {
+  on_stop = [](puppet* me) { me->end(completed("all")); };
   auto pool = make(options_for_pool({"w"}));
   auto out = run_it(pool);
   post_anon(pool, stop_pool{});
@@ -465,7 +465,7 @@ BOOST_AUTO_TEST_CASE(the_lease_is_renewed_until_the_work_has_returned) {
   advance(5min);
   BOOST_TEST(row_of("w")->expires_us > store_now());
   BOOST_TEST((row_of("w")->exit == exit_mode::none));
-  tell("w", succeeded("late but whole"));
+  tell("w", completed("late but whole"));
   BOOST_TEST((row_of("w")->exit == exit_mode::finished));
 }
 
@@ -496,7 +496,7 @@ BOOST_AUTO_TEST_CASE(a_grace_may_last_for_ever) {
   post_anon(pool, stop_pool{});
   advance(24h);
   BOOST_TEST(!down->reason.has_value());
-  tell("w", succeeded());
+  tell("w", completed());
   BOOST_TEST(out->ended);
   BOOST_TEST((row_of("w")->exit == exit_mode::finished));
 }

@@ -133,10 +133,10 @@ BOOST_DATA_TEST_CASE(a_unit_whose_member_is_gone_is_lost, sizes, is_large) {
 // contract 436
 BOOST_AUTO_TEST_CASE(an_edit_of_another_list_does_not_hide_it) {
   start("a", {"zz"});
-  start("b", {"x", "y"});
+  start("host:1:aaaa", {"x", "y"});
   leave("a");
-  leave("b");
-  start("c", {"x"});
+  leave("host:1:aaaa");
+  start("host:2:bbbb", {"x"});
   expect_removed("y");
   expect_lost("zz");
 }
@@ -235,10 +235,10 @@ BOOST_AUTO_TEST_CASE(a_machine_may_replace_its_whole_list) {
 
 // contract 435
 BOOST_AUTO_TEST_CASE(a_run_in_the_first_millisecond_is_not_an_earlier_one) {
-  start("a", {"x", "zz"});
-  leave("a");
+  start("host:1:aaaa", {"x", "zz"});
+  leave("host:1:aaaa");
   store_skew += 500us;
-  start("b", {"x", "new"});
+  start("host:2:bbbb", {"x", "new"});
   expect_removed("zz");
 }
 

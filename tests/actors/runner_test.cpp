@@ -224,7 +224,7 @@ BOOST_AUTO_TEST_CASE(work_that_throws_releases_nothing) {
 
 // contract 137, 146
 BOOST_AUTO_TEST_CASE(a_stopped_run_ends_as_its_work_says) {
-  on_stop = [](puppet* me) { me->end(succeeded("in time")); };
+  on_stop = [](puppet* me) { me->end(completed("in time")); };
   auto good = start("v");
   post_anon(runner, stop_runs{});
   run();
@@ -309,7 +309,7 @@ BOOST_AUTO_TEST_CASE(a_runner_that_ends_ends_its_runs_first) {
 }
 
 BOOST_AUTO_TEST_CASE(an_endless_grace_leaves_no_timer_behind) {
-  on_stop = [](puppet* me) { me->end(succeeded()); };
+  on_stop = [](puppet* me) { me->end(completed()); };
   runner_options options;
   options.lease = a;
   options.work = puppets();

@@ -31,7 +31,7 @@ struct fixture : test::fleet_world {
     advance(2s);
     BOOST_TEST(jobs["w"].control->stop_requested());
     script->refuse = ec::unavailable;
-    tell("w", succeeded("last"));
+    tell("w", completed("last"));
     advance(8s);
     BOOST_TEST(!down->reason);
     BOOST_TEST(members().size() == pools.size());

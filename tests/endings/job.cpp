@@ -4,6 +4,7 @@
 // It prints the name of the code that its release returns.
 #include "leasehold.h"
 
+#include <cstdint>
 #include <cstdio>
 #include <cstdlib>
 #include <string_view>
@@ -27,6 +28,8 @@ int main(int argc, char** argv) {
     return 64;
   if (int has_come = 0; ending == "late")
     leasehold_wait(job, LEASEHOLD_ON_STOP, 600, &has_come);
+  if (ending == "unstored")
+    leasehold_checkpoint(job, "", SIZE_MAX);
   auto code = leasehold_release(
     job, ending == "completes" ? LEASEHOLD_FINISHED : LEASEHOLD_RETURNED,
     nullptr);

@@ -23,14 +23,14 @@ ENDINGS = ("done", "completes", "read", "unread", "fails", "child", "lost",
 #: For each way: the column with what its caller gets, if one has that, and the
 #: endings that it cannot have.
 WAYS = {
-    "run": ("run", {"unstored"}),
+    "run": ("run", set()),
     "lock": ("run", {"completes", "late", "unstored"}),
-    "lead": (None, {"late", "unstored"}),
-    "pool": (None, {"unstored"}),
+    "lead": (None, {"late"}),
+    "pool": (None, set()),
     "current-job": ("run", set()),
     "hold": ("hold", {"child"}),
     "async": ("hold", {"child"}),
-    "c": ("code", {"read", "fails", "child", "unstored"}),
+    "c": ("code", {"read", "fails", "child"}),
     "function": ("code", {"child"}),
     "function-pool": (None, {"child"}),
     "actor": ("code", set()),
@@ -114,9 +114,10 @@ class Scene(worlds.World):
         said = self.read("out").decode().strip()
         if self.way in ("lead", "pool") and code != 0:
             raise AssertionError(f"it has exited with {code}")
+        shown = "not 0" if self.ending == "unstored" and code > 0 else code
         return {"history": runs[-2]["ending"], "prior": prior,
                 "checkpoint": {"1": "kept", "": "cleared"}["".join(state)],
-                "run": str(code), "hold": said, "code": said}
+                "run": str(shown), "hold": said, "code": said}
 
 
 def columns_of(way, row):

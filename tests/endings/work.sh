@@ -12,6 +12,7 @@ case $1 in
   fails) exit 1 ;;
   child) sleep 600 & ;;
   lost) ./take-away ;;
+  unstored) head -c 20000000 /dev/zero | leasehold checkpoint put ;;
 esac
 case $1 in
   read) until leasehold checkpoint stop-reason; do sleep 0.05; done ;;

@@ -193,7 +193,7 @@ class Leftovers(unittest.TestCase):
         got = subprocess.run([SUPPORT / "leave_nothing", "sh", "-c", """
             setsid sleep 600 >/dev/null & echo /proc/$!
             mktemp; mktemp -d -p "$LEASEHOLD_TEST_MEMORY"
-            touch /dev/shm/faketime_shm_$$; echo /dev/shm/faketime_shm_$$
+            touch /dev/shm/faketime_shm_0$$; echo /dev/shm/faketime_shm_0$$
             exit 3"""], stdout=subprocess.PIPE, text=True)
         self.assertEqual(got.returncode, 3)
         self.assertEqual([os.path.exists(x) for x in got.stdout.splitlines()],

@@ -188,6 +188,7 @@ private:
     for (auto& x : all)
       answers.push_back(ask(x));
     for (auto& answer : answers)
+      // NOLINTNEXTLINE(*-move-const-arg): CAF 1.x needs the move.
       std::move(answer).receive([](const unlocked&) {},
                                 [&](const caf::error& err) {
                                   // One that has ended holds nothing.
@@ -404,32 +405,41 @@ public:
       return held_by_this_thread();
     if (notifier)
       notifier->start();
+    return call(lock_request{wait, owner->new_ticket()}, stop,
+                [this](lock_grant& won) { keep(won); });
+  }
+
+  void keep(const lock_grant& won) {
+    {
+      std::lock_guard guard{mtx_};
+      to_unlock_[std::this_thread::get_id()] = won.view;
+    }
+    // Another thread may have released it and taken it again meanwhile.
+    view.advance_to(won.view);
+    if (notifier)
+      watch_for_loss(won);
+  }
+
+  /// Asks the LOCK, which answers each call. `stop` cancels a lock_request.
+  template <class Request, class F>
+  result<void> call(Request request, const std::stop_token& stop, F on_answer) {
     blocking::caf_scope scope;
     borrowed_actor self{*this};
     internal::caller_runs::turn turn{owner->callers(), self.get()};
-    auto ticket = owner->new_ticket();
-    // No timeout: a LOCK answers each call.
-    auto answer = post(self.get(), lock_request{wait, ticket})
-                    .request(actor, caf::infinite);
+    auto answer = post(self.get(), request).request(actor, caf::infinite);
     // Must follow the request, or there would be nothing to cancel.
     std::stop_callback on_stop{stop, [&] {
                                  blocking::caf_scope callback_scope;
-                                 post_anon(actor, cancel_lock{ticket});
+                                 if constexpr (requires { request.ticket; })
+                                   post_anon(actor,
+                                             cancel_lock{request.ticket});
                                }};
     turn.run(follow_up);
     failure why;
-    std::move(answer).receive(
-      [&](lock_grant& won) {
-        {
-          std::lock_guard guard{mtx_};
-          to_unlock_[std::this_thread::get_id()] = won.view;
-        }
-        // Another thread may have released it and taken it again meanwhile.
-        view.advance_to(won.view);
-        if (notifier)
-          watch_for_loss(won);
-      },
-      [&](const caf::error& err) { why = blocking::to_failure(err); });
+    // NOLINTNEXTLINE(*-move-const-arg): CAF 1.x needs the move.
+    std::move(answer).receive(on_answer, [&](const caf::error& err) {
+      why = blocking::to_failure(err);
+    });
     return why;
   }
 
@@ -462,18 +472,7 @@ public:
       std::lock_guard guard{mtx_};
       std::erase_if(to_unlock_, [&](auto& x) { return x.second == seen; });
     }
-    blocking::caf_scope scope;
-    borrowed_actor self{*this};
-    internal::caller_runs::turn turn{owner->callers(), self.get()};
-    // No timeout: a LOCK has one.
-    auto answer
-      = post(self.get(), unlock_request{}).request(actor, caf::infinite);
-    turn.run(follow_up);
-    failure why;
-    std::move(answer).receive(
-      [](const unlocked&) {},
-      [&](const caf::error& err) { why = blocking::to_failure(err); });
-    return why;
+    return call(unlock_request{}, {}, [](const unlocked&) {});
   }
 
   result<void> take_share(std::optional<duration> wait,

@@ -59,6 +59,10 @@ public:
   virtual open_call_ptr renew() = 0;
   virtual open_call_ptr checkpoint(std::string state) = 0;
 
+  /// Tells of a checkpoint that has failed before it could be passed on.
+  virtual void refuse_checkpoint(ec) {
+  }
+
   /// Ends the wait for the lease if it has not been granted. Otherwise releases
   /// it as `outcome` says, after the checkpoints that have begun. The call
   /// fails if the lease was lost, or its release is not recorded. It fails with

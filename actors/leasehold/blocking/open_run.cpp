@@ -4,6 +4,7 @@
 #include "leasehold/blocking/rendezvous.hpp"
 #include "leasehold/blocking/token_call.hpp"
 #include "leasehold/protocol/run_end.hpp"
+#include "leasehold/renewal/hold.hpp"
 
 #include <atomic>
 #include <functional>
@@ -20,6 +21,7 @@ struct run_signals : std::enable_shared_from_this<run_signals> {
   void follow(const assignment& job) {
     window = job.window;
     control = job.control;
+    hold = job.hold.address();
     on_stop.emplace(control->stop_token(), [this] { stopping.request_stop(); });
     job.hold->attach_functor(
       [self = shared_from_this()](const caf::error&) { self->end(); });
@@ -37,6 +39,7 @@ struct run_signals : std::enable_shared_from_this<run_signals> {
   }
 
   lease_window_ptr window;
+  caf::actor_addr hold;
   std::shared_ptr<work_control> control;
   std::stop_source stopping;
   std::stop_source ended;
@@ -216,6 +219,12 @@ open_call_ptr open_run::checkpoint(std::string state) {
   return send(checkpoint_request{{}, std::move(state)});
 }
 
+void open_run::refuse_checkpoint(ec why) {
+  if (impl_->has_begun)
+    leasehold::internal::note_checkpoint(
+      caf::actor_cast<hold_actor>(impl_->signals->hold), why);
+}
+
 class open_run::release_call : public open_call {
 public:
   release_call(open_run& run, bool knows_of_stop)
@@ -262,6 +271,10 @@ private:
     if (x_.has_begun && got.code != ec::none && run_.is_overdue())
       return run_.overdue_failure();
     auto is_recorded = got.lost == ec::none && got.recorded != exit_mode::none;
+    // The verdict may fail a run for an error of the store.
+    if (is_recorded && got.work == ec::work_failed && got.code != got.work
+        && got.reason == release_reason::none)
+      return to_result(got).why();
     if (is_recorded && !knows_of_stop_ && !x_.is_dry_run
         && got.reason != release_reason::none)
       return cancelled(leasehold::internal::printable(x_.tok.work_id())

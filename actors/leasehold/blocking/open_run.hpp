@@ -43,6 +43,7 @@ public:
   open_call_ptr read() override;
   open_call_ptr renew() override;
   open_call_ptr checkpoint(std::string state) override;
+  void refuse_checkpoint(ec why) override;
   open_call_ptr finish(work_result outcome, bool has_read_stop) override;
 
   /// The actors of a client, for `open_lock`.

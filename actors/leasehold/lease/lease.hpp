@@ -179,7 +179,7 @@ private:
   /// LEASE and the SLOT. Null if the lease is unknown, or its HOLD has ended.
   static last_checkpoint* last_checkpoint_of(const held* entry);
 
-  void record_checkpoint(const token& tok, std::uint32_t digest);
+  void record_checkpoint(const token& tok, ec code, std::uint32_t digest);
 
   caf::result<confirmation> renew(renew_request& request);
 

@@ -398,9 +398,7 @@ void semaphore_queues::on_attempt(call& x, const caf::expected<grant>& won) {
   auto& line = *x.line;
   if (won) {
     line.outage.on_answer();
-    run_note note;
-    fleet::note_place(note);
-    post_anon(lease_impl{self_}, note_request(won->tok, std::move(note)));
+    post_anon(lease_impl{self_}, note_request(won->tok, {.is_place = true}));
     answer(x, won);
   } else if (won.error() == ec::lease_held) {
     line.outage.on_answer();

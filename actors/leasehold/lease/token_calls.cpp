@@ -106,8 +106,10 @@ caf::result<confirmation> lease::checkpoint(checkpoint_request& request) {
   // left to the store, since a user's own store may have another limit, or
   // none.
   if (entry == nullptr || size > options_.max_state_bytes)
-    if (auto bad = check(op, options_.max_state_bytes); !bad.ok())
+    if (auto bad = check(op, options_.max_state_bytes); !bad.ok()) {
+      record_checkpoint(request.tok, bad.code, 0);
       return to_error(bad);
+    }
   auto promise = make_promise(entry);
   caf::actor_id waiting = 0;
   if (entry != nullptr && request.repeats && has_large_state(op)) {
@@ -119,8 +121,8 @@ caf::result<confirmation> lease::checkpoint(checkpoint_request& request) {
           tok = request.tok](backend::outcome& got, const attempt& how) {
            if (waiting != 0 && how.is_last)
              state_waits_.end(waiting);
-           if (digest != 0 && got.ok())
-             record_checkpoint(tok, digest);
+           if (how.is_last)
+             record_checkpoint(tok, got.code, digest);
            if (how.was_sent)
              options_.observer->on_event(
                {.kind = event_kind::checkpoint,
@@ -138,8 +140,9 @@ last_checkpoint* lease::last_checkpoint_of(const held* entry) {
            : nullptr;
 }
 
-void lease::record_checkpoint(const token& tok, std::uint32_t digest) {
-  if (auto* last = last_checkpoint_of(find(tok))) {
+void lease::record_checkpoint(const token& tok, ec code, std::uint32_t digest) {
+  auto* last = last_checkpoint_of(find(tok));
+  if (last != nullptr && (last->failure = code) == ec::none && digest != 0) {
     last->state = digest;
     last->at = clock().now();
   }

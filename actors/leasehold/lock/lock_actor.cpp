@@ -273,16 +273,17 @@ private:
 
   /// Deletes the record of `owned_`, or leaves it as it was found.
   void release() {
-    phase_ = phase::releasing;
+    auto was_held = std::exchange(phase_, phase::releasing) == phase::held;
     deadlines_.clear(note_alarm);
     auto id = ++release_;
     deadlines_.set(id, clock().now() + settings_.release_timeout);
     deadlines_.arm(this, lock_impl{this});
-    auto answered = [this, id](const caf::error& err) {
+    auto answered = [this, id, was_held](const caf::error& err) {
       deadlines_.clear(id);
-      if (phase_ != phase::releasing || id != release_)
-        return;
-      on_released(err);
+      // After an outage, `fenced` may only mean that an earlier attempt has
+      // succeeded, or that the record has expired since the release began.
+      if (phase_ == phase::releasing && id == release_)
+        on_released(err, was_held && !repeats_->last_error());
     };
     auto ask = [&](auto request) {
       request.repeats = repeats_ = make_repeats();
@@ -296,13 +297,10 @@ private:
       ask(release_request{owned_, exit_, release_reason::unused});
   }
 
-  void on_released(const caf::error& err) {
+  void on_released(const caf::error& err, bool is_first_try = false) {
     phase_ = phase::idle;
-    // After an outage, `fenced` may only mean that an earlier attempt has
-    // succeeded, or that the record has expired since the release began.
-    caf::error problem;
-    if (err == ec::fenced && !repeats_->last_error())
-      problem = loss(ec::fenced);
+    auto problem
+      = err == ec::fenced && is_first_try ? loss(ec::fenced) : caf::error{};
     if (err && !is_released(code_of(err))) {
       auto text = detail_of(err);
       problem

@@ -73,6 +73,12 @@ void judge_held(const run_facts& x, exit_mode declared, run_verdict& out) {
                 : out.work == ec::none && !is_stopped ? exit_mode::finished
                 : out.work == ec::retire              ? exit_mode::retired
                                                       : exit_mode::abandoned;
+  if (x.unstored != ec::none && !x.has_state && x.terms.owner != run_owner::host
+      && is_success(out.release, out.reason)) {
+    out.work = ec::work_failed;
+    out.release = exit_mode::abandoned;
+    out.result = x.unstored;
+  }
   auto is_denied = did_not_fail(x.work) && declared == exit_mode::none
                    && out.release == exit_mode::abandoned;
   if (is_denied && out.result == ec::none

@@ -43,6 +43,8 @@ struct run_facts {
   /// The work has reported a success, but leasehold had to end a child of the
   /// worker, or a background process, that was still at work.
   bool is_cut_short = false;
+  /// The error of the last checkpoint that the work has tried to store.
+  ec unstored = ec::none;
 
   // -- why the hold ended -----------------------------------------------------
 

@@ -17,10 +17,11 @@ struct busy_flags {
   std::vector<std::shared_ptr<std::atomic<bool>>> all;
 };
 
-/// The last checkpoint that the store has confirmed under a lease. The SLOT
-/// sets `is_watched` if it checks for progress; the LEASE then keeps this up to
-/// date.
+/// The last checkpoint under a lease. If the SLOT sets `is_watched`, the LEASE
+/// keeps `state` and `at` up to date for the last one that was confirmed.
 struct last_checkpoint {
+  /// Why it was not stored; `none` if it was.
+  std::atomic<ec> failure{ec::none};
   std::atomic<bool> is_watched{false};
   /// A digest of the checkpoint's state. The LEASE writes it before `at`.
   std::atomic<std::uint32_t> state{0};
@@ -56,6 +57,11 @@ protected:
 private:
   token tok_;
 };
+
+inline void note_checkpoint(const hold_actor& whom, ec failure) {
+  if (auto* last = whom ? shared_by<last_checkpoint>(whom) : nullptr)
+    last->failure = failure;
+}
 
 /// The HOLD of a process's share of a lock. It shares the token of the share's
 /// mark, which RENEWAL renews together with the lock's own token.

@@ -4,6 +4,7 @@
 // and the times for which runs are scheduled. The SLOT gets it at the start of
 // a run, and writes the updated one into the run's history entry (a `run_note`)
 // at the end.
+#include "leasehold/renewal/hold.hpp"
 #include "leasehold/slot/slot.hpp"
 #include "leasehold/worker/entity_link.hpp"
 #include "leasehold/worker/start.hpp"
@@ -130,6 +131,8 @@ void slot::end_attempt() {
   facts.is_dropped
     = is_gone(caf::actor_cast<caf::strong_actor_ptr>(x.held.hold));
   facts.lost = x.lost != ec::none ? x.lost : x.held.window->why_lost();
+  if (auto* last = shared_by<last_checkpoint>(x.held.hold))
+    facts.unstored = last->failure;
   facts.is_in_history = x.is_in_history;
   facts.lost_also = x.lost_also;
   facts.is_overdue
@@ -158,6 +161,9 @@ void slot::end_attempt() {
     result.detail = "its lease was stopped before it gave a result";
   else if (verdict.result == ec::cancelled && facts.work == ec::none)
     result.detail = "it was stopped, and did not say that it is complete";
+  else if (verdict.result == facts.unstored && verdict.work != facts.work)
+    result.detail = "its last checkpoint was not stored: "
+                    + std::string{explain(facts.unstored)};
   auto has_failed = verdict.tally == run_tally::failed
                     || verdict.tally == run_tally::unstarted;
   if (!has_failed || single_ || !options_->failures)

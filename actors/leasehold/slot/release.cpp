@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The end of a run in a SLOT: the final checkpoint and the release.
-#include "leasehold/fleet/places.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/slot/slot.hpp"
 #include "leasehold/worker/closer.hpp"
@@ -79,8 +78,7 @@ run_note slot::note() const {
 run_note slot::with_run_details(run_note result) const {
   if (!single_)
     return with_start(std::move(result), run_->start);
-  if (single_->call.places != 0)
-    fleet::note_place(result);
+  result.is_place = single_->call.places != 0;
   result.period = single_->call.at_most_every;
   for (auto limit : {options_->pace().late_after, run_->start.late_after})
     if (result.late_after == duration::zero())

@@ -7,6 +7,7 @@
 #include "leasehold/child_worker/worker_state.hpp"
 #include "leasehold/process/guard/guard_loop.hpp"
 #include "leasehold/protocol/invariant.hpp"
+#include "leasehold/renewal/hold.hpp"
 #include "leasehold/slot.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/output.hpp"
@@ -200,6 +201,11 @@ private:
     events.on_request = [me](process::child_request request,
                              process::child_events::answer_function reply) {
       post_anon(me, child_call{std::move(request), std::move(reply)});
+    };
+    events.on_too_large = [job = job_, tell = plan_.on_refused] {
+      internal::note_checkpoint(job.hold, ec::state_too_large);
+      if (tell)
+        tell(job, leasehold::fail(ec::state_too_large));
     };
     auto spec = plan_.spec(job_);
     add_lease_variables(spec, job_, plan_.has_tokens, plan_.is_afresh);

@@ -72,15 +72,6 @@ process::supervisor_options supervision(const config::file& settings,
   };
   options.owns_all_children = true;
   log_supervisor_problems(options, log);
-  options.on_state_too_large = [&log, limit = options.max_state_bytes](
-                                 const std::string& label) {
-    log.write(
-      log_level::warning, "checkpoint_refused",
-      {{"command", label},
-       {"error", to_string(ec::state_too_large)},
-       {"detail",
-        fmt::format("the state is larger than the limit of {} bytes", limit)}});
-  };
   return options;
 }
 

@@ -39,8 +39,7 @@ void log_supervisor_problems(process::supervisor_options& options,
       {{"command", label},
        {"processes", fmt::format("{}", fmt::join(names, ", "))},
        {"detail",
-        "still running after the command had exited and the grace "
-        "period had passed, so they were stopped; end the script with `wait`, "
+        "stopped, since they outlived the command; end the script with `wait`, "
         "or to keep a process running, start it with: leasehold detach --"}});
   };
   options.on_stop_failed = [&log](const std::string& label,

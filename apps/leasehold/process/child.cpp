@@ -290,10 +290,7 @@ void child::serve(socket_file socket) {
     [this](child_request request, child_events::answer_function reply) {
       answer(std::move(request), std::move(reply));
     },
-    [this] {
-      if (context_.options.on_state_too_large)
-        context_.options.on_state_too_large(spec_.label);
-    });
+    events_.on_too_large);
   server_->start();
 }
 

@@ -159,6 +159,8 @@ struct child_events {
   /// child is told that the outcome is unknown. Requests for the window come
   /// here only if the child has none.
   std::function<void(child_request, answer_function answer)> on_request;
+  /// A state was refused for its size, without a call of `on_request`.
+  std::function<void()> on_too_large = [] {};
 };
 
 enum class child_id : std::uint64_t {};
@@ -196,9 +198,6 @@ struct supervisor_options {
   /// `how` says what it has done instead.
   std::function<void(const std::string& label, const std::string& how)>
     on_stop_failed;
-  /// Called in the supervisor's thread: a child wants to store more than
-  /// `max_state_bytes`.
-  std::function<void(const std::string& label)> on_state_too_large;
   /// Called in the supervisor's thread: a child has ended a second ago, and
   /// what it has left behind may go on for as long as `left`.
   std::function<void(const std::string& label, duration left)> on_rest_waits;

@@ -97,7 +97,8 @@ void print_notice(const term_report& x, const run_settings& settings) {
   else if (cause == "stopped" && !settings.is_lock)
     print_diagnostic(work
                      + " was stopped, so the command's exit code 0 is no "
-                       "success; to let it count, add --completed-exit 0");
+                       "success; if it exits with 0 only when its work is "
+                       "done, add --completed-exit 0");
   else if (cause == "paused" || cause == "not_due")
     print_diagnostic(x.detail);
 }
@@ -154,7 +155,7 @@ void print_outcome(const term_report& x, const run_settings& settings,
   } else if (cause == "state_file" || cause == "left_over") {
     print_diagnostic(x.detail);
   } else if (cause == "store") {
-    if (x.child)
+    if (x.child && x.recorded == exit_mode::none)
       print_diagnostic(
         fmt::format("the command has ended with 0; only the release of {} "
                     "(token {}) failed{}",

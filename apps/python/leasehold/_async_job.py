@@ -220,6 +220,7 @@ class AsyncJob(BaseJob):
         assert task
         cancels_before = task.cancelling()
         self._timer = self._loop.call_later(0, self._cancel_if_lost)
+        self._loop.call_soon(holds.watch)
         try:
             with ExitStack() as watches:
                 watches.enter_context(

@@ -7,7 +7,7 @@ import time
 from contextlib import suppress
 from ctypes import byref, c_void_p
 from functools import partial
-from typing import Callable
+from typing import Any, Callable
 
 from . import _green as green
 from . import _library as c
@@ -57,7 +57,7 @@ class Client:
     def __init__(self, url: str, options: c.Options) -> None:
         self.handle = c_void_p()
         # For each run that has not ended, the ID of its thread.
-        self.runs: dict[object, int] = {}
+        self.runs: dict[Any, int] = {}
         # `__del__` needs the attributes below, because it cannot look up names
         # in modules while the interpreter shuts down.
         self._library, self._byref = c.library(), byref
@@ -101,7 +101,7 @@ class Clients:
         self.url, self._options = url, options
         self.is_in_memory = split_url(url)[0] == "memory"
         self.is_stopped = self.is_closed = False
-        # The process in which a hold has got TERM, so that no other begins.
+        # The process in which a hold has got a signal, so that no other begins.
         self.terminated_in = 0
         self._folder = working_directory()
         self._by_process: dict[int, Client] = {}

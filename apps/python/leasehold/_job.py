@@ -249,7 +249,7 @@ class BaseJob:
             self._run.release(mode, self._failure, patience)
         except Stopped:
             self.was_stopped = True
-            if cause is None and not self._request.is_place:
+            if not (cause or self._failure or self._request.is_place):
                 log(WARNING, "the block of %r has ended after a stop that it "
                     "never read, so its run counts as stopped; call "
                     "job.complete() when the work is done", self.work_id)

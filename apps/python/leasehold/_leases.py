@@ -75,9 +75,9 @@ class Leases:
         raises TimedOut. A `dry_run` only pretends to store checkpoints, and
         does not count as a run.
 
-        On the main thread, TERM asks the block to stop. Without a handler of
-        the program, it also ends the block as Ctrl-C does, and the process
-        dies after the release, or after `grace` at the latest.
+        On the main thread, TERM and INT ask the block to stop. Without a
+        handler of the program, TERM also ends the block as Ctrl-C does, and
+        the process dies after the release, or after `grace` at the latest.
 
         `due` names the night that the run is for: a date, a datetime with a
         time zone, or the text of `leasehold run --due`. If that night has

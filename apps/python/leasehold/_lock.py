@@ -9,6 +9,7 @@ from typing import Any, Callable, Iterator
 
 from . import _hooks as hooks
 from ._errors import Error, LeaseLost, error
+from ._log import WARNING, log
 from ._own_run import OwnRun, leave_release
 from ._request import OwnRequest
 from ._run import FINISHED, ON_ANSWER, Patience
@@ -51,15 +52,17 @@ class Turn:
     @contextmanager
     def ending(self, cause: BaseException | None) -> Iterator[None]:
         """Surrounds the release. Of its errors only a loss reaches the user,
-        and only if the block has raised nothing itself. The library logs a
+        and is only logged if the block has failed itself. The library logs a
         release that fails, and goes on with it."""
         with self.cleanup:
             try:
                 yield
             except Error as why:
-                if isinstance(why, LeaseLost) and cause is None and (
-                        self.process == os.getpid()):
-                    raise
+                if isinstance(why, LeaseLost) and self.process == os.getpid():
+                    if not cause or (
+                            isinstance(cause, SystemExit) and not cause.code):
+                        raise
+                    log(WARNING, "%s", why)
 
 
 class Lock:

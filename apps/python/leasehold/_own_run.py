@@ -93,7 +93,7 @@ class OwnRun:
         # Unlike `is_released`, this stays false if an interrupt cuts the
         # release short.
         self.has_ended = False
-        self.is_granted = False
+        self.is_granted = self.is_stopped = False
         if green.patcher():
             c.library().leasehold_set_step(0)
 
@@ -198,6 +198,7 @@ class OwnRun:
         self._call_in_steps(patience, "leasehold_begin_renew")
 
     def stop(self) -> None:
+        self.is_stopped = True
         c.library().leasehold_stop_job(self._handle)
 
     def begin_release(self) -> c_void_p:

@@ -97,11 +97,13 @@ class OwnRequest(Request):
                 self._warn_if_blocked_by(others, task)
             own.add(run)
             client.runs[run] = _thread.get_ident()
+            if not terms.lock and green.is_main_thread():
+                holds.add(run, partial(self._note_signal, run, bool(outer)),
+                          task, terms.grace)
             c.call("leasehold_request", client.handle, self._work,
                    byref(terms), byref(job))
-            if not terms.lock and green.is_main_thread():
-                holds.add(run, partial(self._note_term, run, bool(outer)),
-                          task, terms.grace)
+            if run.is_stopped:
+                run.stop()
             yield run
         finally:
             step.is_open = False
@@ -119,10 +121,12 @@ class OwnRequest(Request):
                 clients.announce()
                 holds.remove(run)
 
-    def _note_term(self, run: OwnRun, is_spared: bool) -> None:
-        self._clients.terminated_in = os.getpid()
-        if run.is_granted or not is_spared:
-            run.stop()
+    def _note_signal(self, own: OwnRun, is_spared: bool, lasts: bool) -> None:
+        if lasts:
+            self._clients.terminated_in = os.getpid()
+        for run in list(self._clients.open().runs):
+            if run.is_granted or (run is own and not is_spared):
+                run.stop()
 
     def _warn_if_blocked_by(self, others: dict[object, set[OwnRun]],
                             task: object) -> None:

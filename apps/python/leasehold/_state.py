@@ -104,7 +104,7 @@ class State:
     def offering(self, state: bytes) -> Iterator[None]:
         """Surrounds the statement that puts a state into a transaction."""
         self.is_stale = self.is_in_doubt = True
-        self._newest = None
+        self._newest, self.uncommitted = None, state
         yield
         paused_until.pop(self._address, None)
         self.is_repeat = state == self.known or bool(

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What TERM does while the main thread is in `hold`."""
+"""What TERM and INT do while the main thread is in `hold`."""
 
 import atexit
 import os
@@ -10,55 +10,56 @@ from typing import Any, Callable
 
 from . import _library as c
 from ._own_run import OwnRun
-from ._run import Step
+from ._run import ABANDONED, Patience, Step
 from ._signals import Handler, action_of, libc, restore, signal
+
+SIGNALS = signal.SIGTERM, signal.SIGINT
 
 
 class Terminated(KeyboardInterrupt):
     """Ends a block at TERM, if the program has no handler of its own."""
 
 
-def handler_of_term() -> object:
-    return signal.getsignal(signal.SIGTERM)
-
-
-class TermHandler(Handler):
-    def __init__(self) -> None:
-        super().__init__(signal.SIGTERM, holds.stop)
-        self.is_fatal = self._former == signal.SIG_DFL
+class HoldHandler(Handler):
+    def __init__(self, number: int) -> None:
+        super().__init__(number, lambda: holds.stop(
+            number == signal.SIGTERM or not self.is_fatal))
+        self.is_fatal = self._former in (signal.SIG_DFL,
+                                         signal.default_int_handler)
 
     def __call__(self, number: int, frame: Any) -> None:
         super().__call__(number, frame)
-        if self.is_fatal and handler_of_term() is self:
-            holds.end()
+        if self.is_fatal and signal.getsignal(number) is self:
+            (self._former if callable(self._former) else holds.end)(
+                number, frame)
 
 
 class Holds:
-    """The holds of the main thread, which share a handler."""
+    """The holds of the main thread, which share their handlers."""
 
     def __init__(self) -> None:
         #: For each run, what notes the signal, and its task if it has one.
-        self._runs: dict[OwnRun, tuple[Callable[[], None], Any]] = {}
-        self._handlers: list[TermHandler] = []
+        self._runs: dict[OwnRun, tuple[Callable[[bool], None], Any]] = {}
+        self._handlers: list[HoldHandler] = []
         self._grace, self._is_dying = 0.0, False
 
-    def add(self, run: OwnRun, note: Callable[[], None], task: object,
+    def add(self, run: OwnRun, note: Callable[[bool], None], task: object,
             grace: float) -> None:
         self._runs[run], self._grace = (note, task), max(self._grace, grace)
         self.watch()
-        if isinstance(top := handler_of_term(), Handler) and top.is_fatal:
+        if getattr(signal.getsignal(signal.SIGTERM), "is_fatal", False):
             c.call("leasehold_die_after_term", c_double(self._grace))
 
     def watch(self) -> None:
         """Puts a handler before the program's, which a block may have set. A
         signal that is ignored, or handled outside of Python, is left alone."""
-        if not self._runs or (top := handler_of_term()) in self._handlers:
-            return
-        if callable(top) or not c_void_p.from_buffer(
-                action_of(signal.SIGTERM)):
-            with suppress(ValueError):
-                restore(signal.SIGTERM)
-                self._handlers.append(TermHandler())
+        for number in SIGNALS if self._runs else ():
+            if (top := signal.getsignal(number)) not in self._handlers and (
+                    callable(top) or number == signal.SIGTERM
+                    and not c_void_p.from_buffer(action_of(number))):
+                with suppress(ValueError):
+                    restore(number)
+                    self._handlers.append(HoldHandler(number))
 
     def remove(self, run: OwnRun) -> None:
         """Call it after each release, also of a lock."""
@@ -67,15 +68,17 @@ class Holds:
                 self._handlers.pop().deactivate()
             self._grace = 0
             with suppress(ValueError):
-                restore(signal.SIGTERM)
+                for number in SIGNALS:
+                    restore(number)
         if self._is_dying and not (self._runs or Step.current()):
             die()
 
-    def stop(self) -> None:
+    def stop(self, lasts: bool) -> None:
+        """If the stop `lasts`, no later hold begins."""
         for note, _ in list(self._runs.values()):
-            note()
+            note(lasts)
 
-    def end(self) -> None:
+    def end(self, *_: object) -> None:
         """Ends the blocks as Ctrl-C does. The last release ends the process.
         """
         if self._is_dying:
@@ -83,12 +86,19 @@ class Holds:
         self._is_dying = True
         if not self._runs:
             die()
-        atexit.register(die)
+        atexit.register(self._die_at_exit)
         tasks = {x[1] for run, x in self._runs.items() if not run.is_released}
         for task in tasks - {None}:
             task.get_loop().call_soon_threadsafe(task.cancel)
         if None in tasks:
             raise Terminated
+
+    def _die_at_exit(self) -> None:
+        # No exception reaches the block of a suspended generator.
+        for run in list(self._runs):
+            with suppress(Exception):
+                run.release(ABANDONED, None, Patience(is_over=True))
+        die()
 
 
 def die() -> None:

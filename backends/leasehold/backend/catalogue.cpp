@@ -168,14 +168,9 @@ bool is_place_of(const semaphore_sizes& all, std::string_view work_id) {
   return name.number != 0 && pos != all.end() && name.number <= pos->second;
 }
 
-void note_place(run_note& note) {
-  note.is_place = true;
-  if (note.reason.empty())
-    note.reason = place_reason;
-}
-
 bool is_note_of_place(const run_note& note) noexcept {
-  return note.is_place || note.reason == place_reason;
+  // Old entries have only this text.
+  return note.is_place || note.reason == "it is a place of a semaphore";
 }
 
 std::string waiter_work_id(std::string_view name, std::uint64_t random) {

@@ -86,10 +86,6 @@ inline constexpr duration waiter_ttl = std::chrono::seconds{5};
 /// semaphore.
 inline constexpr std::size_t waiter_suffix_bytes = 22;
 
-/// The `reason` in the history entry of a semaphore's place. Earlier versions
-/// recognize a place only by this text.
-inline constexpr std::string_view place_reason = "it is a place of a semaphore";
-
 /// The prefix of the work IDs of a semaphore's places and waiters, such as
 /// "database#".
 std::string semaphore_prefix(std::string_view name);
@@ -106,10 +102,6 @@ struct place_name {
 place_name place_in(std::string_view work_id) noexcept;
 
 bool is_place_of(const semaphore_sizes& all, std::string_view work_id);
-
-/// Records in `note`, the details of a history entry, that the lease is a place
-/// of a semaphore.
-void note_place(run_note& note);
 
 bool is_note_of_place(const run_note& note) noexcept;
 

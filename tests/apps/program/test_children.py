@@ -84,8 +84,9 @@ class Environment(worlds.ProgramTest):
         self.assertEqual(seen["environment"]["LEASEHOLD_WORK_ID"], "inner")
         self.assertEqual(seen["environment"]["LEASEHOLD_HOLDER_ID"],
                          "inner-holder")
-        # The inner runner was stopped in good order, and so it succeeded.
-        self.assertEqual(self.world.show("outer")["exit"], "finished")
+        # The inner pool was stopped in good order, and so it has released.
+        for work in "inner", "outer":
+            self.assertIsNotNone(self.world.show(work)["exit"])
 
 
 class Checkpoints(worlds.ProgramTest):

@@ -261,7 +261,7 @@ class Delegated(worlds.ProgramTest):
             f"{self.sudo} --reuid=0 --regid=0 --clear-groups "
             "sleep 1000 >/dev/null 2>&1 & echo $!; id -u; sleep 0.3")
         step, user = got.out.split()
-        self.assertEqual((got.code, user), (0, "65534"), got.err)
+        self.assertEqual((got.code, user), (1, "65534"), got.err)
         self.assertFalse(worlds.is_alive(int(step)))
         self.assertNotIn("out_of_reach", got.err)
         # No cgroup of a command is left below the delegated one.

@@ -28,7 +28,8 @@ class Periods(fleets.FleetTest):
             self.await_text(holder, "waiting")
         self.call(*NIGHTLY, "--no-wait", "--", "true", code=75)
         first.terminate()
-        for process in first, *others:
+        self.assert_ends(first, -15)
+        for process in others:
             self.assert_ends(process, 0)
         self.assertEqual(self.world.lines("runs"), ["stop"])
         token = self.world.show()["token"]

@@ -215,7 +215,7 @@ class Stop(worlds.ProgramTest):
         self.assertEqual(len(pool.having("stopping")), 2)
         self.assertEqual(len(pool.having("stopping", repeated="yes")), 1)
         self.assertTrue(os.path.exists(self.world.path("in order")))
-        self.assertEqual(self.world.show()["exit"], "finished")
+        self.assertEqual(self.world.show()["exit"], "abandoned")
 
     def test_signals_of_other_programs_are_no_reason_to_end(self):
         pool = self.world.pool(
@@ -263,8 +263,8 @@ class Stop(worlds.ProgramTest):
     def test_a_last_checkpoint_is_kept(self):
         self.assertEqual(self.last_words(3), ["none", "abandoned"])
 
-    def test_success_after_term_is_finished(self):
-        self.assertEqual(self.last_words(0), ["none", "finished"])
+    def test_exit_code_0_after_term_is_no_success(self):
+        self.assertEqual(self.last_words(0), ["none", "abandoned"])
 
 
 class Fenced(worlds.ProgramTest):

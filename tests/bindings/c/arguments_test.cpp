@@ -127,7 +127,7 @@ BOOST_AUTO_TEST_CASE(too_many_places_are_refused) {
 }
 
 BOOST_AUTO_TEST_CASE(unknown_events_and_exits_leave_the_job_alone) {
-  for (int number : {INT_MIN, -1, 4, INT_MAX}) {
+  for (int number : {INT_MIN, -1, 5, INT_MAX}) {
     int descriptor = 0;
     BOOST_TEST(invalid(leasehold_watch(job, number, &descriptor), "event"));
     BOOST_TEST(descriptor == -1);
@@ -167,6 +167,7 @@ BOOST_AUTO_TEST_CASE(an_oversized_state_is_refused_unread) {
   BOOST_TEST(invalid(leasehold_checkpoint(job, nullptr, 1), "state"));
   BOOST_TEST(
     ok(leasehold_checkpoint(job, std::string(1024, 'x').data(), 1024)));
+  BOOST_TEST(ok(release()));
 }
 
 BOOST_AUTO_TEST_CASE(a_failure_may_be_any_bytes_up_to_a_limit) {

@@ -113,11 +113,11 @@ class Blocks(HolderTest):
             self.assertFalse(job.sleep(LONG))
         self.assertEqual(self.successor().prior, ("abandoned", "stop", "a"))
 
-    def test_a_block_that_never_looks_at_a_stop_is_complete(self):
-        with self.leases.hold("w") as job:
+    def test_a_block_that_never_looks_at_a_stop_is_stopped(self):
+        with self.assertLogs("leasehold"), self.leases.hold("w") as job:
             self.leases.stop()
             job.checkpoint(1)
-        self.assertTrue(self.successor().prior.completed)
+        self.assertFalse(self.successor().prior.completed)
 
     def test_close_leaves_the_lease_of_a_running_block_to_lapse(self):
         with self.assertRaisesRegex(leasehold.LeaseLost, "closed"):

@@ -92,9 +92,10 @@ class Clients(HolderTest):
             db.begin().rollback()
         self.assertEqual(self.last_run()["ending"], "succeeded")
 
-    def test_a_dry_run_raises_nothing_and_is_no_success(self):
+    def test_a_rollback_of_a_raw_connection_fails_the_run(self):
         with contextlib.closing(self.engine.raw_connection()) as db:
-            with self.assertLogs("leasehold"), self.leases.hold("w") as job:
+            with (self.assertRaisesRegex(leasehold.Error, "never committed"),
+                  self.leases.hold("w") as job):
                 job.checkpoint_in(db, 1)
                 db.rollback()
         self.assertEqual(self.last_run()["ending"], "failed")

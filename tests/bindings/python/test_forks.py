@@ -36,6 +36,7 @@ BUSY_PARENT = """
             assert os.wait()[1] == 0
             job.checkpoint(n + 1)
         else:
+            job.complete()
             leases.stop()
     """
 

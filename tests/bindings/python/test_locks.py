@@ -68,6 +68,9 @@ class Locks(HolderTest):
         self.assertRaises(leasehold.LeaseLost, asyncio.run, block())
         with self.assertRaises(leasehold.LeaseLost), self.leases.lock("w"):
             self.world.break_lease()
+        with self.assertRaises(leasehold.LeaseLost), self.leases.lock("x"):
+            self.world.break_lease("x")
+            raise SystemExit
 
     def test_it_tells_of_a_loss_and_lets_the_exception_of_its_block_pass(self):
         with self.assertRaises(KeyError), self.open(ttl=6).lock("w") as lock:

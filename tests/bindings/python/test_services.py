@@ -181,7 +181,7 @@ class Services(HolderTest):
 
     def test_a_shutdown_after_a_stop_still_waits_for_the_release(self):
         leases = self.open(ttl=600)
-        (hold := leases.hold("w")).__enter__()
+        (hold := leases.hold("w")).__enter__().complete()
         with self.server_is("stop", "start"):
             leases.stop()
             ending = meanwhile(hold.__exit__, None, None, None)

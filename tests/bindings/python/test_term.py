@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What TERM does under `hold`, and what a stop does to the locks of a step."""
+"""What signals do under `hold`, and what a stop does to the locks of a step."""
 
 import asyncio
 import signal
@@ -108,6 +108,78 @@ class Term(HolderTest):
                 with leases.lock("other"):
                     print(signal.getsignal(signal.SIGTERM) is print)
             """).splitlines()[1:], ["True"])
+
+    def test_term_during_the_request_leaves_no_lease(self):
+        self.assertEqual(self.start("""
+            call = leasehold._library.call
+            def call_and_stop(name, *arguments, **more):
+                call(name, *arguments, **more)
+                if name == "leasehold_request":
+                    while not other.holder("w"):
+                        pass
+                    signal.raise_signal(signal.SIGTERM)
+            other = leasehold.open()
+            leasehold._library.call = call_and_stop
+            with leasehold.open(ttl=600).hold("w", grace=600):
+                pass
+            """).wait(LONG), -signal.SIGTERM)
+        self.assertIsNone(self.leases.holder("w"))
+
+    def test_term_releases_the_block_of_a_suspended_generator(self):
+        self.assertEqual(self.terminate("""
+            def steps():
+                with leasehold.open().hold("w", grace=600):
+                    yield
+            kept = steps()
+            for _ in kept:
+                print("holding")
+                time.sleep(600)
+            """), ("", -signal.SIGTERM))
+        self.assertEqual(self.last_run()["ending"], "stopped")
+
+    def test_ctrl_c_is_a_stop_even_if_the_program_handles_it(self):
+        for handler, later in (("signal.default_int_handler", "begins"),
+                               ("lambda *_: None", "stopped")):
+            self.assertEqual(self.output_of(f"""
+                signal.signal(signal.SIGINT, {handler})
+                leases = leasehold.open()
+                with leases.hold("w", afresh=True) as job:
+                    job.checkpoint(1)
+                    try:
+                        signal.raise_signal(signal.SIGINT)
+                    except KeyboardInterrupt:
+                        pass
+                try:
+                    with leases.hold("v"):
+                        print("begins")
+                except leasehold.Stopped:
+                    print("stopped")
+                """), later + "\n")
+            self.assertEqual(self.last_run()["ending"], "stopped")
+
+    def test_a_signal_that_is_noted_stops_the_blocks_of_all_threads(self):
+        self.output_of("""
+            from concurrent.futures import ThreadPoolExecutor
+            signal.signal(signal.SIGTERM, lambda *_: None)
+            leases, thread = leasehold.open(), ThreadPoolExecutor(1)
+            thread.submit((other := leases.hold("w")).__enter__).result()
+            with leases.hold("v"):
+                signal.raise_signal(signal.SIGTERM)
+            thread.submit(other.__exit__, None, None, None).result()
+            """)
+        self.assertEqual(self.last_run()["ending"], "stopped")
+
+    def test_a_handler_of_the_loop_may_be_set_inside_the_block(self):
+        self.output_of("""
+            async def main():
+                loop, is_over = asyncio.get_running_loop(), asyncio.Event()
+                async with leasehold.open().hold("w"):
+                    loop.add_signal_handler(signal.SIGTERM, is_over.set)
+                    loop.call_soon(signal.raise_signal, signal.SIGTERM)
+                    await is_over.wait()
+            asyncio.run(main())
+            """)
+        self.assertEqual(self.last_run()["ending"], "stopped")
 
     def test_a_block_leaves_the_signal_as_it_has_found_it(self):
         self.assertEqual(self.output_of("""

@@ -129,7 +129,8 @@ class Stores(unittest.TestCase):
         with self.store.run("w"), leasehold.current_job(dry_run=True):
             pass
         self.assertEqual(self.found(), (1, "abandoned"))
-        with self.assertRaises(SystemExit), self.store.run("w", afresh=True):
+        with (self.assertRaisesRegex(leasehold.Error, "never committed"),
+              self.store.run("w", afresh=True)):
             with leasehold.current_job() as job:
                 job.checkpoint(2)
                 job.checkpoint_in(self.db, 3)

@@ -45,6 +45,7 @@ class TimeLimits(HolderTest):
             self.leases.stop()
             asyncio.run(asyncio.sleep(3))
             job.checkpoint(1)
+            job.complete()
         self.assertTrue(self.successor().prior.completed)
 
     def test_a_late_task_is_cancelled(self):

@@ -40,7 +40,8 @@ class AnyDriver:
         return cursor.fetchall()[0][0]
 
     def test_rows_and_checkpoint_are_committed_or_undone_together(self):
-        with self.leases.hold(WORK) as job:
+        with (self.assertRaisesRegex(leasehold.Error, "never committed"),
+              self.leases.hold(WORK) as job):
             for state in bytes(range(256)), b"", b"7":
                 self.step(self.db, job, state)
                 self.db.commit()
@@ -102,7 +103,8 @@ class AnyDriver:
             self.assertEqual(job.state, 3)
 
     def test_a_rollback_also_undoes_changes_to_the_state_object(self):
-        with self.leases.hold("w") as job:
+        with (self.assertRaisesRegex(leasehold.Error, "never committed"),
+              self.leases.hold("w") as job):
             job.checkpoint([1])
             state = job.state
             state.append(2)
@@ -181,10 +183,10 @@ class Psycopg(AnyDriver, HolderTest):
     def connect(self, autocommit):
         return psycopg.connect(self.url, autocommit=autocommit)
 
-    def test_a_dry_run_may_just_drop_its_connection(self):
-        with self.assertLogs("leasehold") as log, self.leases.hold("w") as job:
+    def test_a_dropped_connection_has_not_committed(self):
+        with (self.assertRaisesRegex(leasehold.Error, "never committed"),
+              self.leases.hold("w") as job):
             job.checkpoint_in(self.connect(False), 1)
-        self.assertIn("never committed", str(log.output))
         self.assertIsNone(self.successor().state)
 
     def test_an_asynchronous_connection_is_awaited(self):
