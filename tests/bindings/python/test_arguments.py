@@ -36,7 +36,8 @@ class Arguments(HolderTest):
 
     def test_a_refused_state_leaves_the_last_one(self):
         leases = self.open(max_state_bytes=9, ttl=datetime.timedelta(hours=1))
-        with leases.hold("w") as job:
+        with (self.assertRaisesRegex(leasehold.Error, "was not stored"),
+              leases.hold("w") as job):
             self.assertGreater(job.window_left, 3000)
             job.checkpoint(1)
             self.assertRaises(TypeError, job.checkpoint, {1})

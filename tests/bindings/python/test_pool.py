@@ -138,6 +138,7 @@ class Scripts(HolderTest):
                     job.checkpoint(bytes(40_000_000))
                 except leasehold.Error as why:
                     print(why.code, job.state, 0 < job.window_left < 30)
+                job.checkpoint(42)
             print(signal.getsignal(signal.SIGTERM).name)
             """))
         self.assertEqual(got.out, "state_too_large 41 True\nSIG_DFL\n")

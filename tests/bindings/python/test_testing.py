@@ -146,6 +146,7 @@ class Stores(unittest.TestCase):
                     sqlite3.connect(file, isolation_level=level)) as db):
                 self.assertRaisesRegex(leasehold.Error, words,
                                        job.checkpoint_in, db, 1)
+                job.checkpoint(1)
 
     def test_each_event_happens_or_fails_the_test(self):
         for after in 0, 1:

@@ -115,7 +115,8 @@ class AnyDriver:
             self.db.cursor().execute(f"select * from {self.rows}")
 
     def test_another_database_does_not_pass_for_a_loss(self):
-        with leasehold.open("memory:").hold("w") as job:
+        with (self.assertRaisesRegex(leasehold.Error, "never committed"),
+              leasehold.open("memory:").hold("w") as job):
             with self.assertRaisesRegex(leasehold.Error, "is held, but"):
                 job.checkpoint_in(self.db, 1, table=self.world.table)
             self.db.rollback()
@@ -129,6 +130,7 @@ class AnyDriver:
             with self.assertRaisesRegex(leasehold.Error, "schema apply"):
                 job.checkpoint_in(self.db, 1, table="absent")
             self.db.rollback()
+            job.checkpoint(1)
 
 
 @unittest.skipUnless(worlds.STORE == "sqlite", "another store")
