@@ -321,7 +321,8 @@ open_call_ptr open_run::finish(work_result outcome, bool has_read_stop) {
     }
     std::lock_guard guard{x.order};
     x.handoff->finish(std::move(outcome));
-  } else {
+  } else if (!decided().stop_requested()) {
+    // For a grant that has come, the answer follows its release.
     x.handoff->answer(x.handoff->refusal());
   }
   return std::make_shared<release_call>(*this, has_read_stop);

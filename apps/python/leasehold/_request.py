@@ -15,7 +15,7 @@ from ._client import Clients
 from ._errors import Error, Unavailable, error
 from ._log import WARNING, log
 from ._own_run import OwnRun
-from ._run import ABANDONED, Patience, Request, Step
+from ._run import ABANDONED, ON_ANSWER, Patience, Request, Step
 from ._term import holds
 
 REOPEN_SECONDS, WARNING_SECONDS = 1, 60
@@ -115,6 +115,9 @@ class OwnRequest(Request):
             try:
                 if not run.has_ended:
                     with suppress(Error):
+                        # A grant on its way must be back before we die.
+                        if holds.is_dying and run.is_stopped:
+                            run.wait(ON_ANSWER)
                         run.release(ABANDONED, None, Patience(is_over=True))
             finally:
                 client.runs.pop(run, None)

@@ -41,7 +41,7 @@ class Holds:
         #: For each run, what notes the signal, and its task if it has one.
         self._runs: dict[OwnRun, tuple[Callable[[bool], None], Any]] = {}
         self._handlers: list[HoldHandler] = []
-        self._grace, self._is_dying = 0.0, False
+        self._grace, self.is_dying = 0.0, False
 
     def add(self, run: OwnRun, note: Callable[[bool], None], task: object,
             grace: float) -> None:
@@ -63,14 +63,14 @@ class Holds:
 
     def remove(self, run: OwnRun) -> None:
         """Call it after each release, also of a lock."""
-        if self._runs.pop(run, None) and not (self._runs or self._is_dying):
+        if self._runs.pop(run, None) and not (self._runs or self.is_dying):
             while self._handlers:
                 self._handlers.pop().deactivate()
             self._grace = 0
             with suppress(ValueError):
                 for number in SIGNALS:
                     restore(number)
-        if self._is_dying and not (self._runs or Step.current()):
+        if self.is_dying and not (self._runs or Step.current()):
             die()
 
     def stop(self, lasts: bool) -> None:
@@ -81,9 +81,9 @@ class Holds:
     def end(self, *_: object) -> None:
         """Ends the blocks as Ctrl-C does. The last release ends the process.
         """
-        if self._is_dying:
+        if self.is_dying:
             return
-        self._is_dying = True
+        self.is_dying = True
         if not self._runs:
             die()
         atexit.register(self._die_at_exit)
