@@ -143,6 +143,7 @@ class Checkpoints(worlds.ProgramTest):
               leasehold checkpoint put 2>message2; echo $? >>codes
             leasehold checkpoint get >after; echo $? >>codes
             leasehold checkpoint window; echo $? >>codes
+            echo last | leasehold checkpoint put
             """, pool={"checkpoint": {"max-size": "1MiB"}})
         self.assertEqual(self.world.read("codes").decode().split(),
                          ["65", "65", "0", "0"])
@@ -197,6 +198,7 @@ class Checkpoints(worlds.ProgramTest):
             try leasehold checkpoint get >&-
             try leasehold checkpoint window >&-
             leasehold checkpoint get >after
+            echo last | leasehold checkpoint put
             """)
         self.assertEqual(
             self.world.read("codes").decode().split(),

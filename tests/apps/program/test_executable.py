@@ -18,7 +18,7 @@ for options in '--progress 1/2' --progress=3 '--progress x' --progress= \\
     --progress '--progress 1 --progress 2' '--empty --empty' --emptyy w; do
   echo "$options" | try put $options; try get
 done
-head -c 17000000 /dev/zero | try put
+head -c 17000000 /dev/zero | try put; echo 2 | try put
 unset LEASEHOLD_SOCKET; try get
 """
 

@@ -603,7 +603,8 @@ class Terminal(RunTest):
     # contract 518
     def test_a_command_survives_a_key_but_its_run_is_stopped(self):
         command = self.world.script(
-            'trap "echo noted" INT; echo at-work\n'
+            # A key in the first moment of a command may go unnoticed.
+            'trap "echo noted" INT; leasehold checkpoint get; echo at-work\n'
             'until [ -e "$OUT/go" ]; do sleep 0.02; done')
         # In a pipeline, leasehold gets the key and passes it on.
         for work, rest in ("w", ""), ("v", "| (trap '' INT; cat)"):
