@@ -417,9 +417,10 @@ private:
     if (stop_signal_ == 0) {
       stop_signal_ = number;
       stopped_at_ = now;
-      post_anon(caller_, stop_mode::drain);
+      // The command must know of the signal before its term can end.
       command_.ask_to_stop(number,
                            number == SIGINT && loop_.is_from_terminal());
+      post_anon(caller_, stop_mode::drain);
     } else if (now - stopped_at_ >= debounce) {
       killed_ = true;
       post_anon(caller_, stop_mode::now);

@@ -101,7 +101,7 @@ class Clients:
         self.url, self._options = url, options
         self.is_in_memory = split_url(url)[0] == "memory"
         self.is_stopped = self.is_closed = False
-        # The process in which a hold has got a signal, so that no other begins.
+        # The process in which a signal has ended all holds.
         self.terminated_in = 0
         self._folder = working_directory()
         self._by_process: dict[int, Client] = {}

@@ -14,6 +14,7 @@ from ._run import ABANDONED, Patience, Step
 from ._signals import Handler, action_of, libc, restore, signal
 
 SIGNALS = signal.SIGTERM, signal.SIGINT
+handler_of: Callable[[int], object] = signal.getsignal
 
 
 class Terminated(KeyboardInterrupt):
@@ -29,9 +30,10 @@ class HoldHandler(Handler):
 
     def __call__(self, number: int, frame: Any) -> None:
         super().__call__(number, frame)
-        if self.is_fatal and signal.getsignal(number) is self:
-            (self._former if callable(self._former) else holds.end)(
-                number, frame)
+        if self.is_fatal and handler_of(number) is self:
+            if number == signal.SIGINT:
+                raise KeyboardInterrupt
+            holds.end()
 
 
 class Holds:
@@ -47,14 +49,14 @@ class Holds:
             grace: float) -> None:
         self._runs[run], self._grace = (note, task), max(self._grace, grace)
         self.watch()
-        if getattr(signal.getsignal(signal.SIGTERM), "is_fatal", False):
+        if getattr(handler_of(signal.SIGTERM), "is_fatal", False):
             c.call("leasehold_die_after_term", c_double(self._grace))
 
     def watch(self) -> None:
         """Puts a handler before the program's, which a block may have set. A
         signal that is ignored, or handled outside of Python, is left alone."""
         for number in SIGNALS if self._runs else ():
-            if (top := signal.getsignal(number)) not in self._handlers and (
+            if (top := handler_of(number)) not in self._handlers and (
                     callable(top) or number == signal.SIGTERM
                     and not c_void_p.from_buffer(action_of(number))):
                 with suppress(ValueError):
@@ -78,7 +80,7 @@ class Holds:
         for note, _ in list(self._runs.values()):
             note(lasts)
 
-    def end(self, *_: object) -> None:
+    def end(self) -> None:
         """Ends the blocks as Ctrl-C does. The last release ends the process.
         """
         if self.is_dying:

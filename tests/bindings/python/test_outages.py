@@ -230,7 +230,8 @@ class Calls(HolderTest):
     def test_an_interrupted_checkpoint_is_not_sent_again(self):
         self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(
             signal.SIGALRM, signal.default_int_handler))
-        with self.open(**OPTIONS).lead("w") as job:
+        with (self.assertRaisesRegex(leasehold.Error, "was not stored"),
+              self.open(**OPTIONS).lead("w") as job):
             job.checkpoint(1)
             with self.outage():
                 with self.assertRaises(KeyboardInterrupt):
@@ -256,14 +257,15 @@ class Tasks(HolderTest, unittest.IsolatedAsyncioTestCase):
         asyncio.get_running_loop().slow_callback_duration = LONG
 
     async def test_a_cancelled_checkpoint_is_not_sent_again(self):
-        async with self.open(**OPTIONS).lead("w") as job:
-            await job.checkpoint(1)
-            with self.outage():
-                with suppress(TimeoutError):
-                    await asyncio.wait_for(asyncio.gather(
-                        job.checkpoint(2), job.checkpoint(3)), 1)
-                # Give the attempt in flight time to end.
-                await asyncio.sleep(4)
+        with self.assertRaisesRegex(leasehold.Error, "was not stored"):
+            async with self.open(**OPTIONS).lead("w") as job:
+                await job.checkpoint(1)
+                with self.outage():
+                    with suppress(TimeoutError):
+                        await asyncio.wait_for(asyncio.gather(
+                            job.checkpoint(2), job.checkpoint(3)), 1)
+                    # Give the attempt in flight time to end.
+                    await asyncio.sleep(4)
         self.assertEqual(self.successor().state, 1)
 
     async def test_a_cancelled_task_leaves_its_release_to_the_library(self):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What signals do under `hold`, and what a stop does to the locks of a step."""
+"""Signals under `hold`, and what a stop does to the locks of a step."""
 
 import asyncio
 import signal
@@ -134,7 +134,7 @@ class Term(HolderTest):
             for _ in kept:
                 print("holding")
                 time.sleep(600)
-            """), ("", -signal.SIGTERM))
+            """)[1], -signal.SIGTERM)
         self.assertEqual(self.last_run()["ending"], "stopped")
 
     def test_ctrl_c_is_a_stop_even_if_the_program_handles_it(self):
