@@ -8,6 +8,7 @@ import time
 import unittest
 from contextlib import closing, suppress
 
+import leasehold
 from holders import LONG, HolderTest, meanwhile
 
 #: The ttl is so long that no window closes during a test.
