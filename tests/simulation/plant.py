@@ -261,12 +261,12 @@ BUGS = {
         "if (!BUG && is_success &&"),
     "denied_success_clears": (
         "actors/leasehold/protocol/run_end.cpp",
-        "if (x.clears_state && is_success_denied(",
-        "if (!BUG && x.clears_state && is_success_denied("),
+        "|| (x.clears_state && is_denied))",
+        "|| (!BUG && x.clears_state && is_denied))"),
     "drain_is_silent": (
         "actors/leasehold/worker/start.cpp",
-        "if (what.empty())",
-        "if (BUG || what.empty())"),
+        "facts.is_cut_short = ",
+        "facts.is_cut_short = !BUG && "),
     "lost_looks_removed": (
         "actors/leasehold/fleet/unit_judge.cpp",
         "listed.list == 0)",
