@@ -106,6 +106,18 @@ BOOST_DATA_TEST_CASE(a_lone_start_on_another_host_does_not, sizes, is_large) {
 }
 
 // contract 435
+BOOST_DATA_TEST_CASE(so_does_a_restart_in_which_the_standby_is_first, sizes,
+                     is_large) {
+  start("host:1:aaaa", list_of(is_large, {"zz"}));
+  leave("host:1:aaaa");
+  start("standby", list_of(is_large, {}));
+  advance(2min);
+  BOOST_TEST(!report_of("zz").is_removed);
+  start("host:2:bbbb", list_of(is_large, {}));
+  expect_removed("zz");
+}
+
+// contract 435
 BOOST_DATA_TEST_CASE(so_does_a_rolling_deploy, sizes, is_large) {
   start("a", list_of(is_large, {"zz"}));
   start("b", list_of(is_large, {}));

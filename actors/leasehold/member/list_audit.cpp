@@ -18,8 +18,7 @@ constexpr std::uint32_t audit_page_rows = 256;
 
 } // namespace
 
-list_audit::list_audit(member self, std::set<std::uint32_t> running)
-  : self_(std::move(self)), near_(std::move(running)) {
+list_audit::list_audit(member self) : self_(std::move(self)) {
   // nop
 }
 
@@ -45,7 +44,7 @@ list_audit::take(const backend::listing& page,
       if (found.pool != self_.pool || found.list == 0 || found.is_removed)
         continue;
       for (auto& line : lines)
-        extend_span(line);
+        note_use(line);
       dropped_units_.push_back({x.work_id, found.list, found.holder_id});
     }
   }
@@ -57,12 +56,8 @@ list_audit::take(const backend::listing& page,
   return marked;
 }
 
-bool list_audit::is_on_this_machine(std::string_view holder_id) const {
-  return internal::machine_of(holder_id)
-         == internal::machine_of(self_.holder_id);
-}
-
-void list_audit::extend_span(const run_record& x) {
+void list_audit::note_use(const run_record& x) {
+  machines_[x.note.list].emplace(internal::machine_of(x.holder_id));
   auto& span = spans_.try_emplace(x.note.list, x.began_us, 0).first->second;
   span = {std::min(span.first, x.began_us), std::max(span.second, x.seen_us)};
 }
@@ -74,9 +69,7 @@ void list_audit::take_own(const backend::row& record, std::int64_t now_us) {
         || x.began_us / 1000 >= self_.started_us / 1000)
       continue;
     predecessors_.insert(x.note.list);
-    extend_span(x);
-    if (is_on_this_machine(x.holder_id))
-      near_.insert(x.note.list);
+    note_use(x);
     if (x.holder_id == self_.holder_id)
       own_last_ = std::max(own_last_, {x.began_us, x.note.list});
   }
@@ -92,12 +85,12 @@ bool list_audit::is_replaced(const dropped_unit& x) const {
   // lists. Only a holder that has had the other list can tell.
   if (x.list == self_.list || predecessors_.contains(self_.list))
     return x.list != self_.list && x.list == own_last_.second;
-  // A member that starts alone on another machine may only have another list.
   if (predecessors_.contains(x.list))
-    return near_.contains(x.list) || is_on_this_machine(x.holder_id);
+    return true;
   // The lists have run no unit in common. The new one replaces that of its
   // machine, unless their units have run side by side.
-  return is_on_this_machine(x.holder_id)
+  return internal::machine_of(x.holder_id)
+           == internal::machine_of(self_.holder_id)
          && std::ranges::none_of(predecessors_, [&](auto list) {
               return spans_.at(list).first < spans_.at(x.list).second
                      && spans_.at(x.list).first < spans_.at(list).second;

@@ -26,8 +26,7 @@ public:
   };
 
   /// In `self`, only `pool`, `holder_id`, `list` and `started_us` are needed.
-  /// `running` has the lists of the members that were there when it started.
-  list_audit(member self, std::set<std::uint32_t> running);
+  explicit list_audit(member self);
 
   bool done() const {
     return is_done_;
@@ -47,23 +46,24 @@ public:
     return predecessors_;
   }
 
+  /// By the ID of each earlier list, the machines that have had it.
+  const std::map<std::uint32_t, std::set<std::string>>& machines() const {
+    return machines_;
+  }
+
   /// The units that an earlier list had, and this member's list lacks.
   /// @pre done()
   std::vector<dropped_unit> take_dropped_units();
 
 private:
-  bool is_on_this_machine(std::string_view holder_id) const;
-
-  void extend_span(const run_record& x);
+  void note_use(const run_record& x);
 
   void take_own(const backend::row& record, std::int64_t now_us);
 
   bool is_replaced(const dropped_unit& x) const;
 
   member self_;
-  /// The lists that this member can have replaced: those that were in use when
-  /// it started, and those that its machine has had.
-  std::set<std::uint32_t> near_;
+  std::map<std::uint32_t, std::set<std::string>> machines_;
   std::string cursor_;
   std::set<std::uint32_t> predecessors_;
   std::vector<dropped_unit> dropped_units_;

@@ -5,6 +5,7 @@
 #include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/row_finder.hpp"
+#include "leasehold/support/default_holder.hpp"
 #include "leasehold/support/digest.hpp"
 #include "leasehold/support/request_id.hpp"
 
@@ -85,6 +86,9 @@ void removals::on_poll(const snapshot& got) {
   plan_audit(got.all);
   if (audit_)
     gone_.insert(gone_.end(), news.gone.begin(), news.gone.end());
+  for (const auto& x : got.all.members)
+    if (x.pool == self.pool && x.digest == self.digest)
+      news.has_changed |= note_machine_of(x.holder_id);
   queue_unclaimed(news.has_changed);
   // Another member may have recorded the removal of a unit without knowing that
   // this member lists it. So check all listed units again.
@@ -169,7 +173,7 @@ void removals::queue_unclaimed(bool have_lists_changed) {
   for (auto pos = dropped_.begin(); pos != dropped_.end();) {
     auto& [work_id, x] = *pos;
     if (!x.claimed || have_lists_changed) {
-      x.claimed = claim::none;
+      x.claimed = far_lists_.contains(x.list) ? claim::possible : claim::none;
       if (!lists)
         lists = others_.collect();
       for (const auto& other : *lists)
@@ -199,9 +203,8 @@ void removals::plan_audit(const view& all) {
   if (list() == 0 || std::exchange(has_planned_audit_, true))
     return;
   auto is_needed = !self.pool.empty();
-  std::set<std::uint32_t> running;
   for (const auto& x : all.members) {
-    running.insert(x.list);
+    first_lists_.insert(x.list);
     if (x.pool != self.pool || x.digest != self.digest || x.list == 0
         || x.started_us >= self.started_us)
       continue;
@@ -217,8 +220,7 @@ void removals::plan_audit(const view& all) {
   audit_.emplace(member{.pool = self.pool,
                         .holder_id = self.holder_id,
                         .started_us = self.started_us,
-                        .list = list_},
-                 std::move(running));
+                        .list = list_});
   // Start the audit one poll later: more units may be added, and their runs go
   // first.
   io_.wake_at(audit_at_ = io_.now() + how_.poll);
@@ -250,10 +252,21 @@ void removals::read_for_audit() {
   });
 }
 
+bool removals::note_machine_of(std::string_view holder_id) {
+  return std::erase_if(far_lists_,
+                       [holder_id](const auto& x) {
+                         return x.second.contains(
+                           std::string{internal::machine_of(holder_id)});
+                       })
+         != 0;
+}
+
 void removals::end_audit() {
-  if (!audit_)
-    return;
   predecessors_ = audit_->predecessors();
+  for (const auto& x : audit_->machines())
+    if (x.first != 0 && !first_lists_.contains(x.first))
+      far_lists_.insert(x);
+  note_machine_of(how_.self.holder_id);
   for (auto& x : audit_->take_dropped_units())
     if (!is_listed(x.work_id))
       dropped_.try_emplace(std::move(x.work_id),

@@ -109,6 +109,9 @@ private:
   void plan_audit(const view& all);
   void read_for_audit();
   void end_audit();
+  /// Notes that a holder has this member's list. Returns whether that has
+  /// replaced one of `far_lists_`.
+  bool note_machine_of(std::string_view holder_id);
 
   void go_on();
   void read_page(const std::shared_ptr<row_finder>& finder, rows found);
@@ -138,6 +141,11 @@ private:
   /// of its list are recognised.
   std::deque<std::uint64_t> digests_;
   std::optional<list_audit> audit_;
+  /// The lists that were in use when this member started.
+  std::set<std::uint32_t> first_lists_;
+  /// The other earlier lists, with their machines. Until one of those has this
+  /// member's list, the list may belong to members that are only missing.
+  std::map<std::uint32_t, std::set<std::string>> far_lists_;
   /// The unit lists of members that have vanished while `audit_` was running.
   std::vector<other_list> gone_;
   std::set<std::uint32_t> predecessors_;
