@@ -12,7 +12,5 @@ leasehold_add_component(network
   ON_TOP /peers.cpp
   PUBLIC leasehold::actors leasehold::sql
   PRIVATE CAF::io leasehold::tls)
-if(TARGET leasehold_network)
-  target_compile_definitions(leasehold_network PRIVATE
-    LEASEHOLD_MINOR_VERSION="${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}")
-endif()
+set_property(TARGET leasehold_network APPEND PROPERTY COMPILE_DEFINITIONS
+  LEASEHOLD_MINOR_VERSION="${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR}")
