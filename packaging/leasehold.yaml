@@ -57,7 +57,7 @@ defaults:
   idle: 1s
   # Delay before the work runs again after a success. In a pool it applies to
   # all processes; in an election, to the last leader only.
-  rerun: 1s
+  # rerun: 1s
   # Delay before the work runs again after a failure; in a pool, on any member.
   # There, {first: 10s, max: 10m} doubles it with each failure in a row. That
   # is the default with a schedule, up to its interval.
@@ -138,9 +138,10 @@ pools:
     # Whether a unit runs only after `leasehold trigger`. Replaces rerun. It
     # then gets one attempt, unless attempts is set.
     only-triggered: false
-    # Whether a checkpoint serves only retries and successors. The run after a
-    # success then starts without one, and so does each due time.
-    afresh: false
+    # Whether a run starts without the checkpoint of a success, or of another
+    # due time. If this is not set, a pool with schedule, rerun or
+    # only-triggered refuses such a run, and any other pool continues.
+    # afresh: true
     # A unit is late if it has not succeeded this long after it was due. By
     # default it is late if it has not begun after a tenth of its interval, or
     # an hour at most.

@@ -247,26 +247,27 @@ struct run_options {
   /// A run that lasts longer is stopped, and fails with work_failed and
   /// deadline_exceeded. Zero or less means no limit.
   duration time_limit{0};
-  /// A success clears the state, so that only retries and successors resume.
-  bool afresh = false;
-  /// Retired work does not start, and its record stays as it is. The call
-  /// succeeds with the exit `retired`.
-  bool skips_retired = false;
+  /// What a run does with the checkpoint of a success, or of another due time.
+  /// With true it starts without one, and a success clears the state. With
+  /// false it continues. If unset, such a run fails with invalid_argument.
+  std::optional<bool> afresh{};
   /// A run that stores no checkpoint for so long is stopped, and fails with
   /// work_failed. Zero or less means no limit.
   duration progress_within{0};
   /// The date or time that the run is for, as `leasehold run --due` takes it:
   /// "2027-03-01" or "2027-03-01T02:00:00Z". The call fails with not_due if a
-  /// run for it has succeeded, unless `again` is set. With `afresh`, only the
-  /// state of that time is resumed. It cannot be combined with `places`.
+  /// run for it has succeeded, unless `again` is set. It cannot be combined
+  /// with `places`.
   std::string due{};
   bool again = false;
   /// The unit is late if no success follows a run within this time. Zero or
   /// less means twice `at_most_every`, or never without that.
   duration late_after{0};
+  /// A run that would be refused for its checkpoint clears it instead.
+  bool discard = false;
 };
 
-/// A run that succeeded.
+/// A run that succeeded, or that did not start because its work is retired.
 struct run_outcome {
   /// What was recorded for the successor: finished or retired.
   exit_mode exit = exit_mode::none;
@@ -316,8 +317,9 @@ struct pool_options {
   /// After a lease was found held by somebody else; up to 20 % longer.
   duration idle = std::chrono::seconds{1};
 
-  /// After a success of the unit, in any process; up to 20 % longer.
-  duration rerun = std::chrono::seconds{1};
+  /// After a success of the unit, in any process; up to 20 % longer. The
+  /// default is 1 s; see also `afresh`.
+  duration rerun{0};
 
   /// After a failure of the unit, in any process; and after a store error.
   duration backoff = std::chrono::seconds{1};
@@ -343,11 +345,11 @@ struct pool_options {
   failure_policy failures{};
   /// How long a stop lets running work go on before it asks the work to stop.
   duration finish{0};
-  /// A success clears the state, so that only retries and successors resume.
-  /// Each due time also begins without a state.
-  bool afresh = false;
-  /// The function is not called for a unit that any holder has retired.
-  bool skips_retired = false;
+  /// What a run does with the checkpoint of a success, or of another due time.
+  /// With true it starts without one, and a success clears the state. With
+  /// false it continues. If unset, a pool with a schedule, a `rerun` or
+  /// `only_triggered` refuses such a run, and any other pool continues.
+  std::optional<bool> afresh{};
   /// As in run_options.
   duration progress_within{0};
 };

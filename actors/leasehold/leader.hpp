@@ -40,9 +40,6 @@ struct leader_options {
   bool obeys_wishes = true;
 
   run_policy policy{};
-  /// Retired work does not start, and its record stays as it is. The call
-  /// succeeds with the exit `retired`.
-  bool skips_retired = false;
   /// A run that stores no checkpoint for so long is stopped, and fails with
   /// work_failed. Zero or less means no limit.
   duration progress_within{0};

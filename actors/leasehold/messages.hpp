@@ -146,7 +146,8 @@ struct acquire_request {
   bool due_is_optional = false;
   /// Makes the work ID a semaphore with this many places, up to 1000, and takes
   /// one of them: the lease "NAME#1", "NAME#2" or so on. Waiters of all
-  /// processes are served in order. 0 = a plain lease.
+  /// processes are served in order. A place is held like a lock: it has no
+  /// checkpoint and no history, and takes no `due`. 0 = a plain lease.
   std::uint32_t places = 0;
 
   /// Set by leasehold's own actors, whose waits outlast a short outage.
@@ -158,6 +159,13 @@ struct acquire_request {
 
   /// Set by leasehold's own runs, locks and blocking calls.
   internal::wait_style style{};
+
+  /// If false, the lease serves as a lock: it stores no checkpoint, and however
+  /// it ends, the next holder finds what this one found.
+  bool is_run = true;
+
+  /// Set by a LEASE for the place that it takes: how many there are.
+  std::uint32_t of_places = 0;
 };
 
 namespace internal {
@@ -222,6 +230,9 @@ struct note_request {
 
   token tok;
   run_note note;
+
+  /// Set by leasehold's own runs: see operation::standing.
+  std::string standing;
 };
 
 /// Stores progress and extends the lease, both or neither.
@@ -256,6 +267,9 @@ struct release_request {
 
   /// See checkpoint_request.
   internal::repeats_ptr repeats{};
+
+  /// See note_request.
+  std::string standing = {};
 };
 
 /// Deletes the lease's record.
@@ -391,8 +405,8 @@ struct run_work {
   /// As in acquire_request.
   std::uint32_t places = 0;
   /// The time that this run is for, in microseconds since the Unix epoch; cut
-  /// to a second. Fails with not_due if a run for it has succeeded. With
-  /// `afresh`, only the state of that time is resumed. Needs `obeys_wishes`.
+  /// to a second. Fails with not_due if a run for it has succeeded. See
+  /// also `runner_options::afresh`. Needs `obeys_wishes`.
   std::int64_t due_us = 0;
 };
 
@@ -413,7 +427,7 @@ struct stop_runs {
   stop_mode how = stop_mode::stop;
 };
 
-/// A run that succeeded.
+/// A run that succeeded, or that did not start because its work is retired.
 struct run_result {
   /// What was recorded for the successor: finished or retired.
   exit_mode exit = exit_mode::none;

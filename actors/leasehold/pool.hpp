@@ -39,14 +39,13 @@ struct pool_options {
   /// Replaces `failures`, for a policy that changes while the pool runs. Called
   /// from several threads at once. May be null.
   std::function<failure_policy()> current_failures{};
-  /// A success clears the state, so that only retries and successors resume.
-  /// Each due time also begins without a state.
-  bool afresh = false;
+  /// What a run does with the checkpoint of a success, or of another due time.
+  /// With true it starts without one, and a success clears the state. With
+  /// false it continues. If unset, a pool with a schedule, a `rerun` or
+  /// `only_triggered` refuses such a run, and any other pool continues.
+  std::optional<bool> afresh{};
   /// The pool may start without units, and runs until it is stopped.
   bool outlives_units = false;
-  /// No worker starts for a unit that any holder has retired, and its record
-  /// stays as it is.
-  bool skips_retired = false;
   /// A run that stores no checkpoint for so long is stopped, and fails with
   /// work_failed. Zero or less means no limit.
   duration progress_within{0};

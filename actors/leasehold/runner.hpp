@@ -52,8 +52,8 @@ struct run_policy {
   /// does. `cleanup` then applies only after a stop.
   bool waits_for_release = false;
 
-  /// Told when a run discards an unfinished checkpoint, or resumes one that is
-  /// older than `at_most_every`. By default that goes to standard error.
+  /// Told when a run discards an unfinished checkpoint. By default that goes to
+  /// standard error.
   std::function<void(const std::string& text)> on_old_state{};
 
   /// The interval at which a call without a `poll` polls behind a holder that
@@ -98,17 +98,18 @@ struct runner_options {
   /// A run that lasts longer is stopped, and fails with work_failed and
   /// deadline_exceeded. Zero or less means no limit.
   duration time_limit{0};
-  /// A success clears the state, so that only retries and successors resume.
-  bool afresh = false;
-  /// Retired work does not start, and its record stays as it is. The call
-  /// succeeds with the exit `retired`.
-  bool skips_retired = false;
+  /// What a run does with the checkpoint of a success, or of another due time.
+  /// With true it starts without one, and a success clears the state. With
+  /// false it continues. If unset, such a run fails with invalid_argument.
+  std::optional<bool> afresh{};
   /// A run that stores no checkpoint for so long is stopped, and fails with
   /// work_failed. Zero or less means no limit.
   duration progress_within{0};
   /// The unit is late if no success follows a run within this time. Zero or
   /// less means twice the call's `at_most_every`, or never without that.
   duration late_after{0};
+  /// A run that would be refused for its checkpoint clears it instead.
+  bool discard = false;
 };
 
 /// The first problem, in this order: worker_lease_required,

@@ -17,8 +17,9 @@ struct slot_timing {
   /// the lease ends sooner.
   duration idle = std::chrono::seconds{1};
 
-  /// After a success of the unit, in any process; up to 20 % longer.
-  duration rerun = std::chrono::seconds{1};
+  /// After a success of the unit, in any process; up to 20 % longer. The
+  /// default is 1 s; see also `pool_options::afresh`.
+  duration rerun{0};
 
   /// After a failure of the unit, in any process; and after a store error.
   duration backoff = std::chrono::seconds{1};

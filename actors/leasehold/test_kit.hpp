@@ -104,12 +104,14 @@ public:
   }
 
   /// Runs `work` once, and returns as soon as its worker is spawned. If the
-  /// lease is not free or the store is away, the run ends with that error.
+  /// lease is not free or the store is away, the run ends with that error. The
+  /// worker gets any stored state, as with `afresh = false`.
   const test_run& start(const std::string& work_id, worker_factory work,
                         const std::string& holder = "a") {
     auto& x = runs_.emplace_back();
     runner_options options;
     options.lease = lease(holder);
+    options.afresh = false;
     options.random = random_;
     options.obeys_wishes = false;
     options.work = [this, &x, work](caf::actor_system& home, assignment job) {

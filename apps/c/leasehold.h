@@ -130,13 +130,12 @@ typedef struct leasehold_terms {
   double timeout;       /* none */
   double poll;          /* 0.05, growing to 1: between attempts */
   double at_most_every; /* fail with NOT_DUE after a more recent success */
-  int64_t afresh;       /* a success clears the checkpoint */
+  int64_t afresh;       /* start anew after a success, and for each `due` */
   double time_limit;    /* none: a longer run is stopped, and has failed */
   double grace;         /* 10: from the time limit to the end of renewals */
   int64_t dry_run;      /* stores nothing, and is no run */
   /* `due` is the date or time that the run is for, as in "2027-03-01" or
-   * "2027-03-01T02:00:00Z". With `afresh`, only a checkpoint of that time is
-   * resumed. */
+   * "2027-03-01T02:00:00Z". */
   const char* due;   /* fail with NOT_DUE if a run for it has succeeded */
   int64_t again;     /* run for `due` even then */
   double late_after; /* the unit is late if no success follows in this time */
@@ -146,6 +145,10 @@ typedef struct leasehold_terms {
    * that a step can end. The default is `grace` on a thread that has got a job
    * which is not released, and else none. */
   double stop_delay;
+  /* A run that finds the checkpoint of a success, or of another `due`, fails
+   * with INVALID_ARGUMENT unless it has `afresh` or one of these. */
+  int64_t no_afresh; /* continue from any checkpoint */
+  int64_t discard;   /* delete a checkpoint for which the run would fail */
 } leasehold_terms;
 
 /** A granted lease. The job owns it. Later versions may append fields. */

@@ -25,7 +25,6 @@ int main(int argc, char** argv) {
   lease_service service{sys};
   pool_options options;
   options.work = worker_from(bill, 100'000);
-  options.skips_retired = true;
   options.fleet.name = "billing";
   options.fleet.share = fleet::share_mode::move;
   options.failures.max_backoff = 10min;

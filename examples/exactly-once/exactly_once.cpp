@@ -42,9 +42,10 @@ int main(int argc, char** argv) try {
     source, {.holder_id = "importer", .schema = backend::schema_policy::apply}};
 
   for (auto fail_at : {3, 0}) {
-    auto got = leases.run("import", [&](work_context& job) {
-      return import_orders(sql, job, fail_at);
-    });
+    auto got = leases.run(
+      "import",
+      [&](work_context& job) { return import_orders(sql, job, fail_at); },
+      {.afresh = false});
     if (got.matches(leasehold::ec::work_failed))
       std::cout << got.why().detail << '\n';
     else

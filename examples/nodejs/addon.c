@@ -149,7 +149,8 @@ static napi_value request(call* c) {
                            .timeout = number(c, "timeout"),
                            .poll = number(c, "poll"),
                            .at_most_every = number(c, "atMostEvery"),
-                           .afresh = whole_number(c, "afresh")};
+                           .afresh = whole_number(c, "afresh"),
+                           .no_afresh = whole_number(c, "noAfresh")};
   leasehold_job* job;
   if (has_thrown(c)
       || fails(c, leasehold_request(c->handle, name, &terms, &job)))

@@ -57,7 +57,8 @@ export async function open(url, settings = {}) {
         throw failure('invalid_argument', 'no callback; call hold(name, {}, async job => ...)');
       }
       allow(['wait', 'timeout', 'poll', 'places', 'atMostEvery', 'afresh'], options);
-      const flags = { wait: options.wait ? 1 : 0, afresh: options.afresh ? 1 : 0 };
+      const flags = { wait: options.wait ? 1 : 0, afresh: options.afresh ? 1 : 0,
+        noAfresh: options.afresh === false ? 1 : 0 };
       const job = addon.request({ ...options, ...flags, handle, name });
       return Job.perform(runOf(job), work);
     },

@@ -21,7 +21,7 @@ for (const name of ['SIGTERM', 'SIGINT']) process.once(name, leases.stop);
 for (;;) {
   try {
     console.log('standing by');
-    await leases.hold('invoices', { wait: true }, sendInvoices);
+    await leases.hold('invoices', { wait: true, afresh: false }, sendInvoices);
   } catch (error) {
     if (error.code === 'cancelled') break;
     if (!isLoss(error) && !isOutage(error)) throw error;

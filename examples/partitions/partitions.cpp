@@ -37,7 +37,7 @@ int main(int argc, char** argv) try {
   };
   auto outcome = leases
                    .run_pool({"orders-0", "orders-1", "orders-2"}, consume,
-                             {.rerun = 10ms})
+                             {.rerun = 10ms, .afresh = false})
                    .value();
 
   for (const auto& [partition, batches] : consumed)

@@ -14,11 +14,6 @@ namespace {
 constexpr std::array steps{"add column", "fill column", "add index"};
 
 work_result migrate(work_context& job, bool disk_is_full) {
-  // Retired work can be acquired again, so the work must check for that.
-  if (job.found().exit == leasehold::exit_mode::retired) {
-    std::cout << " skipped;";
-    return retired();
-  }
   auto next = std::stoul(job.found().state.value_or("0"));
   while (next < steps.size()) {
     if (job.stop_requested())

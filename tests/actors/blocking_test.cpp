@@ -863,16 +863,19 @@ BOOST_AUTO_TEST_CASE(two_runs_in_a_row_hand_over) {
   BOOST_TEST((first->exit == exit_mode::finished));
   BOOST_TEST(first->number == row("w")->number);
   std::optional<prior> found;
-  auto second = a.run("w", [&](blocking::work_context& job) {
-    found = job.found();
-    return succeeded();
-  });
+  auto second = a.run("w",
+                      [&](blocking::work_context& job) {
+                        found = job.found();
+                        return succeeded();
+                      },
+                      {.afresh = false});
   BOOST_TEST(second.ok());
   BOOST_TEST((found->exit == exit_mode::finished));
   BOOST_TEST(found->state.value() == "one");
   // contract 135: no state leaves the stored one as it was
   BOOST_TEST(row("w")->state.value() == "one");
-  BOOST_TEST(a.run("w", [](auto&) { return succeeded(""); }).ok());
+  BOOST_TEST(
+    a.run("w", [](auto&) { return succeeded(""); }, {.afresh = false}).ok());
   BOOST_TEST(!row("w")->state.has_value());
 }
 
@@ -1024,7 +1027,6 @@ BOOST_AUTO_TEST_CASE(a_stopped_run_leaves_retired_work_retired) {
   stop.request_stop();
   BOOST_TEST(get(call).matches(ec::cancelled));
   how->set_hang(false);
-  seen->released.wait(2);
   BOOST_TEST(calls == 0);
   auto next = b.acquire("w");
   BOOST_TEST_REQUIRE(next.ok());

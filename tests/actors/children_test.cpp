@@ -189,6 +189,7 @@ BOOST_AUTO_TEST_CASE(rows_pass_a_chain_of_children_whoever_has_finished) {
     return caf::behavior{[](int) {}};
   };
   for (const auto& work : {worker_from(load), worker_from(delegate)}) {
+    kit.set_state("w", "");
     const auto& run = kit.start("w", work);
     BOOST_TEST(kit.await(run, 1ms));
     BOOST_TEST(run.exit == exit_mode::retired);

@@ -28,7 +28,7 @@ BOOST_AUTO_TEST_CASE(clients_find_a_holder_and_hand_its_work_over) {
       job.wait_for(1h);
       if (who == &a)
         told.set_value(job.stop_reason());
-      return blocking::retired();
+      return blocking::succeeded();
     };
     (void)who->run_pool({"w"}, work, {.stop = stop, .fleet = {.poll = 50ms}});
   };

@@ -191,6 +191,7 @@ BOOST_AUTO_TEST_CASE(a_trigger_is_one_run_whatever_holds_the_unit_back) {
 // contract 375
 BOOST_AUTO_TEST_CASE(a_trigger_leaves_the_schedule_and_outlasts_a_restart) {
   next.fleet.schedule.emplace("1 8 * * *");
+  next.afresh = true;
   join_all("a");
   trigger();
   BOOST_TEST((jobs.at("w").found == prior{}));

@@ -155,16 +155,15 @@ BOOST_AUTO_TEST_CASE(a_correction_that_is_killed_changes_at_most_the_state) {
   begin();
   tell("w", failed("bad row", "400"));
   auto before = report_of("w").standing;
-  for (int call = 0; call < 4; ++call) {
+  for (int call = 0; call < 3; ++call) {
     kill_operator_at(call);
     BOOST_TEST(!correct("401").ok());
     advance(10s);
     auto after = report_of("w");
     BOOST_TEST((after.standing == before), call);
     BOOST_TEST(condition() == "failed");
-    BOOST_TEST(*record().state == (call == 3 ? "401" : "400"));
-    BOOST_TEST(to_string(after.runs.at(0).ending)
-               == (call < 2 ? "failed" : "corrected"));
+    BOOST_TEST(*record().state == (call == 2 ? "401" : "400"));
+    BOOST_TEST(to_string(after.runs.at(0).ending) == "failed");
   }
   script->filter = nullptr;
   BOOST_TEST(correct("402").ok());
@@ -173,18 +172,16 @@ BOOST_AUTO_TEST_CASE(a_correction_that_is_killed_changes_at_most_the_state) {
 
 // contract 441
 BOOST_AUTO_TEST_CASE(a_retirement_outlasts_a_correction_that_is_killed) {
-  next.skips_retired = true;
   begin();
   tell("w", retired("done"));
-  for (int call = 1; call <= 4; ++call) {
+  for (int call = 1; call <= 3; ++call) {
     kill_operator_at(call);
-    BOOST_TEST(correct("new").ok() == (call == 4));
+    BOOST_TEST(correct("new").ok() == (call == 3));
     advance(10s);
     BOOST_TEST(condition() == "retired");
     store_skew += 24h;
     join_all(std::string(1, static_cast<char>('a' + call)));
     auto options = single_options();
-    options.skips_retired = true;
     options.obeys_wishes = false;
     post_anon(track(*spawn_runner(sys, options)), run_work{"w"});
     BOOST_TEST(await_start() == 100);

@@ -53,13 +53,13 @@ auto members(const T& x) {
   } else if constexpr (N == 9) {
     auto& [a, b, c, d, e, f, g, h, i] = x;
     return std::tie(a, b, c, d, e, f, g, h, i);
-  } else if constexpr (N == 11) {
-    auto& [a, b, c, d, e, f, g, h, i, j, k] = x;
-    return std::tie(a, b, c, d, e, f, g, h, i, j, k);
+  } else if constexpr (N == 10) {
+    auto& [a, b, c, d, e, f, g, h, i, j] = x;
+    return std::tie(a, b, c, d, e, f, g, h, i, j);
   } else {
-    static_assert(N == 15);
-    auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o] = x;
-    return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o);
+    static_assert(N == 17);
+    auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q] = x;
+    return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q);
   }
 }
 
@@ -111,6 +111,7 @@ backend::operation some_operation() {
   result.exit = exit_mode::retired;
   result.is_repeat = result.skips_retired = true;
   result.may_defer_state = result.clears_state = true;
+  result.standing = "token=1";
   return result;
 }
 
@@ -141,6 +142,7 @@ backend::row some_row() {
   result.previous_holder_id = "node-b";
   result.state_bytes = 5;
   result.state = "state";
+  result.standing = "token=1";
   return result;
 }
 
@@ -218,9 +220,9 @@ BOOST_AUTO_TEST_CASE(what_crosses_the_network_arrives_whole_or_not_at_all) {
   check_wire<3>(
     internal::changes{{ec::none, ec::none, 1, {some_row()}, "x"}, 2, 3});
   check_wire<1>(internal::report_request{internal::store_question::space});
-  check_wire<11>(internal::store_report{ec::unavailable, ec::cancelled, "a",
+  check_wire<10>(internal::store_report{ec::unavailable, ec::cancelled, "a",
                                         ec::store_failed, ec::schema_outdated,
-                                        "b", true, "c", 1, 2, "d"});
+                                        "b", "c", 1, 2, "d"});
 }
 
 BOOST_AUTO_TEST_CASE(the_fields_of_fleets_and_histories_arrive_too) {
@@ -253,7 +255,7 @@ BOOST_AUTO_TEST_CASE(the_fields_of_fleets_and_histories_arrive_too) {
 BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   auto tok = some_token();
   check_wire<0>(get_token{});
-  check_wire<15>(acquire_request{"w",
+  check_wire<17>(acquire_request{"w",
                                  true,
                                  duration{1},
                                  duration{2},
@@ -272,13 +274,15 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
     run_ending::lost, 1, 2, run_progress{3, 4}, "d", "b", "r", "p",
     duration{5},      6, 7, duration{8}};
   check_wire<2>(read_request{tok});
-  check_wire<2>(note_request{tok, note});
+  note_request start{tok, note};
+  start.standing = "token=1";
+  check_wire<3>(start);
   check_wire<3>(checkpoint_request{tok, "state"});
   check_wire<3>(checkpoint_request{tok, ""});
   check_wire<3>(checkpoint_request{tok, std::nullopt});
   check_wire<2>(renew_request{tok});
-  check_wire<5>(
-    release_request{tok, exit_mode::retired, release_reason::stop, note});
+  check_wire<6>(release_request{tok, exit_mode::retired, release_reason::stop,
+                                note, nullptr, "token=1"});
   check_wire<2>(forget_request{tok});
   check_wire<1>(confirmation{-4});
   check_wire<4>(internal::drop_hold{5, ec::fenced, ec::lease_expired, "x"});
@@ -312,7 +316,7 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   check_wire<0>(internal::wake{});
   check_wire<2>(internal::slot_recall{ec::paused, "w"});
   check_wire<4>(internal::slot_is{11, internal::unit_phase::dead});
-  check_wire<4>(internal::slot_sleeps{12, duration{13}, ec::not_due});
+  check_wire<5>(internal::slot_sleeps{12, duration{13}, ec::not_due});
   check_wire<8>(internal::run_report{tok, ec::fenced, ec::lease_expired, "x",
                                      exit_mode::retired, ec::fenced,
                                      ec::cancelled, release_reason::stop});
@@ -367,7 +371,7 @@ BOOST_AUTO_TEST_CASE(what_is_asked_of_a_fleet_arrives_whole) {
     {"w"}, "a", "b", "by", "why", duration{1}, duration{2}, duration{3000}});
   check_wire<9>(trigger_request{
     "w", "by", "why", true, duration{1}, {"v"}, "p", "t", true});
-  check_wire<5>(reset_request{"w", "by", "why", {"u", "v"}, "p"});
+  check_wire<6>(reset_request{"w", "by", "why", {"u", "v"}, "p", true});
   check_wire<3>(
     reset_report{true, 1, {{"w", ec::lease_held, "held", true, 2}}});
   check_wire<6>(trigger_report{
@@ -379,7 +383,7 @@ BOOST_AUTO_TEST_CASE(what_is_asked_of_a_fleet_arrives_whole) {
      .output = "x",
      .standing = unit_standing{.failures = 3, .settled = {{4, 5}}}},
     {{"w", ec::paused, "why", "a", 1, true}}});
-  check_wire<5>(reset_request{"w", "by", "why"});
+  check_wire<6>(reset_request{"w", "by", "why"});
   check_wire<3>(reset_report{true, 1});
   check_wire<5>(
     handed_unit{"w", handover_result::lapsed, "a", "b", duration{1}});

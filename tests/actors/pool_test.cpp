@@ -624,7 +624,7 @@ BOOST_AUTO_TEST_CASE(a_stop_while_acquiring_leaves_retired_work_retired) {
   auto out = run_it(pool);
   BOOST_TEST(out->ended);
   BOOST_TEST(starts == 0);
-  BOOST_TEST(row_of("w")->number > before.tok.number());
+  BOOST_TEST(row_of("w")->number == before.tok.number());
   BOOST_TEST((row_of("w")->exit == exit_mode::retired));
 }
 
@@ -715,10 +715,8 @@ BOOST_AUTO_TEST_CASE(runs_one_at_a_time_but_any_number_in_sequence) {
   BOOST_TEST(matches(second->failed, ec::pool_running));
   tell("w", retired());
   BOOST_TEST(first->ended);
-  auto third = run_it(pool);
-  BOOST_TEST(!third->ended);
-  tell("w", retired());
-  BOOST_TEST(third->result.value().retired == 1u);
+  BOOST_TEST(run_it(pool)->result.value().retired == 1u);
+  BOOST_TEST(starts == 1);
 }
 
 // contract 197

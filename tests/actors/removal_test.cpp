@@ -20,6 +20,7 @@ struct fixture : test::fleet_world {
   fixture() {
     next.fleet.name = "jobs";
     next.timing.rerun = 1min;
+    next.afresh = false;
     next.work
       = worker_from([this](caf::event_based_actor* me, const assignment& job) {
           jobs[job.tok.work_id()] = job;

@@ -179,7 +179,8 @@ BOOST_AUTO_TEST_CASE(a_success_clears_the_checkpoint_exactly_if_it_counts) {
     auto counts = got.tally == run_tally::succeeded;
     if (x.terms.owner != run_owner::service)
       BOOST_TEST_REQUIRE((got.result == ec::none) == counts);
-    auto release_clears = x.terms.afresh && is_success(got.release, got.reason);
+    auto release_clears
+      = x.terms.is_afresh() && is_success(got.release, got.reason);
     BOOST_TEST_REQUIRE(got.stores_state + release_clears == (counts ? 1 : 0));
   } while (all.turn());
 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/runner.hpp"
+#include "leasehold/runner/runner.hpp"
 
 #include "support/fleet_world.hpp"
 
@@ -18,6 +19,7 @@ struct fixture : test::pool_world {
     options.lease = a;
     options.work = puppets();
     options.random = seeded_random(1);
+    options.afresh = false;
     auto got = spawn_runner(sys, options);
     BOOST_TEST_REQUIRE(static_cast<bool>(got));
     return track(*got);
@@ -460,7 +462,13 @@ BOOST_AUTO_TEST_CASE(a_call_repeats_until_it_is_stopped) {
 BOOST_AUTO_TEST_CASE(work_used_as_a_lock_keeps_the_exit_it_found) {
   start();
   tell("w", retired());
-  auto out = start();
+  auto lock = [this] {
+    runner = track(runner_actor{internal::spawn_runner_impl(
+      sys, {.lease = a, .work = puppets(), .random = seeded_random(1)},
+      {.owner = internal::run_owner::caller, .is_lock = true})});
+    return call<run_result>(runner, run_work{"w"});
+  };
+  auto out = lock();
   tell("w", internal::used_as_lock(failed("no"), jobs.at("w").found.exit));
   BOOST_TEST(code_of(out->failed) == ec::work_failed);
   BOOST_TEST((row_of("w")->exit == exit_mode::retired));
@@ -468,7 +476,7 @@ BOOST_AUTO_TEST_CASE(work_used_as_a_lock_keeps_the_exit_it_found) {
   on_stop = [](puppet* me) {
     me->end(internal::used_as_lock(succeeded(), exit_mode::retired));
   };
-  out = start();
+  out = lock();
   fleet::pause(admin, {.stop = true}, waiting).value();
   BOOST_TEST(code_of(out->failed) == ec::paused);
 }

@@ -293,7 +293,7 @@ BOOST_AUTO_TEST_CASE(a_place_that_has_lapsed_is_no_trouble) {
   auto got = contend(a);
   caf::anon_send_exit(a, caf::exit_reason::kill);
   advance(1min);
-  BOOST_TEST(to_string(report_of("db#1").runs.at(0).ending) == "crashed");
+  BOOST_TEST(report_of("db#1").runs.empty());
   BOOST_TEST(!is_trouble(report_of("db#1").condition));
 }
 

@@ -45,7 +45,7 @@ struct fixture {
     options.work = worker_from(
       [this](plain* self, const assignment& job) { return work(self, job); });
     options.fleet.name = "service";
-    options.outlives_units = options.skips_retired = true;
+    options.outlives_units = true;
     options.observer = events;
     return options;
   }
@@ -203,7 +203,6 @@ BOOST_AUTO_TEST_CASE(runs_and_elections_skip_retired_work_on_any_store) {
         kit.track(*spawn_lease(kit.sys, older, {.holder_id = "a"}))}) {
     auto running = single<runner_options>(lease);
     auto leading = single<leader_options>(lease);
-    running.skips_retired = leading.skips_retired = true;
     auto runner = kit.track(*spawn_runner(kit.sys, running));
     auto leader = kit.track(*spawn_leader(kit.sys, leading));
     auto first = *kit.ask<run_result>(runner, run_work{"once"});
@@ -212,12 +211,12 @@ BOOST_AUTO_TEST_CASE(runs_and_elections_skip_retired_work_on_any_store) {
       BOOST_TEST(got.value().exit == exit_mode::retired);
       BOOST_TEST((got->number == first.number) == (lease == kit.lease()));
     }
+    // A place is no unit of work, and so is never retired.
     run_work in_place{.work_id = "once of one", .places = 1};
     first = *kit.ask<run_result>(runner, in_place);
-    BOOST_TEST(
-      (kit.ask<run_result>(runner, in_place).value().number == first.number)
-      == (lease == kit.lease()));
-    BOOST_TEST(std::exchange(begun, {}).size() == 2u);
+    BOOST_TEST(kit.ask<run_result>(runner, in_place).value().number
+               > first.number);
+    BOOST_TEST(std::exchange(begun, {}).size() == 3u);
     BOOST_TEST(kit.ask<grant>(lease, acquire_request{"once"})->found.exit
                == exit_mode::retired);
   }

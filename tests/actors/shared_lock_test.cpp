@@ -307,18 +307,17 @@ BOOST_AUTO_TEST_CASE(a_lapsed_record_is_deleted_only_if_locks_have_left_it) {
       unlock(is_reader ? read(a) : write(a));
       return row_of(name).has_value();
     };
-    auto crash = [&](const run_note& note) {
-      auto tok = acquire(c, name).tok;
-      ask<confirmation>(c, note_request(tok, note));
-      post_anon(c, stop_request{tok});
+    auto crash = [&](bool is_run) {
+      auto got
+        = ask<grant>(c, acquire_request{.work_id = name, .is_run = is_run});
+      post_anon(c, stop_request{got.tok});
     };
-    BOOST_TEST(!is_kept_by_a_lock([&] { crash({.is_lock = true}); }));
-    BOOST_TEST(!is_kept_by_a_lock([&] { crash({}); }));
-    BOOST_TEST(is_kept_by_a_lock([&] { crash({.due_us = 1'000'000}); }));
+    BOOST_TEST(!is_kept_by_a_lock([&] { crash(false); }));
+    BOOST_TEST(is_kept_by_a_lock([&] { crash(true); }));
     for (auto exit : {exit_mode::finished, exit_mode::abandoned})
       BOOST_TEST(is_kept_by_a_lock([&] {
         ask<confirmation>(c, release_request{acquire(c, name).tok, exit});
-        crash({.is_lock = true});
+        crash(false);
       }));
   }
 }

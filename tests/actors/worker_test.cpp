@@ -121,6 +121,8 @@ BOOST_AUTO_TEST_CASE(each_run_has_an_actor_of_its_own) {
   auto work = worker_of<counter>(3);
   start(work);
   auto first = worker;
+  ask<confirmation>(a,
+                    release_request{acquire(a, "w").tok, exit_mode::abandoned});
   auto out = start(work);
   BOOST_TEST((first.address() != worker.address()));
   BOOST_TEST_REQUIRE(out->result.has_value());

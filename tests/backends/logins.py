@@ -361,6 +361,7 @@ class Redis(Logins):
         self.call("lock", "-n", "late", "--", "true")
 
     def test_a_clean_restart_is_not_called_a_loss(self):
+        self.world.url += "?&"["?" in self.world.url] + "tokens=counter"
         self.call("run", "w", "--", "true")
         for step in "stop", "start":
             subprocess.check_call([os.environ[self.server + "_SERVER"], step])

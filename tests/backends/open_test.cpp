@@ -46,10 +46,9 @@ BOOST_AUTO_TEST_SUITE(open_suite)
 BOOST_AUTO_TEST_CASE(tokens_follow_a_counter_or_the_clock) {
   for (std::string url :
        {"postgresql:///x", "mysql:///x", "redis:///1", "sqlite:x.db"}) {
-    BOOST_TEST(source(url + "?tokens=counter").display() == url);
-    BOOST_TEST(source(url + "?tokens=clock").display()
-               == url + "?tokens=clock");
-    BOOST_TEST(has(problem(url + "?tokens=time"), "counter or clock"));
+    for (const auto* parameter : {"?tokens=counter", "?tokens=clock"})
+      BOOST_TEST(source(url + parameter).display() == url + parameter);
+    BOOST_TEST(has(problem(url + "?tokens=time"), "clock or counter"));
     BOOST_TEST(has(problem(url + "?tokens=clock&layout=locks"), "no fencing"));
   }
   source("postgresql:///x?password=a&tokens=clock");

@@ -800,8 +800,7 @@ BOOST_AUTO_TEST_CASE(sessions_that_queue_for_a_row_act_as_if_in_some_order) {
 BOOST_AUTO_TEST_CASE(numbers_of_any_size_are_granted_to_the_last_digit) {
   auto where = make_world();
   auto st = where->open();
-  for (auto last : {(std::int64_t{1} << 31) - 1, std::int64_t{1} << 32,
-                    (std::int64_t{1} << 53) + 1,
+  for (auto last : {(std::int64_t{1} << 53) + 1,
                     std::numeric_limits<std::int64_t>::max() - 3})
     BOOST_TEST_CONTEXT("after " << last) {
       where->count_from(last);

@@ -57,6 +57,10 @@ struct fixture {
                                  options);
   }
 
+  store_source counting(duration timeout = 20s) {
+    return source(timeout, test::postgres_url() + "?tokens=counter");
+  }
+
   outcome run(store& st, const operation& op) {
     auto result = st.execute({&op, 1}).front();
     if (!result.detail.empty())
@@ -846,7 +850,7 @@ BOOST_AUTO_TEST_CASE(a_check_names_each_difference) {
 
 // contract 76
 BOOST_AUTO_TEST_CASE(a_sequence_behind_the_rows_is_found_and_repaired) {
-  auto src = source();
+  auto src = counting();
   auto st = src.open();
   auto highest = acquire(*st, "a").number;
   for (auto id : {"b", "c"})
@@ -948,17 +952,17 @@ BOOST_AUTO_TEST_CASE(a_single_row_ahead_of_the_sequence_is_noticed) {
 
 // contract 447
 BOOST_AUTO_TEST_CASE(who_may_only_use_the_sequence_draws_past_a_narrow_gap) {
-  take(*source().open(), "job");
+  take(*counting().open(), "job");
   side.run("alter table faulty owner to admin;"
            "alter sequence faulty_seq owner to admin;"
            "grant select, insert, update, delete on faulty to lease;"
            "grant usage on sequence faulty_seq to lease;"
            "alter sequence faulty_seq restart");
-  auto st = source(5min).open();
+  auto st = counting(5min).open();
   BOOST_TEST(take(*st, "other").number() > 1'000'000);
   side.run("update faulty set fencing_token = 5000000000");
   auto tok = internal::token_access::make("job", "ann", 5'000'000'000, 0);
-  st = source().open();
+  st = counting().open();
   for (auto& op :
        {operation::acquire("new", "ann", 60s), operation::forget(tok)}) {
     auto refused = run(*st, op);
@@ -980,7 +984,7 @@ BOOST_AUTO_TEST_CASE(clock_tokens_need_a_function_but_no_other_table) {
   BOOST_TEST((refused.also == ec::schema_missing));
   BOOST_TEST(has(refused.detail, "leasehold schema apply"));
   BOOST_TEST(has(src.prepare_schema(schema_policy::check).detail,
-                 "which tokens=clock needs, does not exist; run"));
+                 "tokens=counter, does not exist; run"));
   BOOST_TEST(src.apply_schema().detail == "");
   BOOST_CHECK_THROW(side.run("select request_id from worklease_leases"),
                     std::runtime_error);
@@ -997,7 +1001,7 @@ BOOST_AUTO_TEST_CASE(clock_tokens_need_a_function_but_no_other_table) {
 }
 
 BOOST_AUTO_TEST_CASE(applying_a_schema_never_sets_the_sequence_back) {
-  auto src = source();
+  auto src = counting();
   auto st = src.open();
   for (auto id : {"a", "b", "c"})
     take(*st, id);
@@ -1016,7 +1020,7 @@ BOOST_AUTO_TEST_CASE(applying_a_schema_never_sets_the_sequence_back) {
 
 BOOST_AUTO_TEST_CASE(the_last_number_is_given_out_once) {
   constexpr auto most = std::numeric_limits<std::int64_t>::max();
-  auto src = source();
+  auto src = counting();
   auto st = src.open();
   auto other
     = run(*st, operation::release(take(*st, "b"), exit_mode::finished));

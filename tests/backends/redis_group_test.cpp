@@ -338,7 +338,7 @@ BOOST_AUTO_TEST_CASE(a_half_moved_slot_renews_leases_and_frees_none,
   BOOST_TEST((insist(*st, rival).code == ec::lease_held));
   BOOST_TEST(insist(*st, operation::read(tok)).previous.state.value_or("")
              == "half");
-  BOOST_TEST(take(*st, "next").number() > tok.number() + day_us);
+  BOOST_TEST(take(*st, "next").number() > tok.number());
   slot_move{3, primary()}.finish();
 }
 
@@ -420,7 +420,7 @@ BOOST_AUTO_TEST_CASE(a_frozen_primary_is_left_long_before_the_time_limit) {
   eventually([&] { return heard.gaps > 1; }, 15s);
   BOOST_TEST(insist(*st, operation::read(tok)).previous.state.value_or("")
              == "half");
-  BOOST_TEST(take(*st, "next").number() > tok.number() + day_us);
+  BOOST_TEST(take(*st, "next").number() > tok.number());
   eventually([&] {
     insist(*st, operation::forget(take(*st, "brief")));
     return heard.releases > 0;
@@ -429,7 +429,9 @@ BOOST_AUTO_TEST_CASE(a_frozen_primary_is_left_long_before_the_time_limit) {
 }
 
 BOOST_AUTO_TEST_CASE(a_primary_that_is_replaced_while_it_runs_is_left) {
-  st = source(replace_all(redis_url(), "replicas=1", "replicas=0")).open();
+  st = source(
+         replace_all(redis_url(), "replicas=1", "replicas=0&tokens=counter"))
+         .open();
   auto first = take(*st, "job").number();
   side_connection side;
   side.run({"SET", stem + "last", ""});
@@ -447,6 +449,8 @@ BOOST_AUTO_TEST_CASE(a_primary_that_is_replaced_while_it_runs_is_left) {
 }
 
 BOOST_AUTO_TEST_CASE(a_failover_of_a_live_primary_loses_no_confirmed_grant) {
+  // The jump of such tokens shows that the new primary is in use.
+  st = source(redis_url() + "&tokens=counter").open();
   std::size_t count = 0;
   auto take_next = [&] { return take(*st, std::to_string(++count)).number(); };
   auto first = take_next();

@@ -578,6 +578,7 @@ BOOST_AUTO_TEST_CASE(numbers_are_exact_up_to_the_largest) {
 
 BOOST_AUTO_TEST_CASE(a_server_that_took_over_with_a_slow_clock_goes_on_above) {
   const std::string key = "leasehold_leases:number";
+  st = source(20s, test::redis_url() + "?tokens=counter").open();
   take("job");
   auto before = std::stoll(side.run({"GET", key}));
   constexpr std::int64_t hour_us = 3'600'000'000;

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// Tests the URL parameter tokens=clock, which keeps fencing tokens growing
+// Tests clock tokens, which keep fencing tokens growing
 // after a restore. The cases use the database server that a script of
 // tests/support has started for them, or else SQLite.
 #include "support/server.hpp"
@@ -84,7 +84,7 @@ struct fixture {
   /// Takes a lease that lapses at once.
   static token take(const std::string& url, const std::string& work_id) {
     auto got = run(url, operation::acquire(work_id, "ann", -1s));
-    if (url.ends_with("tokens=clock"))
+    if (!url.ends_with("tokens=counter"))
       BOOST_TEST(got.number >= got.now_us);
     return internal::token_access::make(work_id, "ann", got.number, 0);
   }
@@ -101,7 +101,7 @@ struct fixture {
 BOOST_FIXTURE_TEST_SUITE(restore_suite, fixture)
 
 BOOST_AUTO_TEST_CASE(no_token_repeats_after_a_whole_backup_is_restored) {
-  auto url = create("?table=restored&tokens=clock");
+  auto url = create("?table=restored");
   auto saved = take(url, "old").number();
   shell(back_up);
   take(url, "old");
@@ -120,12 +120,12 @@ BOOST_AUTO_TEST_CASE(no_token_repeats_after_a_whole_backup_is_restored) {
   BOOST_TEST(take(url, "new").number() > lost);
 }
 
-BOOST_AUTO_TEST_CASE(tokens_grow_beside_processes_without_the_option) {
-  auto plain = create("?table=mixed");
+BOOST_AUTO_TEST_CASE(tokens_grow_beside_processes_with_a_counter) {
+  auto plain = create("?table=mixed&tokens=counter");
   auto last = take(plain, "job");
   if (!plain.starts_with("redis"))
     BOOST_TEST(last.number() == 1);
-  auto clocked = create("?table=mixed&tokens=clock");
+  auto clocked = create("?table=mixed");
   auto now = run(clocked, operation::fence(last)).now_us;
   BOOST_TEST(source(plain).open()->list({}).rows.at(0).number >= now);
   auto take_next = [&](const std::string& url) {
@@ -144,7 +144,7 @@ BOOST_AUTO_TEST_CASE(tokens_grow_beside_processes_without_the_option) {
 }
 
 BOOST_AUTO_TEST_CASE(concurrent_batches_share_no_token) {
-  auto clocked = create("?table=busy&tokens=clock");
+  auto clocked = create("?table=busy");
   auto work = [](const std::string& url, int session) {
     std::vector<operation> ops(20, operation::acquire("", "ann", -1s));
     for (auto id = session * 100; auto& op : ops)

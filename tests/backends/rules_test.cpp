@@ -34,7 +34,9 @@ BOOST_AUTO_TEST_CASE(stored_bytes_stay_readable) {
   BOOST_TEST((rec.exit == exit_mode::finished));
   BOOST_TEST(rec.details.contact == "host:1");
   BOOST_TEST(to_bytes(rec) == released_bytes());
-  BOOST_TEST((record_from(released_bytes() + "5:later") == rec));
+  rec.standing = "token=7";
+  BOOST_TEST(to_bytes(rec) == released_bytes() + "7:token=7");
+  BOOST_TEST((record_from(to_bytes(rec) + "5:later") == rec));
 }
 
 BOOST_AUTO_TEST_CASE(damaged_bytes_are_no_record) {

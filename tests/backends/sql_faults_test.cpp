@@ -122,6 +122,7 @@ BOOST_AUTO_TEST_CASE(one_bad_row_does_not_spoil_its_batch) {
 // The limit on the tokens below reveals a token counter that jumps ahead
 // without a cause.
 BOOST_AUTO_TEST_CASE(batches_in_any_order_all_succeed_and_keep_tokens_small) {
+  use_counter();
   auto shared = source();
   auto work = [&](unsigned seed) {
     std::mt19937 random{seed};
@@ -147,6 +148,8 @@ BOOST_AUTO_TEST_CASE(batches_in_any_order_all_succeed_and_keep_tokens_small) {
 
 // contract 447
 BOOST_AUTO_TEST_CASE(a_counter_that_is_found_behind_jumps_before_it_grants) {
+  use_counter();
+  st = source().open();
   use(*st, "kept");
   use(*st, "kept");
   auto lost = take_lease(*st, "deleted");

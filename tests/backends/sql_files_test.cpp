@@ -40,8 +40,8 @@ sql_text text_for(dialect kind, const std::string& file) {
   if (file == "schema.sql" || file == "routines.sql")
     return schema_sql(kind, options.table);
   if (kind == dialect::postgres)
-    return postgres_lease_sql(options, {}, false, "'leasehold_leases_seq'");
-  return lease_sql(kind, options, {});
+    return postgres_lease_sql(options, false, "'leasehold_leases_seq'");
+  return lease_sql(kind, options);
 }
 
 /// A statement in the form that the database's client takes.
@@ -156,24 +156,15 @@ BOOST_AUTO_TEST_CASE(the_files_show_what_the_stores_send) {
   check_files(dialect::sqlite, "sqlite");
 }
 
-BOOST_AUTO_TEST_CASE(an_older_format_names_no_later_column) {
-  for (auto kind : {dialect::mysql, dialect::postgres, dialect::sqlite})
-    for (auto has_details : {false, true}) {
-      postgres_options options;
-      const table_format format{has_details, false};
-      auto sql = kind == dialect::postgres
-                   ? postgres_lease_sql(options, format, false, "'s'")
-                   : lease_sql(kind, options, format);
-      for (const auto* name : {"rows", "highest_seen", "state_limit"})
-        sql.set(name, "0");
-      auto text = sql.render(kind == dialect::postgres ? "acquire" : "claim")
-                  + sql.render("release") + sql.render("fence")
-                  + sql.render("annotate");
-      for (auto& later : history_columns(kind))
-        BOOST_TEST(!has(text, later.name));
-      BOOST_TEST(has(text, "grant_token") == has_details);
-      BOOST_TEST(has(text, "exit_token") == has_details);
-    }
+BOOST_AUTO_TEST_CASE(the_statements_for_worklease_name_no_later_column) {
+  auto sql = postgres_lease_sql({}, true, "'s'");
+  std::string text;
+  for (const auto* call : {"acquire unused skipping", "retake unused", "fence",
+                           "release standing", "annotate", "sweep"})
+    text += sql.render(call);
+  for (auto& later : later_columns(dialect::postgres))
+    BOOST_TEST(!has(text, "l." + std::string{later.name}), later.name);
+  BOOST_TEST(!has(text, "clock_timestamp"));
 }
 
 BOOST_AUTO_TEST_CASE(a_value_is_inserted_as_it_is) {

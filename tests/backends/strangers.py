@@ -179,7 +179,7 @@ class Etcd(Strangers):
         host = self.start_etcd("--quota-backend-bytes=8000000")[0]
         self.world.url = f"etcd://{host}"
         for _ in range(5):
-            self.call("run", "job", "--", "sh", "-c",
+            self.call("run", "job", "--no-afresh", "--", "sh", "-c",
                       "head -c 1000000 /dev/zero | leasehold checkpoint put")
         page = f"127.0.0.1:{free_port()}"
         self.start("pool", "pool", "-c", self.world.write("c.yaml", json.dumps(

@@ -149,7 +149,7 @@ class Scene(unittest.TestCase):
     def fill(self):
         self.store("large", LARGE_STATE)
         self.store(ALARM, b"at 4000000000000000\n")
-        self.call("pause", "paused-")
+        self.call("pause", "--prefix", "paused-")
         self.kept = self.records()
         self.draw_tokens()
 

@@ -21,6 +21,7 @@ leasehold_test(conformance_postgres.${suite}.shared
           $<TARGET_FILE:conformance_postgres_test> --report_level=short
           --run_test=!${suite}/version_2
           --run_test=!${suite}/version_3
+          --run_test=!${suite}/version_4
           --run_test=!${suite}/a_repeated_acquire_*
           --run_test=!${suite}/a_delayed_checkpoint_*
           --run_test=!${suite}/a_large_checkpoint_*

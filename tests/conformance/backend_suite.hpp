@@ -1212,3 +1212,4 @@ BOOST_AUTO_TEST_CASE(another_session_sees_what_was_done) {
 
 #include "details_suite.hpp"
 #include "history_suite.hpp"
+#include "standing_suite.hpp"

@@ -3,6 +3,7 @@ set(base "${PROJECT_BINARY_DIR}/conformance")
 set(headers)
 foreach(file conformance/backend_fixture.hpp conformance/backend_suite.hpp
         conformance/details_suite.hpp conformance/history_suite.hpp
+        conformance/standing_suite.hpp
         support/printing.hpp support/wall_clock.hpp)
   string(REGEX REPLACE "^(conformance/)?(.+)" "leasehold/conformance/\\2"
     header "${file}")

@@ -106,7 +106,7 @@ class Scene(worlds.World):
         holder.terminate()
         code = holder.wait(60)
         found = self.lines("found") or [self.run(
-            "run", "w", "--wait=1m", "--", "sh", "-c",
+            "run", "w", "--wait=1m", "--no-afresh", "--", "sh", "-c",
             'echo $LEASEHOLD_PRIOR_EXIT $(cat ${LEASEHOLD_STATE:-/dev/null})'
             ).out]
         prior, *state = found[0].split()

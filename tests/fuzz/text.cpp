@@ -172,7 +172,7 @@ void history_lines(std::string_view text) {
 void stored_runs(std::string_view text) {
   backend::row record;
   record.work_id = "w";
-  record.state = record.history = text;
+  record.state = record.history = record.standing = text;
   fleet::view all{1};
   all.members.push_back({.roster = std::string{text}});
   for (auto& x : fleet::unit_judge{all}.judge(record, 1).runs)
@@ -195,6 +195,14 @@ void stored_runs(std::string_view text) {
     HOLDS(times->next(now_us) > now_us);
   if (auto stored = backend::record_from(text))
     HOLDS(backend::record_from(to_bytes(*stored)) == stored);
+}
+
+void standing(std::string_view text) {
+  auto x = fleet::decode_ledger(text);
+  x.succeed(x.origin.due_us, true);
+  auto stored = fleet::encode_ledger(x);
+  HOLDS(stored.size() <= backend::max_standing_bytes);
+  HOLDS(fleet::encode_ledger(fleet::decode_ledger(stored)) == stored);
 }
 
 void due_time(std::string_view text) {
@@ -220,6 +228,7 @@ constexpr target all[] = {
   {"work_id", work_id},           {"secret_file", secret_file},
   {"etcd_reply", etcd_reply},     {"due_time", due_time},
   {"error_output", error_output}, {"kubernetes_reply", kubernetes_reply},
+  {"standing", standing},
 };
 
 } // namespace

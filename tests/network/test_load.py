@@ -103,8 +103,8 @@ class NarrowLink(LoadTest):
                 # the first as removed.
                 pool = self.world.pool(self.world.config(
                     command=["sh", "-c", script], work=work, url=link.url,
-                    pool={"name": way.replace(" ", "-")}, rerun="1h",
-                    **self.timing))
+                    pool={"name": way.replace(" ", "-"), "afresh": False},
+                    rerun="1h", **self.timing))
                 began = pool.await_event("starting")["at"]
                 took = pool.await_event("released", limit=10 * needed,
                                         count=self.units)["at"] - began

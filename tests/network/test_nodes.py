@@ -71,7 +71,8 @@ class Serving(NodeTest):
         for text, *command in (
                 ("", "run", "job", "--", "sh", "-c",
                  "echo 41 | leasehold checkpoint put"),
-                ("41", "run", "job", "--", "leasehold", "checkpoint", "get"),
+                ("41", "run", "job", "--no-afresh", "--",
+                 "leasehold", "checkpoint", "get"),
                 ("inside", "lock", "door", "--", "echo", "inside"),
                 ("a:80", "run", "web", "--contact", "a:80", "--",
                  "leasehold", "where", "web", "-s", node.url),
@@ -109,11 +110,11 @@ class Serving(NodeTest):
                     "run", "b/1", "--holder", "a-1", "--", "true")
         self.expect(77, 'starts with "a-"', node.url,
                     "run", "a/1", "--holder", "b-1", "--", "true")
-        self.expect(77, "cannot pause", node.url, "pause", "a/")
+        self.expect(77, "cannot pause", node.url, "pause", "--prefix", "a/")
         pool = self.world.pool(self.world.config(
             command=TICKER, work=["a/1"], url=node.url), holder="a-1")
         pool.await_event("acquired")
-        self.expect(0, "", self.world.url, "pause", "a/", "--stop")
+        self.expect(0, "", self.world.url, "pause", "--prefix", "a/", "--stop")
         pool.await_event("released")
         self.assertEqual(pool.stop(), 0)
 
@@ -141,7 +142,7 @@ class Serving(NodeTest):
         self.assertEqual(members(self.world.url), ["a-1", "a-2", "b-1"])
         self.assertEqual(members(node.url), ["a-1", "a-2"])
         self.assertEqual(other.having("interrupted"), [])
-        self.expect(0, "", self.world.url, "pause", "b/")
+        self.expect(0, "", self.world.url, "pause", "--prefix", "b/")
         other.await_event("wish")
         self.assertEqual(other.having("share"),
                          other.having("share", members="1"))

@@ -100,6 +100,12 @@ inline work_result as_function(internal::work_context& job) {
     });
 }
 
+inline work_result as_place(internal::work_context& job) {
+  return play_in_file(
+    unit_of(job.token()), [&] { return job.stop_requested(); },
+    [&] { return job.window_left() > duration::zero(); });
+}
+
 /// Like the guide's worker, this one has no handler for a checkpoint that
 /// fails.
 inline caf::behavior as_actor(caf::event_based_actor* self,
@@ -147,6 +153,7 @@ inline runner_actor runner_for(host& here, const worker_factory& work) {
   runner_options options;
   options.lease = here.lease;
   options.work = work;
+  options.afresh = false;
   return *spawn_runner(here.sys, options);
 }
 
@@ -244,6 +251,7 @@ inline void singletons(const orders& todo) {
   todo.for_each_unit([&](const std::string& unit) {
     auto options = pool_for(here, unit, reachable(server(todo, unit)));
     options.timing = {.rerun = look_interval, .grace = long_grace};
+    options.afresh = false;
     options.fleet.observer = std::make_shared<interrupts>();
     await_turn(unit);
     here.call<pool_result>(todo, unit, *spawn_pool(here.sys, options),

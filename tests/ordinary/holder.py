@@ -72,7 +72,8 @@ def noting_errors(unit):
 def hold(leases, unit):
     for _ in turn(unit):
         time.sleep(LOOK)
-    with noting_errors(unit), leases.hold(unit, wait=True) as job:
+    block = leases.hold(unit, wait=True, afresh=False)
+    with noting_errors(unit), block as job:
         for state in script(job):
             if state:
                 job.checkpoint(state)
@@ -84,7 +85,7 @@ async def hold_in_task(leases, unit):
     for _ in turn(unit):
         await asyncio.sleep(LOOK)
     with noting_errors(unit):
-        async with leases.hold(unit, wait=True) as job:
+        async with leases.hold(unit, wait=True, afresh=False) as job:
             for state in script(job):
                 await (job.checkpoint(state) if state else asyncio.sleep(LOOK))
 

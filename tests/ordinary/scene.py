@@ -85,7 +85,7 @@ class Scene(Stage):
                             "pools": [pool], **store}))]
         ending = ["--completed-exit", "0",
                   "--state-out", self.path(f"state.{cell.unit}")]
-        options = {"run": ["--wait", "10m", *ending],
+        options = {"run": ["--wait", "10m", "--no-afresh", *ending],
                    "lead": ["--once", *ending], "lock": []}
         return [*start, cell.unit, *options[verb], "--", work]
 

@@ -209,4 +209,24 @@ private:
   }
 };
 
+/// A lock or a place has no checkpoint, so the state is kept in a file that it
+/// protects.
+template <class MustStop, class IsHeld>
+work_result play_in_file(const std::string& unit, MustStop must_stop,
+                         IsHeld is_held) {
+  auto path = path_of("state." + unit);
+  prior found;
+  std::ifstream{path} >> found.state.emplace();
+  auto store = [&](const std::string& state) {
+    if (!is_held())
+      note(unit, "alert lost");
+    std::ofstream{path} << state;
+    return blocking::failure{};
+  };
+  auto result = script{unit, found}.play(must_stop, store);
+  if (auto last = std::exchange(result.state, std::nullopt))
+    store(*last);
+  return result;
+}
+
 } // namespace leasehold::ordinary

@@ -49,7 +49,7 @@ WAYS = (
     Way("entity", lease="{}#0", serves=True),
     Way("singleton", serves=True),
     Way("named-lock", is_lock=True, obeys_handovers=False),
-    Way("semaphore", lease="{}#1", obeys_handovers=False),
+    Way("semaphore", lease="{}#1", is_lock=True, obeys_handovers=False),
     Way("blocking-run"),
     Way("blocking-pool", is_pool=True),
     Way("blocking-lease", obeys_handovers=False),

@@ -50,7 +50,7 @@ inline void blocking_run(const orders& todo) {
     await_turn(unit);
     went_well(unit, "run",
               client.run(unit, play_blocking<blocking::work_context>,
-                         {.wait = true, .stop = todo.stop}));
+                         {.wait = true, .stop = todo.stop, .afresh = false}));
   });
 }
 
@@ -81,31 +81,15 @@ inline void blocking_lease(const orders& todo) {
   });
 }
 
-/// A lock has no checkpoint, so the state is kept in a file that the lock
-/// protects.
-inline void play_locked(const orders& todo, const named_lock& mutex) {
-  auto path = path_of("state." + mutex.name());
-  prior found;
-  std::ifstream{path} >> found.state.emplace();
-  auto store = [&](const std::string& state) {
-    if (!mutex.locked())
-      note(mutex.name(), "alert lost");
-    std::ofstream{path} << state;
-    return blocking::failure{};
-  };
-  auto result = script{mutex.name(), found}.play(
-    [&] { return todo.stop.stop_requested(); }, store);
-  if (result.state)
-    store(*result.state);
-}
-
 inline void locks(const orders& todo) {
   lock_manager manager{store_url(), {.expiration = 30s}};
   todo.for_each_unit([&](const std::string& unit) {
     named_lock mutex{manager, unit};
     if (!insist(todo, unit, [&] { return mutex.acquire(todo.stop); }).ok())
       return;
-    play_locked(todo, mutex);
+    play_in_file(
+      unit, [&] { return todo.stop.stop_requested(); },
+      [&] { return mutex.locked(); });
     went_well(unit, "release", mutex.release());
   });
 }
@@ -129,6 +113,7 @@ inline void hold_in_c(leasehold_client* client, const std::string& unit) {
   leasehold_terms terms{};
   terms.size = sizeof terms;
   terms.wait = 1;
+  terms.no_afresh = 1;
   leasehold_job* job = nullptr;
   const leasehold_grant* grant = nullptr;
   await_turn(unit);

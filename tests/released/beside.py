@@ -86,7 +86,8 @@ class Beside(fleets.FleetTest):
 
     def share_wishes(self):
         for one, other in BOTH_WAYS:
-            self.ask(one, "pause", "a-", "--stop")
+            self.ask(one, "pause", *["--prefix"] * (one == "new"), "a-",
+                     "--stop")
             self.await_running()
             self.ask(other, "run", "a-9", "--", "true", code=80)
             self.ask(other, "resume", "a-")

@@ -55,7 +55,7 @@ def verify_fleet(program, call):
                          capture_output=True)
     assert got.returncode == 80 and "größe <b>".encode() in got.stderr, got
     call("resume", "-q", "fleet/paused")
-    assert call("run", "-q", "fleet/paused", "--",
+    assert call("run", "-q", "fleet/paused", "--no-afresh", "--",
                 program, "checkpoint", "get") == b"kept\n"
 
 
@@ -74,10 +74,10 @@ def main():
         return subprocess.run([program, *arguments], check=True,
                               stdout=subprocess.PIPE).stdout
 
-    # It is usable before the upgrade, too.
-    call("schema", "check", "-q")
-    listed = json.loads(call("list", "-o", "json"))["leases"]
-    assert len(listed) == len(names), [x["work_id"] for x in listed]
+    # An older SQL table gives one error, which names the step.
+    before = subprocess.run([program, "list"], capture_output=True)
+    assert before.returncode == 0 or (
+        before.returncode == 65 and b"schema apply" in before.stderr), before
     call("schema", "apply", "-q")
     said = subprocess.run([program, "schema", "check"], check=True,
                           capture_output=True).stderr
@@ -92,7 +92,13 @@ def main():
     if FLEET <= names:
         verify_fleet(program, call)
     for work, (wanted_exit, wanted_state) in RECORDS.items():
-        answer = call("run", "-q", work, "--", "sh", "-c", GO_ON)
+        command = "run", "-q", work, "--no-afresh", "--", "sh", "-c", GO_ON
+        if wanted_exit == "retired":
+            assert not call(*command)
+            call("reset", "-q", work, "--retired")
+            assert call(*command).endswith(b"\n" + wanted_state)
+            continue
+        answer = call(*command)
         head, state = answer.split(b"\n", 1)
         exit_mode, token = head.decode().split()
         assert exit_mode == wanted_exit, (work, exit_mode)

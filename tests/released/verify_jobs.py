@@ -129,8 +129,8 @@ class Jobs(Store):
         self.call("run", "fleet/shard-1", "--", "true")
 
     def check_place_and_entity(self):
-        same(self.call("run", "-q", "fleet/places", "--places", "1", "--",
-                       self.program, "checkpoint", "get"), "seat\n")
+        self.call("run", "fleet/places", "--places", "1", "--", "true")
+        same(self.call("checkpoint", "get", "fleet/places#1"), "seat\n")
         if SHARDS:
             same(self.call("checkpoint", "get",
                            "leasehold.entity/fleet/counter:17"), "42")

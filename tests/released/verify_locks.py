@@ -34,7 +34,8 @@ class Locks(Store):
                              ("left", "--shared"), ("plain",)):
             token = self.lock(name, "-w", "30", *flags)
             assert token > tokens[name], (name, flags, token, tokens)
-        same(self.call("run", "-q", "fleet/locks/kept", "--wait", "30s", "--",
+        same(self.call("run", "-q", "fleet/locks/kept", "--wait", "30s",
+                       "--no-afresh", "--",
                        self.program, "checkpoint", "get"), "row 7\n")
 
     def check_held(self):

@@ -21,7 +21,7 @@ leasehold_add_test(checker
 add_library(simulator STATIC
   environment.cpp buggy_store.cpp entity_scene.cpp fleet_scenes.cpp
   fleet_users.cpp load_scene.cpp node.cpp peer_network.cpp simulation.cpp
-  due_scene.cpp places_scene.cpp service_scene.cpp waits_scene.cpp users.cpp
+  due_scene.cpp due_year_scene.cpp places_scene.cpp service_scene.cpp waits_scene.cpp users.cpp
   shares_scene.cpp day.cpp
   day_scenes.cpp ways.cpp check_scene.cpp check_nights_scene.cpp)
 target_link_libraries(simulator

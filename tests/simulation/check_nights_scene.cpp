@@ -2,15 +2,15 @@
 //
 // The part of the scene "check" that has nights. A scheduled pool and a cron
 // job are down for days, and an operator runs their work by hand and makes up
-// or repeats old nights. What `check` would say is compared with the nights
-// that were done.
+// or repeats old nights. Locks and dry runs take their names, and are killed.
+// What `check` would say is compared with the nights that were done.
 #include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/runner.hpp"
 #include "leasehold/worker.hpp"
 
-#include "simulation/mortal_command.hpp"
+#include "simulation/bystander.hpp"
 #include "simulation/users.hpp"
 
 namespace leasehold::proof {
@@ -42,6 +42,9 @@ public:
       judge();
       for (auto count = luck_.between(0, 2); count > 0; --count) {
         operate();
+        judge();
+        take_without_run(world_, 2, luck_,
+                         luck_.chance(0.5) ? "cron" : "pooled");
         judge();
       }
     }
@@ -138,7 +141,7 @@ private:
     if (luck_.chance(0.3)) {
       run("cron", night - 2h);
     } else if (luck_.chance(0.4)) {
-      // The history may have forgotten a night that was done.
+      // The runner would repeat a night that was done.
       if (!done_.contains(night))
         run("pooled", night);
     } else if (has_pool_) {

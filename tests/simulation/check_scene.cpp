@@ -78,6 +78,7 @@ public:
     options.fleet = {.name = pool_of(place), .share = share_};
     options.fleet.places = place < members && has_semaphore_ ? 2 : 0;
     options.timing.rerun = rerun;
+    options.afresh = false;
     options.random = std::make_shared<dice_source>(at.luck.split());
     options.work = worker_from(
       [this, &at, place](caf::event_based_actor* self, const assignment& job) {

@@ -278,6 +278,9 @@ private:
     auto deleted = may_be_deleted(before, x.granted.high);
     auto ended = deleted;
     std::set<exit_mode> exits{exit_mode::expired};
+    // A grant that is no run hands on what it has found, also if it lapses.
+    if (before.won->reason == release_reason::unused)
+      exits = {before.won->exit.value_or(exit_mode::expired)};
     std::int64_t expiry = 0;
     for (auto* c : before.calls) {
       if (c->op == op_kind::release && c->got != answer::refused) {

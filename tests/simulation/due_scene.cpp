@@ -4,7 +4,8 @@
 // Processes restart around the scheduled time (the "due time"), schedules are
 // edited, the store's clock jumps, one member fails every run, and members are
 // cut off. An operator cancels runs, corrects checkpoints and triggers runs for
-// past nights, and these commands may be killed. In the end, the work is paused
+// past nights, and these commands may be killed. Locks and dry runs take the
+// units' names. In the end, the work is paused
 // over several nights. Each job checks the state that it starts with.
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/overview.hpp"
@@ -14,7 +15,7 @@
 #include "leasehold/pool.hpp"
 #include "leasehold/worker.hpp"
 
-#include "simulation/mortal_command.hpp"
+#include "simulation/bystander.hpp"
 #include "simulation/users.hpp"
 
 namespace leasehold::proof {
@@ -58,6 +59,9 @@ public:
           operate();
       pass(until_morning(day));
       check_causes();
+      if (other_luck_.chance(0.3))
+        take_without_run(*stage_, members, other_luck_,
+                         wanted_.work_ids.at(other_luck_.below(2)));
     }
     auto last = first + nights;
     for (int i = 0; i < 2; ++i)
@@ -308,11 +312,6 @@ private:
   void make_up(mortal_command& command, const std::string& id) {
     auto due_us = wanted_.fleet.schedule->latest(
       outside().store_time() - luck_.between(0, 3) * day_us);
-    // Skip a night whose success is no longer in the unit's history, which
-    // keeps only the last few runs.
-    if (done_.contains({id, due_us})
-        && !fleet::success_for(record_of(id), due_us, outside().store_time()))
-      return;
     auto discards = luck_.chance(0.3);
     triggered_[id] |= discards;
     auto before = past_of(id).standing;
@@ -444,11 +443,12 @@ private:
         x = {.stored = x.stored};
       if (other == due || std::exchange(x.stored, 0) == 0)
         continue;
+      // A due time may replace the progress of a run that had none.
       if (is_triggered && !triggered_[due.first] && !done_.contains(other)
-          && clearers_.contains(number))
-        stage_->complain("discard", due.first,
-                         "a trigger has discarded the progress of "
-                           + internal::rfc3339(other.second));
+          && other.second != 0 && clearers_.contains(number))
+        complain_of("discard", due,
+                    "was triggered, and has discarded the progress of "
+                      + internal::rfc3339(other.second));
     }
   }
 
@@ -583,6 +583,7 @@ private:
 
   const run_options& how_;
   dice luck_;
+  dice other_luck_{how_.seed};
   pool_options wanted_;
   /// The probability that a run goes wrong.
   double trouble_ = 0.4;
@@ -625,7 +626,8 @@ private:
 } // namespace
 
 run_report simulate_due(const run_options& how) {
-  return due_scene{how}.play();
+  auto year = simulate_due_year(how);
+  return year.violations.empty() ? due_scene{how}.play() : year;
 }
 
 } // namespace leasehold::proof

@@ -76,7 +76,8 @@ struct call {
   /// 0 = the order of the calls.
   std::int64_t sequence = 0;
 
-  /// release: with `unused`, the successor finds what this holder found.
+  /// acquire, release: with `unused`, the successor finds what this holder
+  /// found.
   release_reason reason = release_reason::none;
 };
 

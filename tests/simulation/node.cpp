@@ -433,6 +433,7 @@ private:
       pool.fleet = plan_.fleet;
       pool.timing.idle = plan_.idle;
       pool.timing.rerun = plan_.rerun;
+      pool.afresh = false;
       pool.timing.backoff = plan_.backoff;
       pool.timing.grace = plan_.grace;
       pool.max_held = plan_.max_held;
@@ -462,6 +463,7 @@ private:
       runner.lease = lease;
       runner.work = steady_work(site_, *plan_.book);
       runner.random = randomness();
+      runner.afresh = false;
       auto hdl = *spawn_runner(sys, std::move(runner));
       own(hdl);
       own(spawn_cron(sys, site_, *plan_.book, hdl, plan_.cron_delay));

@@ -191,9 +191,9 @@ BUGS = {
         "add_to(x.attempts,",
         "if (!BUG || run.ending != run_ending::crashed) add_to(x.attempts,"),
     "night_inherits_a_state": (
-        "actors/leasehold/member/next_run.cpp",
-        "|= facts_.has_history",
-        "|= !BUG && facts_.has_history"),
+        "actors/leasehold/slot/old_state.cpp",
+        "return from.due_us == x.due_us ",
+        "return BUG || from.due_us == x.due_us "),
     "loss_stays_a_crash": (
         "actors/leasehold/fleet/standing.cpp",
         "if (uncount_crash(",

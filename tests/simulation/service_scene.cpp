@@ -79,7 +79,7 @@ public:
     options.timing.grace = 2s;
     options.max_held = max_held_;
     options.afresh = afresh_;
-    options.outlives_units = options.skips_retired = true;
+    options.outlives_units = true;
     options.progress_within = 3s;
     options.failures.time_limit = time_limit_;
     auto pool = *spawn_pool(sys, std::move(options));

@@ -42,7 +42,7 @@ constexpr const char* usage
     "                nights: 1,000 nights of three crons\n"
     "                crowd: 50 members with 10,000 units\n"
     "                entities: requests across a network that splits\n"
-    "                due: 100 nights of failures, repairs and wrong clocks\n"
+    "                due: 500 nights of failures, repairs and wrong clocks\n"
     "                places: 50 contenders for a semaphore of 3\n"
     "                shares: readers and writers of a lock, with stale lists\n"
     "                waits: loops, crowds and waiters that die\n"
@@ -94,8 +94,8 @@ backend::store_ptr open_sqlite(const store_clock& clock) {
   remove_sqlite();
   backend::store_options options;
   options.clock = clock;
-  auto source = std::get<backend::store_source>(
-    backend::store_source::parse("sqlite://" + sqlite_path(), options));
+  auto source = std::get<backend::store_source>(backend::store_source::parse(
+    "sqlite://" + sqlite_path() + "?tokens=counter", options));
   auto made = source.apply_schema();
   if (!made.ok()) {
     std::cerr << made.detail << '\n';

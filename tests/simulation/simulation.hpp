@@ -65,6 +65,9 @@ run_report simulate_check(const run_options& how);
 
 run_report simulate_check_nights(const run_options& how);
 
+/// The first part of `simulate_due`.
+run_report simulate_due_year(const run_options& how);
+
 run_report simulate_table(const run_options& how);
 
 run_report simulate_ordinary(const run_options& how);

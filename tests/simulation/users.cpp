@@ -131,7 +131,10 @@ private:
       state = next_state();
     switch (at_.luck.below(100)) {
       case 0:
-        return finish(this, job_, retired(state));
+        // A retired election would be over for all candidates.
+        return finish(this, job_,
+                      job_.tok.work_id() == "leader" ? completed(state)
+                                                     : retired(state));
       case 1:
         return finish(this, job_, failed_for_good("no use", state));
       case 2:

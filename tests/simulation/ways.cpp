@@ -56,7 +56,8 @@ class counting_worker : public caf::event_based_actor {
 public:
   counting_worker(caf::actor_config& cfg, assignment job, desk_ptr at)
     : caf::event_based_actor(cfg), job_(std::move(job)), desk_(std::move(at)),
-      step_(std::stoll(job_.found.state.value_or("0"))) {
+      step_(is_place() ? desk_->book.safe_step
+                       : std::stoll(job_.found.state.value_or("0"))) {
     end_with(this, job_.hold);
     desk_->enter(moment::work);
     desk_->home.at.note(mark_kind::begin, job_.tok);
@@ -71,6 +72,11 @@ public:
   }
 
 protected:
+  /// A place has no checkpoint, so its work keeps its progress elsewhere.
+  bool is_place() const {
+    return desk_->name() == "semaphore";
+  }
+
   void on_exit() override {
     desk_->enter(moment::end);
     desk_->home.at.note(mark_kind::end, job_.tok);
@@ -106,7 +112,9 @@ private:
     step_ = std::min(step_ + 1, steps);
     if (step_ == steps)
       return hand_in();
-    if (step_ != 1 && step_ != steps - 1)
+    if (is_place())
+      desk_->secure(step_);
+    if ((step_ != 1 && step_ != steps - 1) || is_place())
       return go_on();
     checkpoint(this, job_, std::to_string(step_))
       .then([this](const confirmation&) {
@@ -117,8 +125,9 @@ private:
 
   void hand_in() {
     desk_->secure(step_);
+    auto state
+      = is_place() ? std::nullopt : std::optional{std::to_string(step_)};
     desk_->book.is_finished = step_ == steps;
-    auto state = std::to_string(step_);
     finish(this, job_, step_ == steps ? completed(state) : succeeded(state));
   }
 };
@@ -251,7 +260,9 @@ protected:
       return;
     auto is_cleanup_over
       = desk_->now() - 5 * second >= desk_->ended_at
-        && (is_outage(code) || code == ec::deadline_exceeded);
+        && (is_outage(code) || code == ec::deadline_exceeded
+            || (code == ec::cancelled
+                && detail_of(why).starts_with("unavailable")));
     desk_->complain(is_cleanup_over ? "cleanup" : "request", render(why));
   }
 
@@ -354,6 +365,7 @@ private:
   void open() override {
     pool_options options;
     options.work = worker_of<job_worker>(desk_);
+    options.afresh = false;
     tune_(options);
     open_pool(std::move(options));
   }
@@ -399,6 +411,7 @@ private:
     options.lease = lease_;
     options.work = worker_of<job_worker>(desk_);
     options.random = random();
+    options.afresh = false;
     keep_holder(*spawn_runner(system(), std::move(options)));
   }
 

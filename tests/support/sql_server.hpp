@@ -27,11 +27,19 @@ public:
                                const std::string& user = "lease",
                                const std::string& password = "lease") const {
     return backend::store_source{
-      server.url_on(server.port()),
+      server.url_on(server.port()) + parameters,
       {.table = table, .timeout = timeout, .get_credentials = [=] {
          return backend::credentials{user, password};
        }}};
   }
+
+  /// Makes later sources count their tokens from 1.
+  void use_counter() {
+    parameters = server.url_on(0).starts_with("soci:") ? " tokens=counter"
+                                                       : "?tokens=counter";
+  }
+
+  std::string parameters;
 
   /// Opens the administrator's session.
   void connect() {

@@ -177,7 +177,7 @@ class Transactions(unittest.TestCase):
             "mysql": (ALONE, "select routine_definition"
                       " from information_schema.routines"
                       " where routine_name = 'leasehold_leases_verify'"),
-            "sqlite": ("typeof(new.state)",
+            "sqlite": ("a dry run has no checkpoint",
                        "select group_concat(sql) from sqlite_master"),
         }[self.sql.kind]
         if self.sql.kind == "mysql" and "Maria" not in self.sql(
@@ -206,14 +206,15 @@ class Transactions(unittest.TestCase):
                 ("store a; sleep 2; printf b >out", "b"),
                 ("printf c >out; store b", "b"),
                 ("store d; printf e >out; store b", "b")):
-            leasehold("run", "-q", "job", "--state-out=out", "--", "sh", "-c",
-                      self.store + script)
+            leasehold("run", "-q", "job", "--no-afresh", "--state-out=out",
+                      "--", "sh", "-c", self.store + script)
             self.assertEqual(self.state(), state, script)
 
     def test_the_runner_puts_no_file_over_a_late_commit(self):
         # The second delay is longer than the runner waits for the store.
         for seconds in 0.5, 6:
-            process, token = self.hold("job", "60s", "--state-out=out")
+            process, token = self.hold("job", "60s", "--no-afresh",
+                                       "--state-out=out")
             Path("out").write_text("older")
             self.sql("begin")
             self.sql.call("checkpoint", "job", token, str(token))
@@ -299,15 +300,12 @@ class Transactions(unittest.TestCase):
         token = self.hold()[1]
         worker = self.connect(url_of("pool"))
         worker.call("checkpoint", "job", token, "1")
-        # A user who could apply the schema of version 1 can still apply the
-        # current one.
-        self.sql("alter table leasehold_leases drop column exit_reason")
+        self.sql("alter table leasehold_leases drop column standing")
         got = subprocess.run([PROGRAM, "schema", "apply", "-s",
-                              url_of("pool")],
-                             check=True, capture_output=True, text=True)
-        self.assertIn("stays at format version 1", got.stderr)
+                              url_of("pool")], capture_output=True, text=True)
+        self.assertEqual(got.returncode, 65)
+        self.assertIn("keeps the format of an earlier version", got.stderr)
 
-    @unittest.skipUnless("postgres" in SERVER, "only it renames schemas")
     def test_the_routines_follow_a_renamed_schema(self):
         self.sql("create schema before")
         leasehold("schema", "apply", "-qs", self.url + "?table=before.t")
@@ -350,7 +348,7 @@ class Transactions(unittest.TestCase):
         # Each round uses a new store, as after the loss of the old one.
         for name in "first", "second":
             self.sql(write, "a", leasehold(
-                "run", "a", "-s", f"sqlite:{name}.db?tokens=clock", "--",
+                "run", "a", "-s", f"sqlite:{name}.db", "--",
                 "printenv", "LEASEHOLD_TOKEN").strip())
         self.assertEqual(self.sql("select sum(n) from imported")[0], 6)
 

@@ -47,7 +47,7 @@ struct database {
   void downgrade() {
     sql << "drop view if exists leasehold_leases_checkpoint";
     sql << "drop view if exists leasehold_leases_verify";
-    for (auto& column : detail_columns(kind))
+    for (auto& column : later_columns(kind))
       sql << "alter table leasehold_leases drop column " << column.name;
   }
 
@@ -240,20 +240,16 @@ BOOST_AUTO_TEST_CASE(tables_with_long_names_have_their_own_routines) {
   }
 }
 
-BOOST_AUTO_TEST_CASE(an_old_table_works_and_a_session_notices_its_upgrade) {
+BOOST_AUTO_TEST_CASE(an_old_table_is_refused_until_a_session_sees_its_upgrade) {
+  auto ended = end_run(acquire_if({}));
+  auto held = take("held", "ann", 100s);
   world.downgrade();
-  BOOST_TEST(world.source.check_schema().ok());
+  BOOST_TEST(!world.source.check_schema().ok());
   BOOST_TEST(world.source.check_schema().also == ec::schema_outdated);
-  auto refused = acquire_if({.since_end = 1h});
+  st = world.open();
+  auto refused = acquire_if({});
   BOOST_TEST(refused.code == ec::store_failed);
   BOOST_TEST(refused.also == ec::schema_outdated);
-  st = world.open();
-  end_run(acquire_if({}, "host"), exit_mode::abandoned, release_reason::stop);
-  BOOST_TEST(fence(take("job")) == ec::none);
-  auto ended = end_run(acquire_if({}));
-  BOOST_TEST((details_of("job") == backend::row_details{}));
-  auto held = take("held", "ann", 100s);
-  BOOST_TEST(read(held).code == ec::none);
   BOOST_TEST(world.source.apply_schema().detail == "");
   BOOST_TEST(world.source.check_schema().also == ec::none);
   BOOST_TEST(acquire_if({.since_end = 1h}).code == ec::not_due);

@@ -178,8 +178,8 @@ class AnyStore:
         self.assertEqual(self.names(), [])
         call(self.url, "import", given=export)
         call(self.url, "import", "--rehearse", given=copy, code=REFUSED)
-        if self.kind != "redis":
-            self.assertLess(token_of(self.url), 10**6)
+        if self.kind == "sqlite":
+            self.assertLess(token_of(self.url + "?tokens=counter"), 10**6)
 
     def test_tokens_jump_after_a_copy_and_on_demand(self):  # contract 446
         call(self.url, "import", says="tokens jump", given=export_of(
@@ -276,6 +276,7 @@ class Counters(unittest.TestCase):
     def test_restores_of_tokens_from_redis_go_further_each_time(self):
         url = new_url("sqlite")
         file = Path(url.removeprefix("sqlite://"))
+        url += "?tokens=counter"
         ahead = int(time.time() + 86400) * 10**6
         call(url, "import", given=export_of([record("a")], ahead))
         backups, last = [file.read_bytes()], token_of(url)
@@ -313,7 +314,7 @@ class Renamed(unittest.TestCase):
              os.environ["LEASEHOLD_TEST_MYSQL_SOCKET"], "lease", "-e",
              f"rename table {x} to {y}, {x}_seq to {y}_seq"], check=True)
         call(new, "unseal", "--yes")
-        self.assertEqual(token_of(new, "a"), 2)
+        self.assertEqual(token_of(new + "&tokens=counter", "a"), 2)
 
 
 class Released(unittest.TestCase):

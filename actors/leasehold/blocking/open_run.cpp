@@ -156,8 +156,15 @@ result<void> open_run::begin() {
   });
   if (x.has_begun)
     return {};
-  return x.owner->closed() ? client_is_gone()
-                           : to_result(x.handoff->refusal()).why();
+  if (x.owner->closed())
+    return client_is_gone();
+  auto got = x.handoff->refusal();
+  if (got.recorded == exit_mode::retired && got.code == ec::none)
+    return failure{
+      ec::not_due, ec::retire,
+      leasehold::internal::printable(got.tok.work_id())
+        + " is retired; to run it again, use leasehold reset with --retired"};
+  return to_result(std::move(got)).why();
 }
 
 const token& open_run::token() const noexcept {
@@ -309,8 +316,6 @@ open_call_ptr open_run::finish(work_result outcome, bool has_read_stop) {
   if (begin().ok()) {
     if (x.is_dry_run) {
       outcome = leasehold::internal::unused_result(x.found.exit);
-      // If the release comes too late, its note replaces the mark of the start.
-      outcome.note.ending = run_ending::scheduled;
     } else if (outcome.exit == exit_mode::none && outcome.code != ec::retire) {
       // Work that has stopped by its own choice has not failed.
       if (outcome.code == ec::cancelled)

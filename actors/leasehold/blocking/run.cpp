@@ -167,6 +167,7 @@ result<run_outcome> client::elect(std::string_view name,
   if (term.poll <= duration::zero())
     term.poll = actors::default_poll;
   term.progress_within = options.progress_within;
+  term.afresh = false;
   auto got = run_here(*owner, name, work, term, actors::run_owner::service,
                       options.on_elected);
   if (got.lost != ec::none) {
@@ -198,7 +199,6 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
                  options.cleanup, options.grace, options.finish};
   real.failures = options.failures;
   real.afresh = options.afresh;
-  real.skips_retired = options.skips_retired;
   real.progress_within = options.progress_within;
   real.max_held = options.max_held;
   real.observer = std::move(options.observer);

@@ -217,6 +217,7 @@ void entity_host::start_pool() {
   };
   shards.timing.idle = shards.timing.backoff = shard_poll;
   shards.timing.rerun = 1ms;
+  shards.afresh = false;
   shards.observer = options.observer;
   shards.random = options.random;
   parts_->triggers = std::make_shared<alarm_triggers>(
@@ -232,7 +233,7 @@ void entity_host::start_pool() {
   shards.fleet.share = fleet::share_mode::move;
   shards.fleet.weight = options.weight;
   shards.fleet.poll = shard_poll;
-  pool_ = spawn_fixed_pool(system(), std::move(shards));
+  pool_ = spawn_fixed_pool(system(), std::move(shards), {}, true);
   auto on_end = [this](const caf::error& why) {
     exit_reason_ = why;
     is_ending_ = true;

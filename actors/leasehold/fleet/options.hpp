@@ -51,7 +51,7 @@ struct timetable {
   duration deadline{0};
   duration late_after{0};
   bool only_triggered = false;
-  duration rerun = std::chrono::seconds{1};
+  duration rerun{0};
   duration backoff = std::chrono::seconds{1};
 };
 

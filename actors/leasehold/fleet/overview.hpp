@@ -93,6 +93,11 @@ struct unit_report {
   /// Only locks have used this record, so no further run is expected.
   bool is_lock = false;
 
+  /// Who holds the lease now, for a run or as a lock; empty if nobody does.
+  std::string holder_id{};
+  /// All readers of a shared lock, if the caller has looked them up.
+  std::vector<std::string> readers{};
+
   /// The newest run that went wrong; null if none is known.
   const run_record* last_failure() const;
 

@@ -103,6 +103,8 @@ private:
   bool is_taken_by_store(const backend::row& x, std::int64_t now_us) const {
     backend::record rec;
     rec.exit = x.exit;
+    rec.previous_exit = x.previous_exit;
+    rec.details.reason = x.details.reason;
     rec.expires_us = x.expires_us;
     rec.updated_us = x.updated_us;
     return !is_fleet_record(x.work_id)
@@ -163,9 +165,10 @@ private:
     std::vector<backend::row> lapsed;
     for (auto& x : page.rows) {
       if (is_under_prefix(x) && is_old(x, page.now_us) && !x.history)
-        return then_({ec::store_failed, ec::schema_outdated, deleted_,
-                      "the store shows no history, which alone tells the units "
-                      "of pools from other work; apply its schema"});
+        return then_(
+          {ec::store_failed, ec::schema_outdated, deleted_,
+           "the store shows no history, which alone tells the units "
+           "of pools from other work; use a table of leasehold's own"});
       if (!should_delete(x, page.now_us))
         continue;
       if (plan_.dry_run) {
@@ -216,7 +219,8 @@ private:
     std::vector<backend::operation> grants;
     grants.reserve(rows.size());
     for (const auto& x : rows)
-      grants.push_back(acquire_listed(x, x.holder_id, writer_ttl));
+      grants.emplace_back(acquire_listed(x, x.holder_id, writer_ttl)).reason
+        = release_reason::unused;
     execute(std::move(grants), [this, rows](auto& outcomes) {
       std::vector<backend::operation> ends;
       backend::outcome failure;

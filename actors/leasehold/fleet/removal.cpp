@@ -54,9 +54,12 @@ bool list_status_needs_update(const backend::row& record, std::int64_t now_us,
 
 backend::operation acquire_listed(const backend::row& record,
                                   const std::string& holder_id, duration ttl) {
+  // Only a run can leave a line and lapse again: see `end_grant`.
   return backend::operation::acquire(
     record.work_id, holder_id, ends_in_lapse(record) ? lapsing_ttl : ttl, 0,
-    {.skips_retired = true, .may_defer_state = true});
+    {.skips_retired = true,
+     .may_defer_state = true,
+     .is_run = ends_in_lapse(record)});
 }
 
 bool is_unchanged(const backend::row& record, const backend::outcome& grant) {
@@ -91,7 +94,9 @@ backend::operation end_grant(const backend::row& record,
   // expired, only write the history entry, and let the lease expire again.
   return found == exit_mode::expired
            ? backend::operation::annotate(tok, internal::encode_note(*mark))
-           : release_with_history_mark(tok, found, *mark);
+           : release_with_history_mark(
+             tok, found, *mark,
+             ledger_of(record, grant.previous, grant.now_us));
 }
 
 } // namespace leasehold::fleet

@@ -205,6 +205,8 @@ struct reset_request {
   /// empty. The report then has only `units`.
   std::vector<std::string> work_ids{};
   std::string prefix{};
+  /// Also ends the retirement of a unit, which keeps its checkpoint.
+  bool retired = false;
 };
 
 /// The result for one unit of a reset for several, in the manner of

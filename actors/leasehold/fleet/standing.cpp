@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/standing.hpp"
 
+#include "leasehold/backend/due.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/schedule/due_text.hpp"
 
@@ -65,13 +66,11 @@ void add_run(unit_past& past, const run_record& run,
   past.failed_us = has_failed ? run.updated_us : 0;
   if (run.ending == run_ending::crashed)
     past.crashed_us = run.ended_us;
-  if (run.note.is_afresh) {
+  if (may_have_begun(run, past.last ? past.last->state_bytes : 0)) {
     past.has_spent_state = false;
     past.spent_us = 0;
   }
   if (is_success(run.ending)) {
-    if (run.note.due_us != 0)
-      past.done_us = run.note.due_us;
     // With `history=off`, later runs leave no entries, so the record may know
     // of a later success than this one.
     auto is_last_success
@@ -82,19 +81,16 @@ void add_run(unit_past& past, const run_record& run,
         && past.last->holder_id != run.holder_id)
       past.succeeded_elsewhere = past.last->number;
   }
-  if (is_success(run.ending) && !run.note.is_lock)
-    past.unfinished_us = 0;
-  else if (!run.note.is_lock
-           && (past.unfinished_us == 0 || run.note.discarded_us != 0
-               || !past.last || past.last->state_bytes == 0))
-    past.unfinished_us = run.began_us;
   past.found.reset();
 }
 
 void note_end_of_round(unit_past& past, const run_record& line) {
   auto& x = past.standing;
   auto rerun = line.note.rerun;
-  past.has_spent_state |= line.ending == run_ending::skipped;
+  if (line.ending == run_ending::skipped) {
+    past.has_spent_state = true;
+    past.round_us = line.began_us;
+  }
   // The skips of versions before 0.6 keep the attempts.
   if (line.ending == run_ending::skipped && x.attempts != 0)
     turn_to(x, x.owed_us);
@@ -113,12 +109,27 @@ void note_end_of_round(unit_past& past, const run_record& line) {
     past.spent_us = past.failed_us + rerun.count();
 }
 
+void read_ledger(unit_past& past, const backend::row& record,
+                 std::span<const run_record> lines) {
+  auto stored = decode_ledger(record.standing);
+  auto x = stored;
+  add_history(x, lines);
+  if (record.state_bytes && !x.origin.is_finished)
+    past.unfinished_us = x.origin.since_us;
+  past.is_ledger_outdated = stored.origin != state_origin{}
+                            || stored.done != x.done
+                            || stored.horizon_us != x.horizon_us;
+  if (record.history)
+    past.ledger = std::move(x);
+}
+
 } // namespace
 
 unit_past past_of(const backend::row& record, std::int64_t now_us) {
   unit_past past;
   auto lines = internal::lines_of(record, now_us);
   std::ranges::reverse(lines);
+  read_ledger(past, record, lines);
   auto success_us = record.details.success_began_us;
   std::vector<run_record> losses;
   for (auto& run : lines) {
@@ -156,11 +167,12 @@ unit_past past_of(const backend::row& record, std::int64_t now_us) {
     if (!internal::is_mark(run.ending))
       past.last = std::move(run);
   }
-  if (!record.state_bytes)
-    past.unfinished_us = 0;
   // The checkpoint counts as outdated from `spent_us` on. Allow a millisecond
   // for rounding between clocks, since the next run starts exactly then.
-  past.has_spent_state |= past.spent_us != 0 && past.spent_us <= now_us + 1000;
+  if (past.spent_us != 0 && past.spent_us <= now_us + 1000) {
+    past.has_spent_state = true;
+    past.round_us = std::max(past.round_us, past.spent_us);
+  }
   return past;
 }
 
@@ -176,24 +188,31 @@ bool catch_up_due_time(unit_past& past, std::int64_t now_us) {
   return true;
 }
 
-std::optional<run_record> success_for(const backend::row& record,
-                                      std::int64_t due_us,
-                                      std::int64_t now_us) {
-  for (auto& run : runs_of(record, now_us))
-    if (is_success(run.ending) && run.note.due_us == due_us)
-      return run;
-  return std::nullopt;
-}
-
-veto refuse_if_done(const backend::row& record, std::int64_t due_us,
-                    std::int64_t now_us) {
-  if (auto run = success_for(record, due_us, now_us))
-    return {ec::not_due,
-            internal::printable(record.work_id) + " has already succeeded for "
-              + internal::due_text(due_us) + ", on "
-              + internal::printable(run->holder_id)
-              + "; to repeat it, use run --again, or `again` in code"};
-  return {};
+veto refuse_if_done(const backend::row& record, const unit_past& past,
+                    std::int64_t due_us, std::int64_t now_us) {
+  auto title = internal::printable(record.work_id);
+  auto time = internal::due_text(due_us);
+  const auto* again = "use run --again, or `again` in code";
+  if (!past.ledger)
+    return {
+      ec::invalid_argument,
+      "a due time needs the past runs of " + title
+        + ", which this store does not keep; use a table of leasehold's own"};
+  if (past.ledger->has_forgotten(due_us))
+    return {ec::invalid_argument,
+            "the record of " + title + " no longer knows whether " + time
+              + " has succeeded; to run it all the same, " + again};
+  if (!past.ledger->done.contains(due_us))
+    return {};
+  auto runs = runs_of(record, now_us);
+  auto run = std::ranges::find_if(runs, [due_us](const run_record& x) {
+    return is_success(x.ending) && x.note.due_us == due_us;
+  });
+  return {
+    ec::not_due,
+    title + " has already succeeded for " + time
+      + (run == runs.end() ? "" : ", on " + internal::printable(run->holder_id))
+      + "; to repeat it, " + again};
 }
 
 bool awaits_first_run(const backend::row& record, std::int64_t now_us) {
@@ -207,32 +226,29 @@ backend::list_query past_query(std::string_view work_id) {
   return query;
 }
 
+unit_ledger ledger_of(const backend::row& record, const prior& found,
+                      std::int64_t now_us) {
+  auto x = past_of(record, now_us).ledger.value_or(unit_ledger{});
+  x.origin.is_finished
+    |= record.state_bytes && internal::is_success(found.exit, found.reason);
+  return x;
+}
+
 backend::operation release_with_history_mark(const token& tok, exit_mode found,
-                                             const run_note& note) {
+                                             const run_note& note,
+                                             const unit_ledger& ledger) {
   // The release gets a reason, so that it counts as neither a success nor a
   // failure.
   return backend::operation::release(
     tok, internal::is_declarable(found) ? found : exit_mode::abandoned,
-    {.reason = release_reason::stop, .note = internal::encode_note(note)});
+    {.reason = release_reason::stop,
+     .note = internal::encode_note(note),
+     .standing = ledger == unit_ledger{} ? "" : encode_ledger(ledger)});
 }
 
 bool was_unreleased(const run_record& run) {
   return run.ended_us > run.seen_us || run.ending == run_ending::crashed
          || run.ending == run_ending::broken;
-}
-
-bool has_only_locks(const backend::row& record, std::int64_t now_us) {
-  auto may_be_lock = [](const run_record& x) {
-    run_note of_loss{.ending = x.note.ending, .detail = x.note.detail};
-    auto is_unreleased = x.ending == run_ending::running
-                         || x.ending == run_ending::crashed
-                         || x.ending == run_ending::lost;
-    return x.note.is_lock
-           || (is_unreleased && x.note == of_loss && x.seen_us == x.began_us);
-  };
-  return record.details.success_ended_us == 0
-         && std::ranges::all_of(internal::lines_of(record, now_us),
-                                may_be_lock);
 }
 
 } // namespace leasehold::fleet

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The failures and due times of a unit, as its history tells them (ADR 60).
+// The failures and due times of a unit, as its record tells them (ADR 60).
 #pragma once
 
 #include "leasehold/fleet/counting.hpp"
+#include "leasehold/fleet/ledger.hpp"
 #include "leasehold/fleet/wishes.hpp"
 
 #include <algorithm>
@@ -37,12 +38,13 @@ struct unit_past {
   /// The token of the last failed run that was followed by a success on another
   /// holder.
   std::int64_t succeeded_elsewhere = 0;
-  /// The checkpoint belongs to an earlier round of work, and no run has begun
-  /// afresh since. A round ends when a run succeeds, when a due time is
-  /// skipped, or when `rerun` has passed after the unit was given up.
+  /// No run has begun since the last round of work ended. A round ends when a
+  /// run succeeds, when a due time is skipped, or when `rerun` has passed after
+  /// the unit was given up.
   bool has_spent_state = false;
-  /// When `rerun` will have passed after the unit was given up, which sets
-  /// `has_spent_state`; 0 if never.
+  /// When the last round ended without a success; 0 if none did.
+  std::int64_t round_us = 0;
+  /// When `rerun` will have passed after the unit was given up; 0 if never.
   std::int64_t spent_us = 0;
   /// The interval between the due time of the last scheduled run and the next
   /// due time.
@@ -51,8 +53,12 @@ struct unit_past {
   /// Otherwise 0.
   std::int64_t unfinished_us = 0;
 
-  /// The due time that has succeeded last, if the history has one.
-  std::int64_t done_us = 0;
+  /// The record's ledger, with the runs that only the history shows. Absent if
+  /// the store keeps none.
+  std::optional<unit_ledger> ledger = {};
+  /// The next run has to store the ledger even if it has neither a due time nor
+  /// a checkpoint: the stored one lacks due times, or describes a checkpoint.
+  bool is_ledger_outdated = false;
 
   /// The holder of each of the latest runs, as far as those have all failed.
   std::vector<std::string> failed_on = {};
@@ -71,23 +77,19 @@ struct unit_past {
   bool is_left_undone() const {
     return failed_us != 0
            || (last && last->number == newest && !is_success(last->ending)
-               && standing.tried_us != done_us);
+               && !(ledger && ledger->done.contains(standing.tried_us)));
   }
 
   /// The due time of the unfinished run that the checkpoint belongs to; 0 if
   /// there is none.
   std::int64_t due_of_state() const {
-    return unfinished_us != 0 && standing.tried_us != done_us
-             ? standing.tried_us
-             : 0;
+    return unfinished_us != 0 && ledger ? ledger->origin.due_us : 0;
   }
 
   /// Identifies an unfinished checkpoint by its due time, or else by the start
   /// of its first run; 0 if there is none. See run_note::discarded_us.
   std::int64_t time_of_state() const {
-    return due_of_state() != 0 || (unfinished_us != 0 && standing.is_named)
-             ? standing.tried_us
-             : unfinished_us;
+    return due_of_state() != 0 ? due_of_state() : unfinished_us;
   }
 };
 
@@ -99,14 +101,10 @@ unit_past past_of(const backend::row& record, std::int64_t now_us);
 /// the run counts for it. Returns whether such a time has come.
 bool catch_up_due_time(unit_past& past, std::int64_t now_us);
 
-/// The run in the unit's history that has succeeded for this due time, if any.
-std::optional<run_record> success_for(const backend::row& record,
-                                      std::int64_t due_us, std::int64_t now_us);
-
-/// Returns a refusal with the code not_due if a run has already succeeded for
-/// the time `due_us`; otherwise one with the code `none`.
-veto refuse_if_done(const backend::row& record, std::int64_t due_us,
-                    std::int64_t now_us);
+/// Refuses a run for the time `due_us`: with not_due if that time has
+/// succeeded, and with invalid_argument if the record cannot tell.
+veto refuse_if_done(const backend::row& record, const unit_past& past,
+                    std::int64_t due_us, std::int64_t now_us);
 
 /// Whether the record only says when its unit is to run for the first time.
 bool awaits_first_run(const backend::row& record, std::int64_t now_us);
@@ -115,17 +113,19 @@ bool awaits_first_run(const backend::row& record, std::int64_t now_us);
 /// `past_of` needs it.
 backend::list_query past_query(std::string_view work_id);
 
+/// The ledger of `record`, whose last run has ended as `found` says.
+unit_ledger ledger_of(const backend::row& record, const prior& found,
+                      std::int64_t now_us);
+
 /// Releases a lease under which no work has run, with the exit mode that was
-/// `found`. `note` stays in the history as a mark: an entry without a run.
+/// `found`. `note` stays in the history as a mark: an entry without a run. A
+/// mark pushes a run out of the history, so the standing gets the unit's
+/// `ledger`.
 backend::operation release_with_history_mark(const token& tok, exit_mode found,
-                                             const run_note& note);
+                                             const run_note& note,
+                                             const unit_ledger& ledger);
 
 /// Whether a run has ended without a release.
 bool was_unreleased(const run_record& run);
-
-/// Whether nothing in a record shows that work has run. A lock says in a note
-/// that it is one, unless it ends before its first renewal. A run without a
-/// note that has crashed as early cannot be told from such a lock.
-bool has_only_locks(const backend::row& record, std::int64_t now_us);
 
 } // namespace leasehold::fleet

@@ -149,10 +149,10 @@ std::optional<exit_mode>
 exit_before_idle_grant(const backend::row& record,
                        const std::vector<run_record>& lines,
                        const unit_past& past) {
-  auto is_idle
-    = record.exit == exit_mode::none
-        ? !lines.empty() && lines[0].note.ending == run_ending::scheduled
-        : record.details.reason == release_reason::unused;
+  // Earlier versions marked a dry run in its note.
+  auto is_idle = record.details.reason == release_reason::unused
+                 || (record.exit == exit_mode::none && !lines.empty()
+                     && lines[0].note.ending == run_ending::scheduled);
   if (!is_idle)
     return std::nullopt;
   return record.previous_exit == exit_mode::expired && past.found
@@ -434,12 +434,18 @@ unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
     result.has_skipped
       = result.has_skipped || run.ending == run_ending::skipped;
   }
-  result.is_lock = !result.runs.empty() && !named_.contains(result.work_id)
-                   && result.runs[0].note.is_lock
-                   && has_only_locks(record, now_us);
   auto lines = internal::lines_of(record, now_us);
+  // Earlier versions gave a lock a line.
+  result.is_lock = !named_.contains(result.work_id) && !record.state_bytes
+                   && record.details.success_ended_us == 0
+                   && (lines.empty() ? record.previous_exit == exit_mode::none
+                                     : std::ranges::all_of(lines, [](auto& x) {
+                                         return x.note.is_lock;
+                                       }));
   auto listed = list_status_of(lines);
-  auto before_idle = exit_before_idle_grant(record, lines, past);
+  auto before_idle = result.is_lock && is_held(record, now_us)
+                       ? std::nullopt
+                       : exit_before_idle_grant(record, lines, past);
   result.progress = progress_of(result, record);
   if (auto report = decode_shard(record, now_us)) {
     auto seconds = std::chrono::duration<double>{report->period}.count();
@@ -448,7 +454,9 @@ unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
          seconds > 0 ? static_cast<double>(report->recent) / seconds : 0};
   }
   record.history.reset();
-  if (!result.runs.empty()
+  if (is_held(record, now_us))
+    result.holder_id = record.holder_id;
+  if (!result.runs.empty() || !result.holder_id.empty()
       || (result.standing.owed_us == 0 && result.pool.empty()))
     result.record = std::move(record);
   decide(result, listed, now_us, before_idle);

@@ -72,9 +72,8 @@ private:
     if (!record)
       reject("there is no record of " + title_ + "; check its name");
     if (!record->history)
-      reject("this store keeps no history, and so no due times; apply its "
-             "schema, or pause "
-             + title_ + " instead");
+      reject("this store keeps no history, and so no due times; pause " + title_
+             + " instead");
     return std::move(*record);
   }
 

@@ -39,19 +39,12 @@ correction_report replace_state(session steps,
   if (past.standing != unit_standing{})
     note.standing = past.standing;
   note.due_us = past.due_of_state();
-  // Write the operator's name into the history before the checkpoint changes,
-  // in case this call is cut off.
-  auto early = note;
-  early.detail = "the command was cut off, perhaps before it stored it";
   auto got = steps.apply(
-    backend::operation::annotate(lease->tok, internal::encode_note(early)));
-  if (got.ok())
-    got = steps.apply(
-      backend::operation::checkpoint(lease->tok, writer_ttl, request.state));
+    backend::operation::checkpoint(lease->tok, writer_ttl, request.state));
   if (!got.ok() && got.code != ec::unknown_outcome)
     steps.apply(internal::undo(lease->tok, lease->found.exit));
   else
-    steps.warn_on_failure("the checkpoint may be stored: see its history");
+    steps.warn_on_failure("the checkpoint may be stored: see checkpoint get");
   steps.or_throw(got);
   steps.write_history_mark(*lease, note);
   return {lease->tok.number(), note.due_us,

@@ -200,7 +200,7 @@ private:
       return conclude(handover_result::ended);
     auto held = is_held(*x, now_us);
     if (x->holder_id != open.from
-        && x->details.reason != release_reason::unused) {
+        && (held || x->details.reason != release_reason::unused)) {
       // A new holder other than the named successor may be about to give the
       // lease back. So the unit counts as moved to such a holder only once it
       // has held the lease for a second.

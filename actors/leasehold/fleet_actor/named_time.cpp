@@ -16,7 +16,8 @@ using internal::due_text;
 veto refuse_for_other_time(const std::string& title, const unit_past& past,
                            bool may_discard, std::int64_t due_us) {
   auto& x = past.standing;
-  if (x.tried_us == due_us || !past.last)
+  auto own_us = past.due_of_state();
+  if ((own_us != 0 ? own_us : x.tried_us) == due_us || !past.last)
     return {};
   auto& last = past.last->note;
   auto other = last.due_us == 0 ? "" : " for " + due_text(last.due_us);
@@ -26,7 +27,7 @@ veto refuse_for_other_time(const std::string& title, const unit_past& past,
                                 "a longer --start-within"};
   if (may_discard)
     return {};
-  if (auto own_us = past.due_of_state(); past.unfinished_us != 0)
+  if (past.unfinished_us != 0)
     return {ec::invalid_argument,
             title + " has the unfinished checkpoint of "
               + due_text(past.time_of_state())
@@ -62,8 +63,8 @@ veto name_time(const trigger_request& request, const view& all,
                    : "with an exact time" + known_times(record, all.now_us))};
   }
   if (record.number != 0 && !record.history)
-    reject(
-      "this store keeps no history, and so no due times; apply its schema");
+    reject("this store keeps no history, and so no due times; use a table of "
+           "leasehold's own");
   auto got
     = read_named_time(request.due, all, *who, runs_of(record, all.now_us));
   if (auto* why = std::get_if<std::string>(&got))
@@ -73,17 +74,17 @@ veto name_time(const trigger_request& request, const view& all,
     return {ec::invalid_argument, lies_ahead(call.due_us, all.now_us)};
   if (record.number == 0)
     return {};
-  if (auto why = refuse_if_done(record, call.due_us, all.now_us);
+  auto past = past_of(record, all.now_us);
+  if (auto why = refuse_if_done(record, past, call.due_us, all.now_us);
       why.code != ec::none)
     return why;
-  auto past = past_of(record, all.now_us);
   // The unit is held, and its holder may yet change what is checked here. A
   // trigger is satisfied by any run with a token above `call.number`. So set
   // that below the present run's token, and no member starts another run on the
   // basis of this check.
   if (is_held(record, all.now_us))
     call.number = record.number - 1;
-  call.discards = request.discards && past.unfinished_us != 0;
+  call.discards = request.discards && record.state_bytes;
   return refuse_for_other_time(title, past, request.discards, call.due_us);
 }
 

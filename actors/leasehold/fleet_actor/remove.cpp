@@ -107,8 +107,7 @@ private:
               "there is no record of " + internal::printable(id)
                 + "; check its name"};
     if (!record->history)
-      reject("this store keeps no history, and so no removals; apply its "
-             "schema, or forget "
+      reject("this store keeps no history, and so no removals; forget "
              + internal::printable(id) + " instead");
     auto now_us = steps_.now_us();
     if (!list_status_needs_update(*record, now_us, true))

@@ -26,14 +26,33 @@ std::optional<unit_standing> cleared(const backend::row& record,
   return x;
 }
 
-/// Records the reset in the unit's history, unless the unit is running or
-/// retired.
+/// Whether the unit is retired. If a dry run of an earlier version has crashed
+/// since, only its history says so.
+bool shows_retirement(const backend::row& record, std::int64_t now_us) {
+  if (record.exit != exit_mode::none
+      && record.details.reason != release_reason::unused)
+    return record.exit == exit_mode::retired;
+  auto runs = runs_of(record, now_us);
+  return record.exit == exit_mode::retired
+         || (record.details.reason == release_reason::unused
+             && record.previous_exit == exit_mode::retired)
+         || (!runs.empty() && runs.front().ending == run_ending::retired);
+}
+
+/// Whether due times were done while the store's clock was ahead.
+bool has_settled_future(const backend::row& record, std::int64_t now_us) {
+  auto settled = past_of(record, now_us).standing.settled;
+  return !settled.empty() && settled.back().second > now_us;
+}
+
+/// Records the reset in the unit's history, unless the unit is running, or is
+/// retired and stays so.
 void write_reset(session& steps, run_note note, exit_mode found,
-                 reset_unit& report) {
+                 bool ends_retirement, reset_unit& report) {
   auto& id = report.work_id;
-  auto op
-    = backend::operation::acquire(id, internal::operator_holder(note.by, found),
-                                  writer_ttl, 0, {.skips_retired = true});
+  auto op = backend::operation::acquire(
+    id, internal::operator_holder(note.by, found), writer_ttl, 0,
+    {.skips_retired = !ends_retirement, .is_run = false});
   auto got = steps.acquire_within(op, longest_check);
   if (got.also == ec::retire)
     return;
@@ -46,9 +65,18 @@ void write_reset(session& steps, run_note note, exit_mode found,
   }
   auto tok = internal::token_access::make(id, op.holder_id,
                                           steps.or_throw(got).number, 0);
-  for (auto& record : steps.list(past_query(id)).rows)
+  unit_ledger ledger;
+  for (auto& record : steps.list(past_query(id)).rows) {
     note.standing = cleared(record, steps.now_us(), report);
-  steps.write_history_mark({tok, got.previous}, note);
+    ledger = ledger_of(record, got.previous, steps.now_us());
+    if (has_settled_future(record, steps.now_us()))
+      ledger.done.erase(steps.now_us(), INT64_MAX);
+    if (ends_retirement && shows_retirement(record, steps.now_us())) {
+      got.previous.exit = exit_mode::finished;
+      note.detail = "it is no longer retired";
+    }
+  }
+  steps.write_history_mark({tok, got.previous, std::move(ledger)}, note);
   report.is_changed = true;
 }
 
@@ -63,9 +91,9 @@ std::vector<reset_unit> reset_each(session steps,
   run_note note{.ending = run_ending::reset,
                 .by = name_or_operator(request.by),
                 .reason = request.reason};
-  // A member that has given a unit up does not poll its record. This trigger
-  // makes it read the record. The trigger starts no run, because it names token
-  // 0 and so counts as answered by any earlier run.
+  // A member that has given a unit up, or found it retired, does not poll its
+  // record. This trigger makes it read the record. The trigger starts no run,
+  // because it names token 0 and so counts as answered by any earlier run.
   wish hint{wish_kind::trigger, {}, note.by, "it was reset"};
   std::vector<reset_unit> result;
   steps.each_past({ids.begin(), ids.end()}, [&](auto& id, auto* record) {
@@ -74,15 +102,15 @@ std::vector<reset_unit> reset_each(session steps,
                                "there is no record of "
                                  + internal::printable(id)
                                  + "; check its name"});
-    if (!record->history)
-      reject(
-        "this store keeps no count of failures; apply its schema, or trigger "
-        + internal::printable(id) + " instead");
+    auto revives = request.retired && shows_retirement(*record, steps.now_us());
+    if (!record->history && !revives)
+      reject("this store keeps no count of failures; trigger "
+             + internal::printable(id) + " instead");
     auto& report = result.emplace_back(reset_unit{id});
-    if (cleared(*record, steps.now_us(), report))
-      write_reset(steps, note, record->exit, report);
+    if (cleared(*record, steps.now_us(), report) || revives)
+      write_reset(steps, note, record->exit, revives, report);
     if (report.is_changed
-        && past_of(*record, steps.now_us()).standing.has_given_up)
+        && (revives || past_of(*record, steps.now_us()).standing.has_given_up))
       hint.units[id] = {};
   });
   hint.subject = trigger_subject(hint);

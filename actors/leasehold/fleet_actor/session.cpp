@@ -142,21 +142,23 @@ std::optional<borrowed_lease> session::borrow(const backend::row& record,
                                               const std::string& by) {
   auto op = backend::operation::acquire(
     record.work_id, internal::operator_holder(by, record.exit), writer_ttl, 0,
-    {.skips_retired = record.exit != exit_mode::retired});
+    {.skips_retired = record.exit != exit_mode::retired, .is_run = false});
   auto got = apply(op);
   if (got.code == ec::lease_held || got.also == ec::retire)
     return std::nullopt;
   auto tok = internal::token_access::make(op.work_id, op.holder_id,
                                           or_throw(got).number, 0);
   if (is_unchanged(record, got))
-    return borrowed_lease{tok, std::move(got.previous)};
+    return borrowed_lease{tok, got.previous,
+                          ledger_of(record, got.previous, got.now_us)};
   or_throw(apply(internal::undo(tok, got.previous.exit)));
   return std::nullopt;
 }
 
 void session::write_history_mark(const borrowed_lease& lease,
                                  const run_note& note) {
-  or_throw(apply(release_with_history_mark(lease.tok, lease.found.exit, note)));
+  or_throw(apply(release_with_history_mark(lease.tok, lease.found.exit, note,
+                                           lease.ledger)));
 }
 
 void session::withdraw_after(const wish& x,

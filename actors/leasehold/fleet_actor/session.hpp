@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/fleet/control.hpp"
+#include "leasehold/fleet/ledger.hpp"
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/fleet/unit_judge.hpp"
 
@@ -25,6 +26,7 @@ inline constexpr std::size_t most_triggered = 10'000;
 struct borrowed_lease {
   token tok;
   prior found;
+  unit_ledger ledger;
 };
 
 /// The store operations that the operators' calls in control.hpp have in

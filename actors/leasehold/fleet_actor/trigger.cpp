@@ -137,7 +137,7 @@ private:
               title + " is " + describe(*paused) + "; resume it first"};
     if (record.exit == exit_mode::retired)
       return {id, ec::invalid_argument,
-              title + " is retired; forget its record to run it again"};
+              title + " is retired; to run it again, reset it with --retired"};
     // A unit that has a record is accepted even if no member lists it, since
     // its pool may be restarting.
     if (record.number == 0 && !judge.may_be_run(id))
@@ -151,13 +151,24 @@ private:
     call_.subject = trigger_subject(call_);
     write(request_.timeout);
     steps_.withdraw_after(call_, [this] { await_starts(); });
+    if (std::ranges::none_of(units_,
+                             [](auto& x) { return x.second.awaits_start(); }))
+      return;
+    std::map<std::string, std::string> causes;
+    for (auto& each : to_view(steps_.list(view_query())).members)
+      for (auto& problem : each.problems)
+        causes.emplace(problem.work_id, problem.text);
     for (auto& [id, x] : units_)
       if (x.awaits_start())
-        x.report = {id, ec::deadline_exceeded,
-                    "no member started " + internal::printable(id) + " within "
-                      + internal::format_duration(request_.timeout)
-                      + "; a single run or a lock may hold it, or its pool is "
-                        "down, full or drained"};
+        x.report
+          = {id, ec::deadline_exceeded,
+             "no member started " + internal::printable(id) + " within "
+               + internal::format_duration(request_.timeout) + "; "
+               + causes
+                   .try_emplace(
+                     id, "a single run or a lock may hold it, or its pool is "
+                         "down, full or drained")
+                   .first->second};
   }
 
   void write(duration period) {

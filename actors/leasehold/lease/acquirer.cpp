@@ -127,10 +127,16 @@ void acquirer::attempt(std::uint64_t id) {
   // attempt would find the lease still held by this process.
   repeater_.hurry_release(x.request.work_id);
   unanswered attempted;
-  if (auto node = unanswered_.extract(x.request.work_id))
+  auto node = unanswered_.extract(x.request.work_id);
+  if (node && node.mapped().is_run == x.request.is_run)
     attempted = node.mapped();
   else
     attempted.request = new_request_id(*options_.random);
+  // The grant of a lock must not serve a run, nor the reverse. So one that an
+  // earlier attempt may have got is given back.
+  if (node && node.mapped().is_run != x.request.is_run)
+    submit(0, x.request.work_id, node.mapped(), true);
+  attempted.is_run = x.request.is_run;
   attempted.ttl = x.terms->ttl;
   x.due_ignored = ec::none;
   if (x.request.due_is_optional && no_rules_ != ec::none
@@ -152,7 +158,8 @@ void acquirer::submit(std::uint64_t id, const std::string& work_id,
     {.contact = options_.contact,
      .due = attempted.due,
      .skips_retired = attempted.skips_retired,
-     .may_defer_state = in_flight_ > 0});
+     .may_defer_state = in_flight_ > 0,
+     .is_run = attempted.is_run});
   ++in_flight_;
   if (resolves_doubt)
     settle_by_ = std::max(
@@ -304,7 +311,7 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
     if (auto queue = queues_.find(work_id);
         queue != queues_.end() && !local_handoff)
       queue->second.turn_began = self_->clock().now();
-    auto won = install_(tok, x.terms, x.request.managed, got, sent);
+    auto won = install_(tok, x.terms, x.request, got, sent);
     if (won && x.request.style != wait_style::plain) {
       // The next waiter will hear of the release, and needs no quick poll.
       x.next_poll = next_poll_time(x.request, x.terms->ttl);

@@ -32,8 +32,8 @@ public:
   /// Turns a successful outcome into a held lease. Returns nothing if the reply
   /// came so late that the lease can no longer be safely used.
   using installer = std::function<std::optional<grant>(
-    const token&, const lease_terms_ptr&, bool managed, backend::outcome&,
-    const send_time&)>;
+    const token&, const lease_terms_ptr&, const acquire_request&,
+    backend::outcome&, const send_time&)>;
 
   /// All that it gets by reference must outlive the acquirer.
   acquirer(lease_impl::base* self, outbox& out, repeater& again,
@@ -138,6 +138,7 @@ private:
     /// attempt with this request ID, so each attempt must carry them.
     backend::due_rule due{};
     bool skips_retired = false;
+    bool is_run = true;
     /// Since when the store may have granted the lease without this process
     /// knowing. Set only for calls whose `repeats` is not `never`.
     std::optional<time_point> doubt_since{};

@@ -79,6 +79,10 @@ private:
     /// The sequence number of the last checkpoint.
     std::int64_t sequence = 0;
     bool managed = true;
+    /// These two are as in acquire_request.
+    bool is_run = true;
+    std::uint32_t of_places = 0;
+    exit_mode found = exit_mode::none;
     /// The holder has ended the automatic renewals on purpose. From then on,
     /// the LEASE passes calls to the store even if `window` has run out.
     bool stopped = false;
@@ -109,8 +113,8 @@ private:
   /// nothing if the answer came so late that the lease is no longer safe to
   /// use.
   std::optional<grant> install(const token& tok, const lease_terms_ptr& terms,
-                               bool managed, backend::outcome& got,
-                               const send_time& sent);
+                               const acquire_request& how,
+                               backend::outcome& got, const send_time& sent);
 
   /// Called when a HOLD has ended. This is also how the LEASE learns of a loss
   /// that its RENEWAL has found.
@@ -192,7 +196,7 @@ private:
 
   caf::result<confirmation> forget(forget_request& request);
 
-  caf::result<confirmation> annotate(const token& tok, run_note note);
+  caf::result<confirmation> annotate(note_request& request);
 
   caf::result<prior> read(read_request& request);
 

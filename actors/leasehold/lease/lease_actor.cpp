@@ -76,7 +76,7 @@ lease::behavior_type lease::make_behavior() {
     [this](note_request& x) -> caf::result<confirmation> {
       if (readers_.contains(x.tok))
         return confirmation{};
-      return annotate(x.tok, std::move(x.note));
+      return annotate(x);
     },
     [this](checkpoint_request& x) -> caf::result<confirmation> {
       if (readers_.contains(x.tok))
@@ -158,7 +158,8 @@ void lease::wake_waiters(const std::string& work_id) {
 }
 
 std::optional<grant> lease::install(const token& tok,
-                                    const lease_terms_ptr& terms, bool managed,
+                                    const lease_terms_ptr& terms,
+                                    const acquire_request& how,
                                     backend::outcome& got,
                                     const send_time& sent) {
   auto& work_id = tok.work_id();
@@ -173,7 +174,13 @@ std::optional<grant> lease::install(const token& tok,
     return std::nullopt;
   held x;
   x.tok = tok;
-  x.managed = managed;
+  x.managed = how.managed;
+  x.is_run = how.is_run;
+  x.of_places = how.of_places;
+  x.found = got.previous.exit;
+  // Earlier versions let the holder of a place store a checkpoint.
+  if (how.of_places != 0)
+    got.previous.state.reset();
   x.terms = terms;
   x.window = std::make_shared<lease_window>(*options_.clock, until);
   x.hold = make_passive<hold, hold_actor>(system(), x.tok);
@@ -204,7 +211,8 @@ void lease::on_hold_down(const token& tok, caf::actor_id id) {
 }
 
 void lease::report_loss(const held& x, ec why) {
-  outbox_.annotate(x.tok, loss_note(why, x.note ? *x.note : run_note{}));
+  if (x.is_run)
+    outbox_.annotate(x.tok, loss_note(why, x.note ? *x.note : run_note{}));
   auto error = why == ec::fenced
                  ? fenced_error(x.tok)
                  : fail(why,

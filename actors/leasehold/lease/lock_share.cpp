@@ -3,7 +3,6 @@
 
 #include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/fleet/share_records.hpp"
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/lease/outage_wait.hpp"
 #include "leasehold/lease/refusals.hpp"
 #include "leasehold/protocol/run_end.hpp"
@@ -57,7 +56,7 @@ operation lock_share::new_mark(fleet::mark_kind kind, duration ttl) const {
   auto work_id
     = fleet::mark_work_id({name_, lock.number(), kind}, random.next());
   return operation::acquire(std::move(work_id), calls_.options.holder_id, ttl,
-                            new_request_id(random));
+                            new_request_id(random), {.is_run = false});
 }
 
 std::optional<share_verdict>
@@ -107,7 +106,8 @@ void lock_share::acquire_lock(std::int64_t barred, backend::listing& before) {
   auto holder = as_shared_holder(calls_.options.holder_id);
   lock = token_access::make(name_, holder, 0, 0);
   calls_.execute({operation::acquire(name_, holder, terms->ttl,
-                                     new_request_id(*calls_.options.random))},
+                                     new_request_id(*calls_.options.random),
+                                     {.is_run = false})},
                  patience(),
                  next(&lock_share::write_mark, barred, std::move(before)));
 }
@@ -119,7 +119,6 @@ void lock_share::write_mark(std::int64_t barred, const backend::listing& before,
   if (is_opener_) {
     lock
       = token_access::make(name_, lock.holder_id(), own.number, own.expires_us);
-    calls_.note_lock(lock);
     // These marks are older than the grant, so their tokens are gone.
     for (const auto& x : before.rows)
       if (fleet::is_hidden(x)
@@ -152,7 +151,6 @@ void lock_share::look_for_closing(const operation& op,
   mark = granted_by(op, own);
   if (patience_)
     return turn_back(changing());
-  calls_.note_lock(mark);
   // A renewal counts only if it is confirmed within this window. Otherwise
   // another process may have seen the mark lapsed before it was committed.
   window = std::make_shared<lease_window>(
@@ -260,23 +258,15 @@ void lock_share::leave(on_end then) {
   calls_.execute({operation::read(lock)}, patience(),
                  [self = shared_from_this()](auto& got, auto) {
                    self->drop_mark(
-                     self->next(&lock_share::read_past, got.front()));
+                     self->next(&lock_share::look_for_readers, got.front()));
                  });
 }
 
-void lock_share::read_past(const backend::outcome& found,
-                           const caf::error& why) {
+void lock_share::look_for_readers(const backend::outcome& found,
+                                  const caf::error& why) {
   if (!found.ok() || why)
     return end(found.ok() ? why : to_error(found));
-  if (!may_be_left_by_lock(found.previous))
-    return look_for_readers(found, {});
-  calls_.list(fleet::past_query(name_), patience(),
-              next(&lock_share::look_for_readers, found));
-}
-
-void lock_share::look_for_readers(const backend::outcome& found,
-                                  const backend::listing& past) {
-  exit_ = exit_after_lock(found.previous, past);
+  exit_ = found.previous.exit;
   auto left
     = std::max(duration{found.expires_us - found.now_us}, duration::zero());
   calls_.list(share_query(name_), patience(),

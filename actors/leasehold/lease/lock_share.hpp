@@ -103,10 +103,7 @@ private:
 
   // -- the steps of leaving, in order -----------------------------------------
 
-  void read_past(const backend::outcome& found, const caf::error& why);
-
-  void look_for_readers(const backend::outcome& found,
-                        const backend::listing& past);
+  void look_for_readers(const backend::outcome& found, const caf::error& why);
 
   void write_closing_mark(duration lock_left, backend::listing& got);
 

@@ -101,10 +101,12 @@ void outbox::enqueue_operation(backend::operation op, on_outcome then) {
     {std::move(op), std::move(then), ++last_order_});
 }
 
-void outbox::annotate(const token& tok, const run_note& note, on_outcome then) {
+void outbox::annotate(const token& tok, const run_note& note, on_outcome then,
+                      std::string standing) {
   forget_note(tok);
-  send_note(backend::operation::annotate(tok, encode_note(note)),
-            std::move(then));
+  send_note(
+    backend::operation::annotate(tok, encode_note(note), std::move(standing)),
+    std::move(then));
 }
 
 void outbox::annotate_later(const token& tok, const run_note& note) {

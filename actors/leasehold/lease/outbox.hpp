@@ -62,7 +62,8 @@ public:
   /// Writes `note` into the history entry of the run that has `tok`. After an
   /// outage, the note is sent again once the store has answered another call.
   /// `then` gets the outcome of the first attempt.
-  void annotate(const token& tok, const run_note& note, on_outcome then = {});
+  void annotate(const token& tok, const run_note& note, on_outcome then = {},
+                std::string standing = {});
 
   /// Queues a note without a first attempt, for use while the store is known to
   /// be down.

@@ -54,6 +54,11 @@ caf::result<grant> semaphore_queues::start(acquire_request& request) {
   if (auto problem = fleet::semaphore_problem(request.work_id, request.places);
       !problem.empty())
     return fail(ec::invalid_argument, std::move(problem));
+  if (request.due != backend::due_rule{})
+    return fail(ec::invalid_argument,
+                "a place of " + printable(request.work_id)
+                  + " keeps no past runs, so it cannot tell when work is due; "
+                    "hold the job's own lease inside the place");
   auto key = request.work_id + '\0' + std::to_string(request.places);
   auto& line = queues_[key];
   line.key = key;
@@ -385,10 +390,10 @@ void semaphore_queues::try_place(call& x) {
                               .ticket = x.attempt,
                               .ttl = wanted.ttl,
                               .renew = wanted.renew,
-                              .due = wanted.due,
                               .repeats = std::min(wanted.repeats,
                                                   acquire_repeats::in_doubt),
-                              .skips_retired = wanted.skips_retired})
+                              .is_run = false,
+                              .of_places = wanted.places})
     .request(lease_impl{self_}, caf::infinite)
     .then([then](grant& won) { then(won); },
           [then](caf::error& why) { then(why); });
@@ -398,7 +403,6 @@ void semaphore_queues::on_attempt(call& x, const caf::expected<grant>& won) {
   auto& line = *x.line;
   if (won) {
     line.outage.on_answer();
-    post_anon(lease_impl{self_}, note_request(won->tok, {.is_place = true}));
     answer(x, won);
   } else if (won.error() == ec::lease_held) {
     line.outage.on_answer();

@@ -50,12 +50,6 @@ void share_calls::drop(const token& tok) {
   outbox_.submit(backend::operation::forget(tok), [](auto&, auto&) {});
 }
 
-void share_calls::note_lock(const token& tok) {
-  outbox_.submit(
-    backend::operation::annotate(tok, encode_note({.is_lock = true})),
-    [](auto&, auto&) {});
-}
-
 void share_calls::after_pause(std::function<void()> retry) {
   using namespace std::chrono_literals;
   // The pauses differ, because on etcd readers also fail by racing each other.

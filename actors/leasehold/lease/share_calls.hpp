@@ -32,9 +32,6 @@ public:
   /// Deletes a record if that works at once.
   void drop(const token& tok);
 
-  /// Marks a record as a lock's, so that its lapse shows as no crashed run.
-  void note_lock(const token& tok);
-
   void on_wake();
 
   void close();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The calls of a LEASE that take a token.
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/due.hpp"
 #include "leasehold/fleet/counting.hpp"
 #include "leasehold/lease/lease.hpp"
@@ -10,6 +11,26 @@
 namespace leasehold::internal {
 
 using std::chrono::duration_cast;
+
+namespace {
+
+caf::error no_run_error(const std::string& work_id, std::uint32_t of_places) {
+  if (of_places == 0)
+    return fail(ec::invalid_argument,
+                printable(work_id)
+                  + " is held as a lock or for a dry run, which has no "
+                    "checkpoint; hold it for a run to store one");
+  return fail(
+    ec::invalid_argument,
+    printable(work_id)
+      + " is a place of a semaphore, which has no checkpoint; hold "
+        "the job's own lease inside it, as in: leasehold lock --places "
+      + std::to_string(of_places) + ' '
+      + printable(fleet::place_in(work_id).semaphore)
+      + " -- leasehold run JOB --store URL -- COMMAND");
+}
+
+} // namespace
 
 caf::error lease::fenced_error(const token& tok) {
   return fail(ec::fenced, printable(tok.work_id()) + " is no longer held by "
@@ -92,6 +113,10 @@ caf::result<confirmation> lease::checkpoint(checkpoint_request& request) {
   if (auto why = loss_error(request.tok))
     return refuse(request.tok, std::move(why));
   auto* entry = find(request.tok);
+  if (entry != nullptr && !entry->is_run) {
+    record_checkpoint(request.tok, ec::invalid_argument, 0);
+    return no_run_error(request.tok.work_id(), entry->of_places);
+  }
   auto sequence = entry != nullptr ? ++entry->sequence : 0;
   auto size = request.state ? request.state->size() : 0;
   auto ttl = entry != nullptr ? entry->terms->ttl : options_.ttl;
@@ -179,6 +204,13 @@ caf::result<confirmation> lease::renew(renew_request& request) {
 caf::result<confirmation> lease::release(release_request& request) {
   auto* known = find(request.tok);
   auto valid = known != nullptr && is_declarable(request.exit);
+  if (valid && !known->is_run) {
+    // Worklease's table keeps no reason, so the exit must be the one found.
+    if (known->found != exit_mode::none || request.exit == exit_mode::retired)
+      request.exit = unused_exit(known->found);
+    request.reason = release_reason::unused;
+    request.note = {};
+  }
   auto repeat = valid && known->unanswered_release == request.exit;
   if (repeat && known->is_released_late) {
     erase(request.tok.work_id());
@@ -190,7 +222,8 @@ caf::result<confirmation> lease::release(release_request& request) {
     {.reason = request.reason,
      .note = op_note,
      .clears_state
-     = request.note.is_afresh && is_success(request.exit, request.reason)});
+     = request.note.is_afresh && is_success(request.exit, request.reason),
+     .standing = std::move(request.standing)});
   if (repeat)
     op = backend::operation::repeat_of(std::move(op));
   // Check the request here and not in the store, because an invalid exit mode
@@ -265,9 +298,11 @@ caf::result<confirmation> lease::forget(forget_request& request) {
   return *promise;
 }
 
-caf::result<confirmation> lease::annotate(const token& tok, run_note note) {
-  auto promise = make_response_promise<confirmation>();
-  if (auto* entry = find(tok)) {
+caf::result<confirmation> lease::annotate(note_request& request) {
+  auto& note = request.note;
+  if (auto* entry = find(request.tok)) {
+    if (!entry->is_run)
+      return confirmation{};
     // A note that says why the lease lapses is worth more than that of a loss.
     if (note.ending == run_ending::lost && entry->note
         && entry->note->ending != run_ending::running)
@@ -275,16 +310,18 @@ caf::result<confirmation> lease::annotate(const token& tok, run_note note) {
     if (!note.standing && entry->note
         && (entry->note->standing || entry->note->is_afresh))
       note = with_start(std::move(note), *entry->note);
-    note.is_lock = note.is_lock || (entry->note && entry->note->is_lock);
     entry->note = std::make_unique<run_note>(note);
   }
-  outbox_.annotate(tok, note,
-                   [promise](backend::outcome& got, const send_time&) mutable {
-                     if (got.ok())
-                       promise.deliver(confirmation{});
-                     else
-                       promise.deliver(to_error(got));
-                   });
+  auto promise = make_response_promise<confirmation>();
+  outbox_.annotate(
+    request.tok, note,
+    [promise](backend::outcome& got, const send_time&) mutable {
+      if (got.ok())
+        promise.deliver(confirmation{});
+      else
+        promise.deliver(to_error(got));
+    },
+    std::move(request.standing));
   return promise;
 }
 
@@ -299,6 +336,8 @@ caf::result<prior> lease::read(read_request& request) {
                                    .result = outbox_.info_of(got, how.sent)});
     if (!how.is_last)
       return;
+    if (auto* entry = find(tok); entry != nullptr && entry->of_places != 0)
+      got.previous.state.reset();
     if (got.ok())
       promise.deliver(std::move(got.previous));
     else if (got.code == ec::fenced)

@@ -2,7 +2,6 @@
 #include "leasehold/lock_actor.hpp"
 
 #include "leasehold/backend/store_requests.hpp"
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/protocol/alarms.hpp"
@@ -19,18 +18,6 @@ namespace {
 
 using std::chrono::duration_cast;
 using namespace std::chrono_literals;
-
-// After a lock has been held for this long, it writes a note into the history
-// that identifies its record as a lock's. After a crash, operators then get no
-// warning about failed work. Shorter holds save that write.
-constexpr duration note_delay = 250ms;
-
-/// How long a grant waits for the history of a lapsed record. Without an answer
-/// the record stays.
-constexpr duration longest_read = 1s;
-
-/// The key in `deadlines_` for writing that note. Releases have keys from 1 on.
-constexpr std::uint64_t note_alarm = 0;
 
 caf::error invalid(std::string detail) {
   return fail(ec::config_invalid, std::move(detail));
@@ -70,7 +57,7 @@ caf::error check(std::string_view name, const lock_settings& settings) {
 namespace internal {
 
 using lock_impl = lock_actor::extend_with<actor_with<
-  // From the LOCK itself: a release has timed out, or `note_delay` has passed.
+  // From the LOCK itself: a release has timed out.
   caf::result<void>(wake)>>;
 
 /// See lock_actor. Each acquisition is a separate lease with its own owner, so
@@ -171,32 +158,21 @@ private:
       = request.wait ? *request.wait > duration::zero() : !settings_.no_wait;
     call.style = style_for(
       call.wait, settings_.polls_sooner_at_first ? 0s : settings_.poll);
+    call.is_run = false;
     call.repeats = acquire_repeats::once_waiting;
     caller_ = current_sender();
     locking_ = make_response_promise<lock_grant>();
     auto promise = locking_;
     ask_for_grant(
       this, lease_, std::move(call), is_reader_,
-      [this](grant& won) { read_past(won); },
+      [this](grant& won) { on_grant(won); },
       [this](const caf::error& why) { on_refusal(why); });
     return promise;
   }
 
-  void read_past(const grant& won) {
-    if (!may_be_left_by_lock(won.found))
-      return on_grant(won, {});
-    auto store = store_of(lease_);
-    if (!store)
-      return on_grant(won, {});
-    post(this, list_request{fleet::past_query(name_)})
-      .request(store, longest_read)
-      .then([this, won](const backend::listing& got) { on_grant(won, got); },
-            [this, won](const caf::error&) { on_grant(won, {}); });
-  }
-
-  void on_grant(const grant& won, const backend::listing& past) {
+  void on_grant(const grant& won) {
     owned_ = won.tok;
-    exit_ = exit_after_lock(won.found, past);
+    exit_ = won.found.exit;
     view_ = std::make_shared<lock_view>(won.window, ++times_taken_, won.tok);
     if (is_gone(std::exchange(caller_, nullptr)))
       cancelled_with_ = ec::cancelled;
@@ -209,8 +185,6 @@ private:
       return;
     }
     phase_ = phase::held;
-    deadlines_.set(note_alarm, clock().now() + note_delay);
-    deadlines_.arm(this, lock_impl{this});
     locking_.deliver(lock_grant{won.hold, view_});
   }
 
@@ -274,7 +248,6 @@ private:
   /// Deletes the record of `owned_`, or leaves it as it was found.
   void release() {
     auto was_held = std::exchange(phase_, phase::releasing) == phase::held;
-    deadlines_.clear(note_alarm);
     auto id = ++release_;
     deadlines_.set(id, clock().now() + settings_.release_timeout);
     deadlines_.arm(this, lock_impl{this});
@@ -294,7 +267,7 @@ private:
     if (exit_ == exit_mode::none)
       ask(forget_request{owned_});
     else
-      ask(release_request{owned_, exit_, release_reason::unused});
+      ask(release_request{owned_, unused_exit(exit_), release_reason::unused});
   }
 
   void on_released(const caf::error& err, bool is_first_try = false) {
@@ -328,9 +301,7 @@ private:
 
   void on_wake() {
     while (auto id = deadlines_.pop_due(clock().now()))
-      if (phase_ == phase::held && *id == note_alarm)
-        post_anon(lease_, note_request(owned_, {.is_lock = true}));
-      else if (phase_ == phase::releasing && *id == release_)
+      if (phase_ == phase::releasing && *id == release_)
         on_released(repeats_->last_error()
                       ? repeats_->last_error()
                       : fail(ec::deadline_exceeded,
@@ -359,7 +330,7 @@ private:
   /// The token of the current or last acquisition. Empty once its record is
   /// known to be released, or to belong to another holder.
   token owned_;
-  /// The exit mode for the release of `owned_`. `none` deletes the record.
+  /// The exit mode that `owned_` has found. With `none`, the record is deleted.
   exit_mode exit_ = exit_mode::none;
   lock_view_ptr view_;
   std::uint64_t times_taken_ = 0;

@@ -2,6 +2,7 @@
 #include "leasehold/member/agent.hpp"
 
 #include "leasehold/backend/catalogue.hpp"
+#include "leasehold/fleet/rerun.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/member/own_problems.hpp"
@@ -169,8 +170,7 @@ std::vector<orders::any> agent::take_orders() {
   if (found.misses_history)
     warn("each process keeps its own count of failures and due times",
          ec::store_failed,
-         "the store keeps no history of runs; apply its schema, and leave "
-         "history= at 2 or more");
+         "the store keeps no history of runs; leave history= at 2 or more");
   for (auto index : found.allowed)
     review(permits_.units[index]);
   for (auto& x : found.checked)
@@ -224,6 +224,10 @@ void agent::admit(unit& x) {
 
 void agent::on_tally(const unit& x, internal::run_tally tally) {
   using enum internal::run_tally;
+  if (x.id == nullptr)
+    return;
+  if (x.state.phase == unit_phase::running || x.state.has_ended())
+    refusals_.erase(*x.id);
   if (tally == succeeded)
     track_.on_success(io_.now());
   else if (tally != none && how_.failures)
@@ -308,6 +312,10 @@ bool agent::on_sleep(const internal::slot_sleeps& what) {
                                             : availability::none);
   if (!is_outage(what.cause))
     x.is_refused = what.cause == ec::store_failed;
+  if (!what.refusal.empty())
+    refusals_[*x.id] = what.refusal;
+  else if (!is_outage(what.cause) && what.cause != ec::lease_held)
+    refusals_.erase(*x.id);
   if (what.cause == ec::work_failed)
     x.failed_at = io_.now();
   auto is_planned = how_.failures && planner_.on_sleep(x, what);
@@ -584,9 +592,11 @@ void agent::give_surplus() {
 // -- following the timetable, handovers and triggers --------------------------
 
 void agent::follow_timetable() {
-  if (!how_.wanted.current_timetable
-      || !apply_timetable(how_.wanted.current_timetable(), how_.wanted,
-                          how_.rerun, how_.backoff))
+  if (!how_.wanted.current_timetable)
+    return;
+  auto times = how_.wanted.current_timetable();
+  times.rerun = rerun_in_force(times.rerun);
+  if (!apply_timetable(times, how_.wanted, how_.rerun, how_.backoff))
     return;
   self_.rerun = {};
   self_.due_us = self_.next_us = self_.schedule_id = 0;

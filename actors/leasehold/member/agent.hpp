@@ -206,6 +206,8 @@ private:
   /// The planner has needed a unit's history, and the store kept none.
   bool has_missed_history_ = false;
   bool ignores_rerun_ = false;
+  /// The units whose last run was refused for its checkpoint, and why.
+  std::map<std::string, std::string> refusals_;
   std::set<std::string> warned_;
 };
 

@@ -17,14 +17,24 @@ void agent::describe_problems() {
   auto& all = self_.problems;
   all.clear();
   add_unit_problems(all, view_poller_.seen(), self_, permits_);
+  if (!refusals_.empty()) {
+    auto& [work_id, why] = *refusals_.begin();
+    auto more = refusals_.size() - 1;
+    all.push_back({(more == 0 ? "a unit does not start: "
+                              : std::to_string(more + 1)
+                                  + " units do not start; the first: ")
+                     + why,
+                   self_.pool, work_id});
+  }
   if (ignores_rerun_)
-    all.push_back({"the table is too old for rerun, which therefore applies to "
-                   "each process; run leasehold schema apply",
-                   self_.pool});
+    all.push_back(
+      {"worklease's table has no column for rerun, which therefore applies to "
+       "each process; use a table of leasehold's own",
+       self_.pool});
   else if (has_missed_history_ && planner_.lacks_history())
     all.push_back({"the store keeps no history, so each process counts "
-                   "failures and due times by itself; apply its schema, and "
-                   "leave history= at 2 or more",
+                   "failures and due times by itself; leave "
+                   "history= at 2 or more",
                    self_.pool});
   removals_.is_list_in_doubt = false;
   if (how_.wanted.current_problems)

@@ -97,7 +97,7 @@ void planner::acquire_for_history_marks() {
        awaiting_history_mark_.pop_back()) {
     auto& work_id = awaiting_history_mark_.back();
     // The history of a retired unit must stay as it is.
-    backend::acquire_details details{.skips_retired = true};
+    backend::acquire_details details{.skips_retired = true, .is_run = false};
     if (auto pos = entries_.find(work_id);
         pos != entries_.end() && pos->second.asked_us != 0)
       details.due = pos->second.rule;
@@ -135,14 +135,17 @@ void planner::write_history_mark(const token& tok, const prior& found) {
                             .state = state_digest(found.state),
                             .is_new = found.exit == exit_mode::none};
   checks_.emplace(
-    tok.work_id(), [this, tok, grant, exit = found.exit](auto* record, auto&) {
+    tok.work_id(), [this, tok, grant, exit = found.exit,
+                    reason = found.reason](auto* record, auto& got) {
       next_run plan;
       if (auto* x = permits_.find(tok.work_id()); x && record != nullptr)
         plan = plan_run(rules(), facts_of(*x, record, &grant));
       plan.note.list = how_.list();
       auto is_needed = plan.act == next_run::action::mark;
       execute_with_retries(
-        {is_needed ? release_with_history_mark(tok, exit, plan.note)
+        {is_needed ? release_with_history_mark(
+           tok, exit, plan.note,
+           ledger_of(*record, {{}, exit, {}, reason}, got.now_us))
                    : internal::undo(tok, exit)},
         io_.now() + std::min(how_.ttl, internal::longest_release_wait),
         [this, tok, note = plan.note](auto& outcomes) mutable {

@@ -33,7 +33,6 @@ public:
     : rules_(rules), facts_(facts), x_(facts.past.standing) {
     out_.note.pool = rules.pool.name;
     out_.note.late_after = rules.pool.late_after;
-    out_.has_spent_state = facts.past.has_spent_state;
     // The store is to refuse the acquire if another run has succeeded since the
     // record was read.
     if (auto began_us = facts.details.success_began_us; began_us < facts.now_us)
@@ -45,9 +44,7 @@ public:
     if (!apply_policy() && !(times ? follow(*times) : follow_rerun()))
       start_or_back_off();
     out_.discards_state
-      = facts_.discards && facts_.past.standing.tried_us != facts_.named_us;
-    out_.note.discarded_us
-      = out_.act == action::run ? facts_.past.time_of_state() : 0;
+      = facts_.discards && facts_.past.due_of_state() != facts_.named_us;
     if (facts_.has_history || x_.is_triggered)
       out_.note.standing = std::move(x_);
     return std::move(out_);
@@ -258,7 +255,6 @@ private:
   }
 
   bool aim_at_named_time(std::int64_t time_us) {
-    out_.has_spent_state = x_.tried_us != time_us;
     set_named_time(x_, out_.note.due_us = time_us,
                    facts_.past.is_left_undone());
     return false;
@@ -428,7 +424,6 @@ private:
     // A trigger before the next due time runs the unit for the due time that it
     // has missed, if there is one.
     if (is_forced() && x_.missed_us != 0 && x_.missed_us < x_.owed_us) {
-      out_.has_spent_state = x_.tried_us != x_.missed_us;
       set_tried_time(x_, out_.note.due_us = x_.missed_us);
       out_.note.next_us = x_.owed_us;
     }
@@ -439,7 +434,6 @@ private:
   }
 
   bool aim_at_due_time() {
-    out_.has_spent_state |= facts_.has_history && x_.tried_us != due_us_;
     set_tried_time(x_, due_us_);
     x_.is_named = false;
     x_.owed_us = out_.note.due_us = due_us_;

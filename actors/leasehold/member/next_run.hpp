@@ -40,7 +40,7 @@ struct run_rules {
 struct unit_facts {
   std::string_view work_id;
   std::int64_t now_us = 0;
-  /// If the store keeps no history, `past` is empty.
+  /// If the store keeps no history, `past` has only the ledger.
   bool has_history = true;
   unit_past past = {};
   backend::row_details details = {};
@@ -100,10 +100,7 @@ struct next_run {
   /// What to write into the history: with the start of the run, or as a mark
   /// (an entry without a run).
   run_note note = {};
-  /// For `run`: the checkpoint is left from a success or from another scheduled
-  /// time, so the option `afresh` clears it. With `discards_state`, it is
-  /// cleared even without that option.
-  bool has_spent_state = false;
+  /// For `run`: an operator has the checkpoint cleared.
   bool discards_state = false;
   /// For `wait`: from when this member asks the others to take the unit.
   std::int64_t offered_us = never_us;

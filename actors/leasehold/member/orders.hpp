@@ -29,8 +29,8 @@ struct interrupt {
   internal::slot_interrupt what;
 };
 
-/// Gives a new SLOT to a unit that has failed for good, because an operator has
-/// triggered it.
+/// Gives a new SLOT to a unit that has failed for good or retired, because an
+/// operator has triggered or reset it.
 struct revive {
   std::string work_id;
 };

@@ -5,6 +5,7 @@
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/protocol/invariant.hpp"
+#include "leasehold/slot/old_state.hpp"
 
 namespace leasehold::fleet {
 
@@ -51,8 +52,7 @@ void add_triggers(const view& all, std::int64_t last, unit_facts& facts) {
       continue;
     auto& call = pos->second;
     // Ignore a trigger that asks for the run of a particular scheduled time if
-    // there is no history. Only the history could tell a successor which time
-    // the checkpoint is for.
+    // there is no history. Only that could tell a successor to resume the run.
     if (call.due_us != 0 && !facts.has_history)
       continue;
     facts.has_trigger = true;
@@ -113,11 +113,14 @@ void planner::check(const unit& x, const internal::slot_asks& grant) {
         {grant.index, {ec::unavailable, got.detail}, {grant.number}});
     auto facts = facts_of(*own, record, &grant);
     auto plan = plan_run(rules(), facts);
+    auto start = internal::start_after(std::move(facts.past), grant.number,
+                                       facts.now_us);
+    start.note = std::move(plan.note);
+    start.discards_state = plan.discards_state;
     found_.checked.push_back(
       {grant.index,
        {plan.act == next_run::action::run ? ec::none : ec::handover},
-       {grant.number, std::move(plan.note), facts.past.found,
-        plan.has_spent_state, plan.discards_state}});
+       std::move(start)});
   });
   read_next();
 }
@@ -256,7 +259,9 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
   // retirement.
   facts.has_history = !lacks_history_ && !drops_history_ && !is_retired;
   if (!facts.has_history)
-    facts.past = {};
+    facts.past = {.unfinished_us = facts.past.unfinished_us,
+                  .ledger = std::move(facts.past.ledger),
+                  .is_ledger_outdated = facts.past.is_ledger_outdated};
   if (grant != nullptr) {
     known.digest = std::max(grant->state, 1u);
     known.digest_of = last;

@@ -11,7 +11,7 @@
 namespace leasehold::fleet {
 
 /// Fills in the defaults of a timetable, and clamps its durations to their
-/// limits.
+/// limits. `rerun` stays as it is: see `rerun_in_force`.
 inline timetable within_limits(timetable x) {
   constexpr auto zero = duration::zero();
   x.only_triggered = x.only_triggered && !x.schedule;
@@ -20,9 +20,8 @@ inline timetable within_limits(timetable x) {
     = std::clamp(x.deadline, zero, x.schedule ? internal::max_duration : zero);
   x.late_after = std::clamp(x.late_after, zero,
                             x.only_triggered ? zero : internal::max_duration);
-  for (auto* pause : {&x.rerun, &x.backoff})
-    *pause = *pause <= zero ? timetable{}.rerun
-                            : std::min(*pause, internal::max_duration);
+  x.backoff = x.backoff <= zero ? timetable{}.backoff
+                                : std::min(x.backoff, internal::max_duration);
   return x;
 }
 

@@ -137,6 +137,7 @@ fleet_screen::show(backend::listing source, const backend::list_query& wanted) {
     x.previous_holder_id.clear();
     if (x.history)
       x.history->clear();
+    x.standing.clear();
     x.state_bytes = x.state ? std::optional{x.state->size()} : std::nullopt;
     if (!wanted.with_state
         || (wanted.only_small_states

@@ -40,7 +40,7 @@ std::size_t batch_length(std::span<const backend::operation> ops,
   std::size_t bytes = 0;
   for (auto& op : ops) {
     bytes += fixed_bytes + op.work_id.size() + op.holder_id.size()
-             + op.contact.size() + op.note.size()
+             + op.contact.size() + op.note.size() + op.standing.size()
              + (op.state ? op.state->size() : 0);
     if (count == max_batch || (count > 0 && bytes > max_bytes)
         || (may_return_state(op) && ++copies[op.work_id] > max_state_copies))

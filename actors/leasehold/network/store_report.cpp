@@ -34,7 +34,6 @@ store_report answer_question(const backend::store_source& source,
   x.found = found.code;
   x.found_also = found.also;
   x.found_detail = std::move(found.detail);
-  x.lacks_only_history = found.lacks_only_history;
   x.used_bytes = space.used_bytes;
   x.quota_bytes = space.quota_bytes;
   x.space_warning = std::move(space.warning);
@@ -47,10 +46,7 @@ backend::failure found_in(const store_report& x) {
   if (x.code != ec::none)
     return {.detail = "the node has not finished its look at the database; run "
                       "this with the URL of the database"};
-  return {.code = x.found,
-          .also = x.found_also,
-          .detail = x.found_detail,
-          .lacks_only_history = x.lacks_only_history};
+  return {.code = x.found, .also = x.found_also, .detail = x.found_detail};
 }
 
 } // namespace

@@ -17,7 +17,8 @@ caf::error gone_error() {
 
 } // namespace
 
-pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher)
+pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher,
+           bool takes_retired)
   : pool_impl::base(cfg),
     permits_(options.max_held,
              [this](const fleet::unit& x) {
@@ -28,6 +29,7 @@ pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher)
     watches_(this), outlives_units_(options.outlives_units),
     watcher_(std::move(watcher)) {
   auto terms = terms_of(options, run_owner::service);
+  terms.takes_retired = takes_retired;
   terms.late_after = options.fleet.late_after;
   terms.has_schedule = options.fleet.schedule || options.fleet.only_triggered;
   slot_options each{std::move(options.lease),
@@ -62,10 +64,10 @@ pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher)
                      options.max_held, facts->ttl, shared_->timing.idle,
                      shared_->timing.rerun, shared_->random,
                      shared_->timing.backoff, shared_->failures,
-                     shared_->observer, shared_->terms.skips_retired});
+                     shared_->observer, shared_->terms.skips_retired()});
   if (agent_)
     io_->after_answer = [this] { proceed(); };
-  if (agent_ && shared_->terms.skips_retired)
+  if (agent_ && shared_->terms.skips_retired())
     scan_.emplace(*io_, [this](auto& found) { on_scan(found); });
   slots_.reserve(options.work_ids.size());
   permits_.units.reserve(options.work_ids.size());
@@ -178,7 +180,7 @@ caf::result<pool_result> pool::run() {
   for (auto& x : permits_.units)
     if (auto& own = slots_[x.index];
         x.id != nullptr && !own.actor && !own.is_unread
-        && !(shared_->terms.skips_retired
+        && !(shared_->terms.skips_retired()
              && x.state.phase == unit_phase::retired))
       enlist(x.index);
   end_enlisting();
@@ -371,7 +373,8 @@ void pool::obey(const fleet::orders::revive& order) {
   auto& work_id = order.work_id;
   auto pos = permits_.index_of.find(work_id);
   if (pos == permits_.index_of.end() || stopping_ || slots_[pos->second].actor
-      || permits_.units[pos->second].state.phase != unit_phase::dead)
+      || (permits_.units[pos->second].state.phase != unit_phase::dead
+          && permits_.units[pos->second].state.phase != unit_phase::retired))
     return;
   ++alive_;
   start_slot(pos->second);
@@ -473,8 +476,9 @@ void pool::tell_watcher(pool_stage stage) {
 }
 
 pool_actor spawn_fixed_pool(caf::actor_system& sys, pool_options options,
-                            pool_watcher watcher) {
-  return pool_actor{sys.spawn<pool>(std::move(options), std::move(watcher))};
+                            pool_watcher watcher, bool takes_retired) {
+  return pool_actor{
+    sys.spawn<pool>(std::move(options), std::move(watcher), takes_retired)};
 }
 
 } // namespace leasehold::internal

@@ -33,7 +33,8 @@ using pool_impl = pool_actor::extend_with<
 /// and end by themselves.
 class pool : public pool_impl::base {
 public:
-  pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher);
+  pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher,
+       bool takes_retired);
 
   const char* name() const override;
 

@@ -103,7 +103,8 @@ LEASEHOLD_INSPECT(operation, field("kind", x.kind), field("work_id", x.work_id),
                   field("due", x.due), field("note", x.note),
                   field("skips_retired", x.skips_retired),
                   field("may_defer_state", x.may_defer_state),
-                  field("clears_state", x.clears_state))
+                  field("clears_state", x.clears_state),
+                  field("standing", x.standing))
 LEASEHOLD_INSPECT(outcome, field("code", x.code), field("also", x.also),
                   field("number", x.number), field("now_us", x.now_us),
                   field("expires_us", x.expires_us),
@@ -125,7 +126,8 @@ LEASEHOLD_INSPECT(row, field("work_id", x.work_id),
                   field("previous_exit", x.previous_exit),
                   field("previous_holder_id", x.previous_holder_id),
                   field("state_bytes", x.state_bytes), field("state", x.state),
-                  field("details", x.details), field("history", x.history))
+                  field("details", x.details), field("history", x.history),
+                  field("standing", x.standing))
 LEASEHOLD_INSPECT(listing, field("code", x.code), field("also", x.also),
                   field("now_us", x.now_us), field("rows", x.rows),
                   field("detail", x.detail))
@@ -151,18 +153,20 @@ LEASEHOLD_INSPECT(acquire_request, field("work_id", x.work_id),
                   field("ttl", x.ttl), field("renew", x.renew),
                   field("due", x.due),
                   field("due_is_optional", x.due_is_optional),
-                  field("places", x.places))
+                  field("places", x.places), field("is_run", x.is_run))
 LEASEHOLD_INSPECT(cancel_acquire, field("ticket", x.ticket),
                   field("after_attempt", x.after_attempt))
 LEASEHOLD_INSPECT(keep_request, field("tok", x.tok))
 LEASEHOLD_INSPECT(stop_request, field("tok", x.tok))
 LEASEHOLD_INSPECT(read_request, field("tok", x.tok))
-LEASEHOLD_INSPECT(note_request, field("tok", x.tok), field("note", x.note))
+LEASEHOLD_INSPECT(note_request, field("tok", x.tok), field("note", x.note),
+                  field("standing", x.standing))
 LEASEHOLD_INSPECT(checkpoint_request, field("tok", x.tok),
                   field("state", x.state))
 LEASEHOLD_INSPECT(renew_request, field("tok", x.tok))
 LEASEHOLD_INSPECT(release_request, field("tok", x.tok), field("exit", x.exit),
-                  field("reason", x.reason), field("note", x.note))
+                  field("reason", x.reason), field("note", x.note),
+                  field("standing", x.standing))
 LEASEHOLD_INSPECT(forget_request, field("tok", x.tok))
 LEASEHOLD_INSPECT(confirmation, field("expires_us", x.expires_us))
 LEASEHOLD_INSPECT(work_result, field("code", x.code), field("detail", x.detail),
@@ -274,7 +278,7 @@ LEASEHOLD_INSPECT(trigger_report, field("holder_id", x.holder_id),
                   field("units", x.units))
 LEASEHOLD_INSPECT(reset_request, field("work_id", x.work_id), field("by", x.by),
                   field("reason", x.reason), field("work_ids", x.work_ids),
-                  field("prefix", x.prefix))
+                  field("prefix", x.prefix), field("retired", x.retired))
 LEASEHOLD_INSPECT(reset_unit, field("work_id", x.work_id),
                   field("code", x.code), field("detail", x.detail),
                   field("is_changed", x.is_changed),
@@ -336,9 +340,8 @@ LEASEHOLD_INSPECT(report_request, field("question", x.question))
 LEASEHOLD_INSPECT(store_report, field("code", x.code), field("also", x.also),
                   field("detail", x.detail), field("found", x.found),
                   field("found_also", x.found_also),
-                  field("found_detail", x.found_detail),
-                  field("lacks_only_history", x.lacks_only_history),
-                  field("seal", x.seal), field("used_bytes", x.used_bytes),
+                  field("found_detail", x.found_detail), field("seal", x.seal),
+                  field("used_bytes", x.used_bytes),
                   field("quota_bytes", x.quota_bytes),
                   field("space_warning", x.space_warning))
 

@@ -42,7 +42,6 @@ struct store_report {
   ec found = ec::none;
   ec found_also = ec::none;
   std::string found_detail;
-  bool lacks_only_history = false;
 
   /// seal: empty unless the store is sealed, and grants no leases.
   std::string seal;

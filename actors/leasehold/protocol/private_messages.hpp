@@ -13,10 +13,17 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
+
+namespace leasehold::fleet {
+
+struct unit_ledger;
+
+} // namespace leasehold::fleet
 
 namespace leasehold::internal {
 
@@ -67,7 +74,7 @@ struct slot_asks {
   /// A digest of the stored state, or 0 if the receiver need not read the
   /// unit's history before the start. It must read the history if failures are
   /// counted and one of these holds: the last run did not succeed, the state
-  /// may have to be cleared, or the RUNNER's call names a due time.
+  /// may not be this run's, or the RUNNER's call names a due time.
   std::uint32_t state = 0;
   /// The unit has never had a holder.
   bool is_new = false;
@@ -84,9 +91,13 @@ struct slot_start {
   /// latest leases in the history were not used for work, and describes the
   /// last run before them. Its `state` is not set.
   std::optional<prior> found{};
-  /// The stored state is left from a success or from another due time, so it is
-  /// cleared if the option `afresh` is set.
-  bool has_spent_state = false;
+  /// Null if the record was not read, or the store keeps no standing.
+  std::shared_ptr<const fleet::unit_ledger> ledger{};
+  /// See unit_past::is_ledger_outdated.
+  bool is_ledger_outdated = false;
+  /// See state_case.
+  std::int64_t round_us = 0;
+  std::int64_t now_us = 0;
   /// Clear the stored state even without `afresh`.
   bool discards_state = false;
 };
@@ -144,8 +155,11 @@ struct slot_sleeps {
   /// Why the unit rests. `not_due`: its scheduled run is over or was missed.
   /// `lease_held`: another holder has the unit. `work_failed`: the work has
   /// failed here. `store_failed` or an outage: the acquire has failed.
+  /// `invalid_argument`: the run was refused for its checkpoint.
   ec cause = ec::none;
   run_tally tally = run_tally::none;
+  /// The text of such a refusal.
+  std::string refusal{};
 };
 
 /// Asks a LEASE to answer once each release that has begun is over, its lease

@@ -2,7 +2,6 @@
 #include "leasehold/protocol/run_end.hpp"
 
 #include "leasehold/backend/due.hpp"
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/run_history.hpp"
 
 namespace leasehold::internal {
@@ -67,8 +66,9 @@ void judge_held(const run_facts& x, exit_mode declared, run_verdict& out) {
   }
   // With `afresh`, not even a singleton that was stopped is `finished`. Some
   // stores keep no release reasons, so the successor would clear the state.
-  auto is_stopped = out.reason != release_reason::none
-                    && (x.terms.owner != run_owner::host || x.terms.afresh);
+  auto is_stopped
+    = out.reason != release_reason::none
+      && (x.terms.owner != run_owner::host || x.terms.is_afresh());
   out.release = declared != exit_mode::none           ? declared
                 : out.work == ec::none && !is_stopped ? exit_mode::finished
                 : out.work == ec::retire              ? exit_mode::retired
@@ -91,7 +91,8 @@ void judge_held(const run_facts& x, exit_mode declared, run_verdict& out) {
     return;
   // With `afresh`, the release itself clears the checkpoint, so that no crash
   // can come between the two.
-  if (x.clears_state && x.terms.afresh && is_success(out.release, out.reason))
+  if (x.clears_state && x.terms.is_afresh()
+      && is_success(out.release, out.reason))
     return;
   out.stores_state = !x.stored;
   if (auto got = x.stored.value_or(ec::none); got != ec::none) {
@@ -208,18 +209,6 @@ work_result unused_result(exit_mode found) {
     ec::cancelled, "stopped before the work began", {}, release_reason::unused};
   result.exit = unused_exit(found);
   return result;
-}
-
-bool may_be_left_by_lock(const prior& found) {
-  return found.exit == exit_mode::expired && !found.state;
-}
-
-exit_mode exit_after_lock(const prior& found, const backend::listing& past) {
-  auto is_left_by_lock = may_be_left_by_lock(found) && !past.rows.empty()
-                         && fleet::has_only_locks(past.rows[0], past.now_us);
-  return found.exit == exit_mode::none || is_left_by_lock
-           ? exit_mode::none
-           : unused_exit(found.exit);
 }
 
 backend::operation undo(const token& tok, exit_mode found) {

@@ -152,15 +152,6 @@ exit_mode unused_exit(exit_mode found);
 /// The result for a lease that is released before its work began.
 work_result unused_result(exit_mode found);
 
-/// Whether only the history can tell if a record is left from a crashed lock,
-/// or belongs to a unit of work with the lock's name.
-bool may_be_left_by_lock(const prior& found);
-
-/// The exit that a lock gives back to its record, or `none` if it deletes the
-/// record. A unit of work keeps its record, and so does a record in doubt.
-/// `past` is the answer to `past_query`, if `may_be_left_by_lock`.
-exit_mode exit_after_lock(const prior& found, const backend::listing& past);
-
 /// Gives back a lease that was granted and not used. If there was no record
 /// before, there is none after it.
 backend::operation undo(const token& tok, exit_mode found);

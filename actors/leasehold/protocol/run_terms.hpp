@@ -4,6 +4,9 @@
 #include "leasehold/duration.hpp"
 
 #include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
 
 namespace leasehold::internal {
 
@@ -20,13 +23,24 @@ enum class run_owner : std::uint8_t {
   host,
 };
 
+/// The options with which a run that was refused for its checkpoint would
+/// start.
+struct state_choice {
+  std::optional<bool> afresh = {};
+  /// Replaces the due time, unless it is 0.
+  std::int64_t due_us = 0;
+  /// That due time stands for the day of each run.
+  bool is_today = false;
+  bool discards = false;
+};
+
 /// The terms of a run, whichever public options have stated them. The fields
 /// mean what those of `runner_options` do.
 struct run_terms {
   run_owner owner = run_owner::service;
-  bool skips_retired = false;
   duration progress_within{0};
-  bool afresh = false;
+  std::optional<bool> afresh = false;
+  bool discards = false;
   /// A pool has its time limit in its `failure_policy` instead.
   duration time_limit{0};
   duration late_after{0};
@@ -36,14 +50,31 @@ struct run_terms {
   bool is_reader = false;
   /// The run is to leave no trace in the unit's history.
   bool is_dry_run = false;
+  /// The lease serves only as a lock, or as a place of a semaphore.
+  bool is_lock = false;
+  /// A retired record is acquired all the same, as by a singleton.
+  bool takes_retired = false;
+  /// A pool's options have a `rerun`, so its units are jobs and no services.
+  bool has_rerun = false;
+  /// Writes a choice as a line for a shell. If null, it is written as code.
+  std::function<std::string(const state_choice&)> spell = {};
+
+  bool is_afresh() const {
+    return afresh.value_or(false);
+  }
+
+  bool skips_retired() const {
+    return !takes_retired && !is_lock;
+  }
 };
 
 template <class Options>
 run_terms terms_of(const Options& x, run_owner owner) {
-  run_terms result{owner, x.skips_retired, x.progress_within};
+  run_terms result{owner, x.progress_within};
   if constexpr (requires { x.afresh; })
     result.afresh = x.afresh;
   if constexpr (requires { x.time_limit; }) {
+    result.discards = x.discard;
     result.time_limit = x.time_limit;
     result.late_after = x.late_after;
   }

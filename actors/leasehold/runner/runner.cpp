@@ -465,7 +465,7 @@ private:
       return;
     auto& x = pos->second;
     if ((what.state == 0 && (what.is_new || !policy_.keeps_schedule))
-        || x.request.places != 0)
+        || x.request.places != 0 || options_->terms.is_lock)
       return admit(x, {{what.number}});
     io_->list(fleet::past_query(x.request.work_id),
               [this, what, asker = x.actor.id()](const backend::listing& got) {
@@ -474,8 +474,8 @@ private:
                     || own->second.actor.id() != asker)
                   return;
                 auto& whom = own->second;
-                auto plan = plan_start(whom.request, what,
-                                       options_->terms.afresh, policy_, got);
+                auto plan = plan_start(whom.request, what, options_->terms,
+                                       policy_, got);
                 if (plan.refusal.code == ec::none)
                   admit(whom, plan);
                 else

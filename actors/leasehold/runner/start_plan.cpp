@@ -5,69 +5,34 @@
 #include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/slot/old_state.hpp"
 
 namespace leasehold::internal {
 
-namespace {
-
-fleet::veto refuse_named_time(const run_work& call, const slot_asks& grant,
-                              bool runs_again, const backend::listing& got) {
-  // Only the unit's history shows whether this due time has been run already. A
-  // store without a history forgets each run when the next one begins.
-  if (got.rows.empty() || !got.rows.front().history
-      || (!grant.is_new && lines_of(got.rows.front(), got.now_us).size() < 2))
-    return {ec::invalid_argument,
-            "a due time needs the history of " + printable(call.work_id)
-              + ", which the store has not kept; apply its schema, leave "
-                "history= at 2 or more, and run it once without a due time"};
-  if (runs_again)
-    return {};
-  return fleet::refuse_if_done(got.rows.front(), call.due_us, got.now_us);
-}
-
-std::string warn_of_old_state(const run_work& call, const slot_start& start,
-                              const fleet::unit_past& past,
-                              std::int64_t now_us) {
-  auto title = printable(call.work_id);
-  if (past.unfinished_us == 0)
-    return {};
-  if (start.has_spent_state)
-    return title + " discards the unfinished checkpoint of "
-           + due_text(start.note.discarded_us);
-  if (call.due_us != 0 || call.at_most_every <= duration::zero()
-      || duration{now_us - past.unfinished_us} < call.at_most_every)
-    return {};
-  return title + " resumes the checkpoint of a run that began at "
-         + due_text(past.unfinished_us) + ", more than "
-         + format_duration(call.at_most_every)
-         + " ago; to start each period anew, name its time with --due, or "
-           "`due` in code";
-}
-
-} // namespace
-
-start_plan plan_start(const run_work& call, const slot_asks& grant, bool afresh,
-                      const run_policy& policy, const backend::listing& got) {
-  start_plan result{{grant.number}};
-  if (is_outage(got.code))
-    result.refusal = {got.code, got.detail};
-  else if (call.due_us != 0)
-    result.refusal = refuse_named_time(call, grant, policy.runs_again, got);
-  if (result.refusal.code != ec::none || got.rows.empty())
-    return result;
-  auto& start = result.start;
-  auto past = fleet::past_of(got.rows.front(), got.now_us);
+start_plan plan_start(const run_work& call, const slot_asks& grant,
+                      const run_terms& terms, const run_policy& policy,
+                      const backend::listing& got) {
+  if (is_outage(got.code) || got.also == ec::schema_outdated)
+    return {{grant.number}, {got.code, got.detail}};
+  backend::row none;
+  none.work_id = call.work_id;
+  const auto& record = got.rows.empty() ? none : got.rows.front();
+  auto past = got.rows.empty() ? fleet::unit_past{}
+                               : fleet::past_of(record, got.now_us);
+  if (call.due_us != 0 && (!policy.runs_again || !past.ledger))
+    if (auto why = fleet::refuse_if_done(record, past, call.due_us, got.now_us);
+        why.code != ec::none)
+      return {{grant.number}, std::move(why)};
+  if (got.rows.empty())
+    return {{grant.number}};
+  run_note note;
   auto& standing = past.standing;
   // The schedule of a removed unit must not outlast the mark of its removal.
-  if (fleet::list_status_of(lines_of(got.rows.front(), got.now_us)).is_removed)
+  if (fleet::list_status_of(lines_of(record, got.now_us)).is_removed)
     fleet::clear_schedule(standing);
   fleet::note_progress(standing, grant.state);
-  start.note.discarded_us = past.time_of_state();
   if (call.due_us != 0) {
-    start.has_spent_state = afresh
-                            && (standing.tried_us != call.due_us
-                                || (policy.runs_again && past.has_spent_state));
-    fleet::set_named_time(standing, start.note.due_us = call.due_us,
+    fleet::set_named_time(standing, note.due_us = call.due_us,
                           past.is_left_undone());
     // `is_named` says that the caller chose this due time. It stays false if a
     // pool has to run that time anyway (`owed_us`), so that the count of
@@ -77,20 +42,28 @@ start_plan plan_start(const run_work& call, const slot_asks& grant, bool afresh,
     if (auto& last = past.last;
         last && last->note.attempt == 0
         && fleet::is_old_night(call.due_us, got.now_us, last->note.late_after))
-      start.note.late_after = last->note.late_after;
-  } else {
-    start.has_spent_state
-      = afresh
-        && (fleet::catch_up_due_time(past, got.now_us) || past.has_spent_state);
-    // This caller has given no due time. If the run resumes the checkpoint of a
-    // run whose caller did give one, it counts as a run for that due time.
-    if (afresh && standing.is_named && !start.has_spent_state)
-      start.note.due_us = past.due_of_state();
+      note.late_after = last->note.late_after;
+  } else if (terms.afresh != false
+             && fleet::catch_up_due_time(past, got.now_us)) {
+    past.round_us = std::max(past.round_us, standing.tried_us);
   }
-  if (afresh)
-    result.warning = warn_of_old_state(call, start, past, got.now_us);
-  start.note.standing = std::move(standing);
-  start.found = std::move(past.found);
+  const state_case old{
+    past.ledger ? past.ledger->origin : fleet::state_origin{}, call.due_us,
+    past.round_us, call.at_most_every, got.now_us};
+  auto use = use_of(kind_of(old), terms);
+  // A run without a due time that resumes the checkpoint of a named time is a
+  // run for that time.
+  if (call.due_us == 0 && terms.afresh != false && use == state_use::resume
+      && (standing.is_named || standing.owed_us == 0))
+    note.due_us = past.due_of_state();
+  start_plan result;
+  if (past.unfinished_us != 0 && use == state_use::clear)
+    result.warning = printable(call.work_id)
+                     + " discards the unfinished checkpoint of "
+                     + due_text(time_of(old.origin));
+  note.standing = std::move(standing);
+  result.start = start_after(std::move(past), grant.number, got.now_us);
+  result.start.note = std::move(note);
   return result;
 }
 

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/fleet/wishes.hpp"
+#include "leasehold/protocol/run_terms.hpp"
 #include "leasehold/runner.hpp"
 
 #include <string>
@@ -14,8 +15,8 @@ struct start_plan {
   slot_start start;
   /// Why the work must not start, if it must not.
   fleet::veto refusal{};
-  /// A warning that the run discards an unfinished checkpoint or resumes an old
-  /// one, for run_policy::on_old_state; otherwise empty.
+  /// A warning that the run discards an unfinished checkpoint, for
+  /// run_policy::on_old_state; otherwise empty.
   std::string warning{};
 };
 
@@ -23,7 +24,8 @@ struct start_plan {
 /// state. The unit's failure count and schedule do not hold the run back, but
 /// are copied into its history entry. `got` is the unit's record with its
 /// history, read under the lease.
-start_plan plan_start(const run_work& call, const slot_asks& grant, bool afresh,
-                      const run_policy& policy, const backend::listing& got);
+start_plan plan_start(const run_work& call, const slot_asks& grant,
+                      const run_terms& terms, const run_policy& policy,
+                      const backend::listing& got);
 
 } // namespace leasehold::internal

@@ -4,7 +4,9 @@
 // and the times for which runs are scheduled. The SLOT gets it at the start of
 // a run, and writes the updated one into the run's history entry (a `run_note`)
 // at the end.
+#include "leasehold/backend/due.hpp"
 #include "leasehold/renewal/hold.hpp"
+#include "leasehold/slot/old_state.hpp"
 #include "leasehold/slot/slot.hpp"
 #include "leasehold/worker/entity_link.hpp"
 #include "leasehold/worker/start.hpp"
@@ -30,6 +32,19 @@ void slot::ask_before_start(Request request, F then) {
       });
 }
 
+run_terms slot::terms_in_force() const {
+  auto terms = options_->terms;
+  terms.is_lock = terms.is_lock || (single_ && single_->call.places != 0);
+  if (terms.is_lock) {
+    terms.afresh = false;
+  } else if (!single_ && !terms.afresh) {
+    // The units of a pool without times are services, which keep their state.
+    if (auto pace = options_->pace(); !pace.has_schedule && !pace.has_rerun)
+      terms.afresh = false;
+  }
+  return terms;
+}
+
 void slot::begin_attempt(slot_start start) {
   auto& x = *run_;
   auto& found = x.held.found;
@@ -37,47 +52,78 @@ void slot::begin_attempt(slot_start start) {
     start.found->state = std::move(found.state);
     found = std::move(*start.found);
   }
-  // Only the history knows of a retirement if a dry run has crashed since.
-  if (options_->terms.skips_retired && found.exit == exit_mode::retired)
+  auto terms = terms_in_force();
+  // Only the history knows of a retirement if a dry run of an earlier version
+  // has crashed since.
+  if (terms.skips_retired() && found.exit == exit_mode::retired)
     return step(unit_events::give_back{ec::retire}, failed_run(ec::retire, {}));
   if (options_->failures)
     x.policy = options_->failures();
-  auto is_spent = start.discards_state
-                  || (options_->terms.afresh
-                      && (start.has_spent_state
-                          || (found.state && found.exit == exit_mode::finished
-                              && follows_success(found))));
-  x.is_in_history = options_->terms.is_dry_run;
-  if (x.is_in_history) {
-    // A dry run marks its entry in the history as one without work, in case it
-    // crashes. It gets the due time and the state that a real run would get.
-    auto mark = with_run_details({.ending = run_ending::scheduled});
-    x.start.due_us = start.note.due_us;
-    if (is_spent)
+  auto due_us = start.note.due_us;
+  state_case old{start.ledger ? start.ledger->origin : fleet::state_origin{},
+                 due_us, start.round_us,
+                 single_ ? single_->call.at_most_every : duration::zero(),
+                 start.now_us};
+  old.origin.is_finished |= is_success(found.exit, found.reason);
+  auto use = !found.state || start.discards_state ? state_use::clear
+                                                  : use_of(kind_of(old), terms);
+  if (use == state_use::refuse)
+    return step(
+      unit_events::give_back{ec::invalid_argument},
+      failed_run(ec::invalid_argument, explain_refusal(work_id_, old, terms)));
+  // A pool's run that resumes the checkpoint of a named time is for that time.
+  if (!single_ && due_us == 0 && use == state_use::resume
+      && terms.afresh != false && !options_->pace().has_schedule)
+    due_us = start.note.due_us = old.origin.due_us;
+  auto clears = use == state_use::clear && found.state;
+  start.note.discarded_us = clears ? time_of(old.origin) : 0;
+  if (terms.is_dry_run || terms.is_lock) {
+    // A dry run gets the due time and the state that a real run would get.
+    x.start.due_us = due_us;
+    if (clears || terms.is_lock)
       found.state.reset();
-    return ask_before_start<confirmation>(note_request(x.held.tok, mark),
-                                          [this] { on_start(); });
+    return on_start();
   }
-  if (!is_spent || !found.state) {
-    start.note.discarded_us = 0;
-    return note_start(std::move(start.note), is_spent);
+  std::string standing;
+  // Without a due time, the history tells enough of a run that takes any
+  // state, or that has found none and has no period.
+  auto is_plain
+    = due_us == 0 && !clears
+      && (terms.afresh == false
+          || (!found.state && old.at_most_every <= duration::zero()));
+  if (start.ledger && (!is_plain || start.is_ledger_outdated)) {
+    auto ledger = *start.ledger;
+    auto is_own = use == state_use::resume && kind_of(old) == state_kind::own;
+    auto from = is_own ? old.origin : fleet::state_origin{};
+    from.due_us = due_us != 0 ? due_us : from.due_us;
+    from.since_us = from.since_us != 0 ? from.since_us : start.now_us;
+    // The ledger leaves a plain run to the history, by not covering its token.
+    if (is_plain)
+      ledger.begin(x.held.tok.number() - 1, {});
+    else
+      ledger.begin(x.held.tok.number(), from);
+    standing = fleet::encode_ledger(ledger);
+    ledger.succeed(due_us != 0 || terms.afresh == false ? due_us : from.due_us,
+                   !terms.is_afresh());
+    x.standing = is_plain ? "" : fleet::encode_ledger(std::move(ledger));
   }
-  // Clear the old checkpoint before the start is written to the history,
-  // because that entry says that the stored checkpoint belongs to this run's
-  // scheduled time.
+  if (!clears)
+    return note_start(std::move(start.note), std::move(standing));
+  // Clear the old checkpoint before the start is written, because that says
+  // that the stored checkpoint belongs to this run.
   ask_before_start<confirmation>(
     checkpoint_request{x.held.tok, {}, x.control->repeats()},
-    [this, note = std::move(start.note)] {
+    [this, note = std::move(start.note), standing] {
       run_->held.found.state.reset();
-      note_start(note, true);
+      note_start(note, standing);
     });
 }
 
-void slot::note_start(run_note start, bool follows_spent_state) {
+void slot::note_start(run_note start, std::string ledger) {
   auto& x = *run_;
   auto& found = x.held.found;
   auto& note = x.start = std::move(start);
-  note.is_afresh = options_->terms.afresh;
+  note.is_afresh = options_->terms.is_afresh();
   auto pace = options_->pace();
   auto own = std::exchange(failed_, nullptr);
   if (!note.standing && own && !follows_success(found)) {
@@ -100,17 +146,15 @@ void slot::note_start(run_note start, bool follows_spent_state) {
     standing.is_open = true;
     standing.state = fleet::state_digest(found.state);
     note.standing = std::move(standing);
-  } else if (!follows_spent_state) {
+  } else if (ledger.empty()) {
     return on_start();
   }
   auto request = note_request(x.held.tok, note);
-  // The work waits until the store has this history entry in three cases:
-  // attempts are limited, a pool's run does not resume the earlier checkpoint,
-  // or an operator has named the time that the run is for. If the entry were
-  // lost, a crash would not count as an attempt, or the new checkpoint would
-  // seem to belong to an earlier scheduled run.
-  if (x.policy.attempts != 0 || (follows_spent_state && !single_)
-      || fleet::is_for_named_time(note))
+  request.standing = std::move(ledger);
+  // If the entry were lost, a crash would not count as one of a limited number
+  // of attempts, or the new checkpoint would seem to belong to an earlier run.
+  // So in these cases the work waits until the store has it.
+  if (x.policy.attempts != 0 || !request.standing.empty())
     return ask_before_start<confirmation>(std::move(request),
                                           [this] { on_start(); });
   post_anon(options_->lease, std::move(request));

@@ -78,7 +78,6 @@ run_note slot::note() const {
 run_note slot::with_run_details(run_note result) const {
   if (!single_)
     return with_start(std::move(result), run_->start);
-  result.is_place = single_->call.places != 0;
   result.period = single_->call.at_most_every;
   for (auto limit : {options_->pace().late_after, run_->start.late_after})
     if (result.late_after == duration::zero())
@@ -96,6 +95,7 @@ void slot::release() {
   x.repeats = make_repeats();
   x.repeats->is_given_up = state_.stop == stop_mode::now;
   last_calls calls{x.held.tok, std::move(x.result->state), note(), x.repeats};
+  calls.standing = std::move(x.standing);
   if (x.count_without_state)
     calls.note_without_state = x.count_without_state->note;
   x.answered = std::make_shared<run_facts>();

@@ -28,7 +28,8 @@ std::shared_ptr<const slot_options> share(slot_options options) {
     x = x <= duration::zero() ? fallback : std::min(x, max_duration);
   };
   fill(timing.idle, 1s);
-  fill(timing.rerun, 1s);
+  options.terms.has_rerun = timing.rerun > 0s;
+  timing.rerun = fleet::rerun_in_force(timing.rerun);
   fill(timing.backoff, 1s);
   fill(timing.cleanup, 5s);
   timing.grace = std::clamp(timing.grace, duration::zero(), max_duration);
@@ -378,7 +379,9 @@ void slot::acquire() {
   request.work_id = work_id_;
   request.wait = state_.waits;
   request.ticket = ticket_;
-  request.skips_retired = options_->terms.skips_retired;
+  auto terms = terms_in_force();
+  request.skips_retired = terms.skips_retired();
+  request.is_run = !terms.is_lock && !terms.is_dry_run;
   request.repeats = !single_ || !request.wait   ? acquire_repeats::in_doubt
                     : options_->reports_outages ? acquire_repeats::never
                                                 : acquire_repeats::always;
@@ -405,14 +408,18 @@ void slot::acquire() {
 void slot::check_wishes() {
   auto& found = run_->held.found;
   // A store may ignore operation::skips_retired, so check the grant here too.
-  if (options_->terms.skips_retired && found.exit == exit_mode::retired)
+  auto terms = terms_in_force();
+  if (terms.skips_retired() && found.exit == exit_mode::retired)
     return step(unit_events::give_back{ec::retire}, failed_run(ec::retire, {}));
   if (!admission_)
     return begin_attempt({});
   auto needs_past
-    = options_->failures
-      && (!follows_success(found) || (options_->terms.afresh && found.state)
-          || (single_ && single_->call.due_us != 0));
+    = options_->failures && !terms.is_lock
+      && (!follows_success(found) || (terms.afresh != false && found.state)
+          || (single_
+              && (single_->call.due_us != 0
+                  || (terms.afresh != false
+                      && single_->call.at_most_every > 0s))));
   post(this, slot_asks{index_, run_->held.tok.number(), run_->held.due_ignored,
                        needs_past ? fleet::state_digest(found.state) : 0,
                        found.exit == exit_mode::none})
@@ -441,6 +448,8 @@ void slot::back_off(const run_report& cause) {
   // A zero backoff means that the pool has given up this scheduled run.
   if (pause == 0s)
     return sleep(pause, ec::not_due);
+  if (cause.tok.empty() && cause.code == ec::invalid_argument)
+    return sleep(pause, cause.code, cause.detail);
   // Without a token, it was the acquire that failed, and not the work.
   if (cause.tok.empty()
       && (cause.code == ec::store_failed || is_outage(cause.code)))
@@ -468,8 +477,9 @@ void slot::rest(std::optional<duration> time) {
   sleep(pause - base + jittered(base, options_->random->fraction()));
 }
 
-void slot::sleep(duration pause, ec cause) {
-  post(this, slot_sleeps{index_, pause, cause, std::exchange(tally_, {})})
+void slot::sleep(duration pause, ec cause, std::string refusal) {
+  post(this, slot_sleeps{index_, pause, cause, std::exchange(tally_, {}),
+                         std::move(refusal)})
     .send(pool_);
 }
 

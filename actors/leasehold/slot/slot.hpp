@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/fleet/options.hpp"
+#include "leasehold/fleet/rerun.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/protocol/alarms.hpp"
@@ -27,6 +28,7 @@ struct slot_pace {
   duration rerun;
   duration backoff;
   duration late_after;
+  bool has_rerun = false;
 };
 
 /// The options that all slots of a pool share.
@@ -59,9 +61,10 @@ struct slot_options {
   slot_pace pace() const {
     if (!current_timetable)
       return {terms.has_schedule, timing.rerun, timing.backoff,
-              terms.late_after};
+              terms.late_after, terms.has_rerun};
     auto x = current_timetable();
-    return {x.schedule || x.only_triggered, x.rerun, x.backoff, x.late_after};
+    return {x.schedule || x.only_triggered, fleet::rerun_in_force(x.rerun),
+            x.backoff, x.late_after, x.rerun > duration::zero()};
   }
 };
 
@@ -191,6 +194,8 @@ private:
     failure_policy policy;
     run_note start;
     time_point began;
+    /// The standing to store with a success; empty if the stored one stays.
+    std::string standing;
     /// The first limit that the run has passed: `deadline_exceeded` for its
     /// time limit, and `work_failed` for lack of progress.
     ec passed_limit = ec::none;
@@ -255,7 +260,7 @@ private:
   /// scheduled time (`due_.at_us`), the POOL decides instead.
   void rest(std::optional<duration> time);
 
-  void sleep(duration pause, ec cause = ec::none);
+  void sleep(duration pause, ec cause = ec::none, std::string refusal = {});
 
   // -- the worker: supervision.cpp --------------------------------------------
 
@@ -304,15 +309,18 @@ private:
 
   // -- the count of failures: attempts.cpp ------------------------------------
 
-  /// Clears the stored state if this run must not resume from it, and then
-  /// calls `note_start`.
+  /// The terms of the coming run, which depend on a pool's timetable and on the
+  /// call of a RUNNER.
+  run_terms terms_in_force() const;
+
+  /// Refuses the run or clears the stored state, if the run must not resume
+  /// from that. Then calls `note_start`.
   void begin_attempt(slot_start start);
 
   /// Writes the start of a run to the unit's history, and starts the work. The
   /// entry is written only if a later holder needs it: to count a crash as a
-  /// failure, or to tell this run's state from that of an earlier run.
-  /// `follows_spent_state` says that the run does not resume the earlier state.
-  void note_start(run_note start, bool follows_spent_state);
+  /// failure, or together with the encoded `ledger`, unless that is empty.
+  void note_start(run_note start, std::string ledger);
 
   /// Sends a request to the LEASE, and calls `then` after its answer. If the
   /// request fails, the grant is given back instead.

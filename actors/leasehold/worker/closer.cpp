@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/worker/closer.hpp"
 
+#include "leasehold/backend/due.hpp"
 #include "leasehold/caf_extensions/callbacks.hpp"
 
 #include <utility>
@@ -24,7 +25,10 @@ struct closer {
       ask(checkpoint_request{calls.tok, std::move(calls.state), calls.repeats});
     else if (!facts.released && verdict.release != exit_mode::none)
       ask(release_request{calls.tok, verdict.release, verdict.reason,
-                          std::move(calls.note), calls.repeats});
+                          std::move(calls.note), calls.repeats,
+                          is_success(verdict.release, verdict.reason)
+                            ? std::move(calls.standing)
+                            : ""});
     else
       then({calls.tok, verdict.result, ec::none, last_error, verdict.recorded},
            facts, of_state);

@@ -172,17 +172,10 @@ work_result failed_for_good(std::string detail,
 } // namespace work_results
 
 work_result internal::used_as_lock(work_result result, exit_mode found) {
-  auto is_new = found == exit_mode::none;
-  result.exit = is_new ? exit_mode::finished : internal::unused_exit(found);
-  // The release reason `unused` tells the successor to ignore this run. Use it
-  // only if the release leaves the record's exit mode as it was found.
-  result.reason = result.exit == found ? release_reason::unused
-                  : is_new             ? release_reason::stop
-                                       : release_reason::none;
+  result.exit = found == exit_mode::none ? exit_mode::finished
+                                         : internal::unused_exit(found);
+  result.reason = release_reason::unused;
   result.detail.clear();
-  result.note
-    = {.ending = run_ending::stopped, .reason = "it served as a lock"};
-  result.note.is_lock = true;
   return result;
 }
 

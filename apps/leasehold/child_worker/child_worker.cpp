@@ -40,10 +40,6 @@ constexpr auto renewal_poll = 100ms;
 // costs a statement.
 constexpr auto progress_interval = 1s;
 
-// If a lease serves only as a lock, the worker waits this long before it
-// records that in the history. A lock that is released sooner saves that write.
-constexpr std::chrono::milliseconds lock_note_delay{100};
-
 process::child_reply refusal_of(const caf::error& err) {
   process::child_reply refusal;
   refusal.code = code_of(err);
@@ -215,12 +211,6 @@ private:
       spec.error_tail = errors_ = std::make_shared<process::output_tail>();
     stop_before_ = spec.stop_before;
     child_ = children_.start(std::move(spec), std::move(events));
-    // Record that the lease is only a lock, so that a kill of this process does
-    // not show up as a crashed run.
-    note_.is_lock = is_progress_due_
-      = plan_.is_lock && plan_.has_tokens && job_.info.place.empty();
-    if (note_.is_lock)
-      remind(progress_due{}, lock_note_delay);
     if (plan_.on_start)
       plan_.on_start(child_);
   }

@@ -54,7 +54,8 @@ fleet::unit_report judge_row(const fleet::unit_judge& judge,
 /// runs, and no member lists it.
 bool is_only_probed(const fleet::unit_report& x,
                     const fleet::unit_judge& judge) {
-  return x.runs.empty() && x.condition == fleet::unit_condition::idle
+  return x.runs.empty()
+         && (x.is_lock || x.condition == fleet::unit_condition::idle)
          && x.record && !internal::is_declarable(x.record->previous_exit)
          && !judge.named().contains(x.work_id);
 }

@@ -3,10 +3,12 @@
 // `pause` and `resume`.
 #include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
+#include "leasehold/fleet_actor/namesakes.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/fleet.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
@@ -26,6 +28,7 @@ using namespace std::chrono_literals;
 
 struct pause_options {
   fleet::pause_request request;
+  bool is_prefix = false;
   bool all = false;
   std::string period;
   std::string finish;
@@ -44,7 +47,7 @@ void require_prefix(std::string_view verb, const std::string& prefix,
                     bool all) {
   if (prefix.empty() && !all)
     fail(exit_code::usage,
-         fmt::format("missing PREFIX; usage: leasehold {0} PREFIX, or for all "
+         fmt::format("missing NAME; usage: leasehold {0} NAME, or for all "
                      "work: leasehold {0} --all",
                      verb));
   if (!prefix.empty())
@@ -97,6 +100,40 @@ void explain_pause(const globals& flags, const fleet::pause_report& got) {
   print_stderr("end the pause with: " + resume_command(flags, prefix));
 }
 
+/// Fails unless a name without --exact or --prefix can only mean one unit.
+void require_plain_name(const globals& flags,
+                        const backend::store_source& source,
+                        backend::store& store, const pause_options& options) {
+  const auto& name = options.request.prefix;
+  auto others = store_flags(flags) + (options.request.stop ? " --stop" : "");
+  for (const auto& [flag, value] : {std::pair{" --for ", options.period},
+                                    {" --finish ", options.finish},
+                                    {" --reason ", options.request.reason}})
+    others += value.empty() ? "" : flag + shell_word(value);
+  auto got = require_value(source, fleet::read_namesakes(store, name));
+  auto line = [&](std::string_view flag) {
+    return fmt::format("leasehold pause{} {} {}{}", others, flag,
+                       name.starts_with('-') ? "-- " : "",
+                       shell_word(as_name(name)));
+  };
+  if (got.longer.empty()
+      && (got.is_known || internal::is_alphanumeric(name.back())
+          || static_cast<unsigned char>(name.back()) > 127))
+    return;
+  fail(exit_code::usage,
+       fmt::format(
+         "{}, so nothing is paused; choose one:\n"
+         "  {}  # only this name\n"
+         "  {}  # all names that begin with it",
+         got.longer.empty()
+           ? fmt::format("no unit is named {}, which looks like a prefix",
+                         internal::printable(name))
+           : fmt::format("{} also begins the name of {}",
+                         internal::printable(name),
+                         internal::printable(got.longer)),
+         line("--exact"), line("--prefix")));
+}
+
 int pause_work(const globals& flags, const pause_options& options) {
   auto request = options.request;
   require_prefix("pause", request.prefix, options.all);
@@ -112,6 +149,10 @@ int pause_work(const globals& flags, const pause_options& options) {
   auto store = source.open();
   refuse_entity(source, *store, request.prefix, entity_verb::pause,
                 !request.is_exact);
+  if (!request.is_exact && !options.is_prefix && !options.all) {
+    require_plain_name(flags, source, *store, options);
+    request.is_exact = true;
+  }
   catch_interrupts();
   auto answer = fleet::pause(*store, request, wait_unless_interrupted);
   if (answer.matches(ec::cancelled))
@@ -154,15 +195,16 @@ int resume_work(const globals& flags, const resume_options& options) {
     print_document(flags, {{"withdrawn", to_json(got.withdrawn)},
                            {"remaining", to_json(got.remaining)}});
   } else if (!flags.quiet) {
-    auto what
-      = holder.empty()
-          ? "pause of "
-              + (got.withdrawn.empty() ? paused_text(
-                   {.subject = prefix, .is_exact = options.is_exact})
-                                       : paused_text(got.withdrawn.front()))
-          : "drain of " + internal::printable(holder);
-    print_stderr(got.withdrawn.empty() ? "there was no " + what
-                                       : "ended the " + what);
+    auto what = [&options](const fleet::wish& x) {
+      const auto& drained = options.request.holder_id;
+      return drained.empty() ? "pause of " + paused_text(x)
+                             : "drain of " + internal::printable(drained);
+    };
+    if (got.withdrawn.empty())
+      print_stderr("there was no "
+                   + what({.subject = prefix, .is_exact = !options.all}));
+    for (auto& x : got.withdrawn)
+      print_stderr("ended the " + what(x));
     for (auto& x : got.remaining)
       print_stderr(fmt::format("{}\n  end that with: {}", wish_text(x),
                                resume_command(flags, x.subject)));
@@ -180,22 +222,28 @@ void add_pause(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd
     = app.add_subcommand("pause", "Keep all processes from starting some work");
   cmd->footer(R"(Examples:
-  leasehold pause shard- --for 2h --reason "database migration"
+  leasehold pause orders --finish 10m
+  leasehold pause --prefix shard- --for 2h --reason "database migration"
   leasehold pause --all --stop
-  leasehold pause orders-1 --exact --finish 10m
 
 Pools, elections, run, lead and lock obey a pause, even if they start later.
 Work that is still running is listed. With --stop or --finish, that makes pause
-exit 1. A second pause of the same prefix replaces the first.)");
+exit 1. A second pause of the same name or prefix replaces the first. A name
+that begins the names of other units needs --exact or --prefix.)");
   auto& options = set_action(*cmd, flags, run, pause_work);
   auto& request = options.request;
-  auto* prefix = cmd->add_option("prefix", request.prefix,
-                                 "Pause all work IDs with this prefix");
+  auto* prefix
+    = cmd->add_option("name", request.prefix, "The work ID to pause");
   cmd->add_flag("--all", options.all, "Pause all work")->excludes(prefix);
   cmd
-    ->add_flag("--exact", request.is_exact,
-               "Pause only the unit with exactly this ID")
+    ->add_flag("--prefix", options.is_prefix,
+               "Pause all work IDs that begin with the name")
     ->needs(prefix);
+  cmd
+    ->add_flag("--exact", request.is_exact,
+               "Pause only this work ID, even if it begins others")
+    ->needs(prefix)
+    ->excludes("--prefix");
   cmd->add_option("--finish", options.finish,
                   "Wait up to this long for running work to end by itself; "
                   "--stop then stops the rest");
@@ -218,13 +266,19 @@ void add_resume(CLI::App& app, globals& flags, chosen& run) {
   leasehold resume shard-
   leasehold resume --holder node-b
 
-Ends the pause of exactly this prefix, and lists other pauses that apply to the
-same work. Exits 1 if there are only such others.)");
+Ends the pause of exactly this name or prefix, and lists other pauses that apply
+to the same work. Exits 1 if there are only such others.)");
   auto& options = set_action(*cmd, flags, run, resume_work);
-  auto* prefix = cmd->add_option("prefix", options.request.prefix,
+  auto* prefix = cmd->add_option("name", options.request.prefix,
                                  "The prefix or work ID that was paused");
-  cmd->add_flag("--exact", options.is_exact, "Undo only pause --exact")
+  cmd
+    ->add_flag("--exact", options.is_exact,
+               "Undo only the pause of this one work ID")
     ->needs(prefix);
+  cmd->add_flag("--prefix")
+    ->description("Accepted as in pause; it changes nothing")
+    ->needs(prefix)
+    ->excludes("--exact");
   auto* all
     = cmd->add_flag("--all", options.all, "Undo pause --all")->excludes(prefix);
   cmd

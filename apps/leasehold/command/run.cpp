@@ -332,6 +332,29 @@ backend::failure prepare_in_time(const backend::store_source& source,
   return ready;
 }
 
+/// Keeps the options of `cmd` that were given, for the lines in messages.
+void note_given_flags(const CLI::App& cmd, run_settings& to) {
+  for (const auto* option : cmd.get_options()) {
+    auto name = option->get_name();
+    if (!name.starts_with("--")
+        || internal::is_one_of(name, {"--afresh", "--no-afresh", "--discard",
+                                      "--shell", "--holder"}))
+      continue;
+    auto& text
+      = internal::is_one_of(name, {"--due", "--again", "--at-most-every"})
+          ? to.time_flags
+          : to.other_flags;
+    for (const auto& value : option->results()) {
+      text += ' ' + name;
+      // A shell command may hold a secret.
+      if (internal::is_one_of(name, {"--on-lost", "--stop-command"}))
+        text += " <COMMAND>";
+      else if (option->get_expected_max() != 0 && !value.empty())
+        text += ' ' + shell_word(value);
+    }
+  }
+}
+
 int run_words_of(const globals& flags, const run_words& words) {
   auto passed = process::take_inherited();
   auto settings = check(flags, words);
@@ -396,7 +419,8 @@ run_words& add_shared_options(CLI::App& cmd, globals& flags, chosen& run,
     ->envname("LEASEHOLD_HOLDER");
   cmd.add_option("--contact", words->settings.contact,
                  "Address to publish with the lease, for `leasehold where`");
-  cmd.callback([&flags, &run, words] {
+  cmd.callback([&cmd, &flags, &run, words] {
+    note_given_flags(cmd, words->settings);
     take_more_codes(*words);
     run = [&flags, words] { return run_words_of(flags, *words); };
   });
@@ -441,8 +465,8 @@ void add_process_options(CLI::App& cmd, run_words& words) {
   add_stop_options(cmd, words);
   cmd
     .add_option("--retired-exit", settings.retired_codes,
-                "Exit code that retires the work, so that later runs with this "
-                "option skip it; repeatable, or a list such as 10,11")
+                "Exit code that retires the work, so that no later run "
+                "starts; repeatable, or a list such as 10,11")
     ->check(CLI::Range(0, 255))
     ->delimiter(',')
     ->allow_extra_args(false);
@@ -509,7 +533,8 @@ Exits with the command's exit code, or 128 + signal. Otherwise: 75 if someone
 else holds the lease; 79 if it was lost (the message says whether the command
 was stopped); 126 or 127 if the command could not be started; 69 if the store
 was unavailable, even if only the release failed; 80 if the work is paused; 81
-if it was handed over; 124 after --time-limit.
+if it was handed over; 124 after --time-limit; 64 if it is refused for its
+checkpoint. Retired work does not start, and the exit code is 0.
 
 Signals are forwarded to the command and its child processes. TERM and INT stop
 the run: exit code 0 is then no success, and run ends by that signal instead.
@@ -524,13 +549,23 @@ leasehold schema apply once. With --config, store.schema decides.)");
     "--at-most-every", words.at_most_every,
     "Exit with 0 instead of running if the last success, on any machine, began "
     "less than this long ago; waits for a present holder, who may yet fail");
-  cmd.add_flag("--afresh", words.settings.afresh,
-               "Resume only unfinished work: a success clears the checkpoint");
+  auto& afresh = words.settings.afresh;
+  cmd.add_flag_callback(
+    "--afresh", [&afresh] { afresh = true; },
+    "Start anew after a success, and for each --due: resume only unfinished "
+    "work");
+  cmd
+    .add_flag_callback(
+      "--no-afresh", [&afresh] { afresh = false; },
+      "Continue from any checkpoint. Without one of the two, a run is refused "
+      "if it finds the checkpoint of a success or of another --due")
+    ->excludes("--afresh");
+  cmd.add_flag("--discard", words.settings.discards,
+               "Delete a checkpoint for which the run would be refused");
   cmd.add_option(
     "--due", words.due,
     "The date or time that the run is for. Exit with 0 instead of running if "
-    "it has succeeded; waits for a present holder. With --afresh, resume only "
-    "a checkpoint of that time");
+    "it has succeeded; waits for a present holder");
   cmd
     .add_flag("--again", words.settings.runs_again,
               "Run even if the time in --due has succeeded")
@@ -540,8 +575,11 @@ leasehold schema apply once. With --config, store.schema decides.)");
                  "(default: twice --at-most-every)");
   cmd.add_option("--time-limit", words.time_limit,
                  "Stop the command after this long, and exit with 124");
-  add_places(cmd, words)->excludes("--at-most-every")->excludes("--due");
+  auto* places = add_places(cmd, words);
   add_process_options(cmd, words);
+  for (const auto* name :
+       {"--at-most-every", "--due", "--retired-exit", "--state-out"})
+    places->excludes(name);
   add_lease_options(cmd, words);
 }
 
@@ -556,9 +594,9 @@ void add_lock(CLI::App& app, globals& flags, chosen& run) {
 
 Like flock, with its -w, -n and -E, but across all machines that share the
 store. Waits for the lock by default; otherwise it behaves like run, with the
-same exit codes. A lock is the lease of the same name: an existing checkpoint
-and last exit are preserved. A lock removes the record that it has created,
-unless a waiter takes the lock first; leasehold sweep removes the rest.
+same exit codes. A lock is the lease of the same name, but is no run: it stores
+no checkpoint, and changes nothing of a unit, even if it is killed. It removes a
+record that only locks have used.
 
 With --shared, the command is a reader. Readers run together, have no
 checkpoint, and wait behind a writer that waits. -s names the store.

@@ -139,9 +139,9 @@ dialect guard_dialect(const globals& flags, const std::string& name) {
                      "with --dialect postgresql, mariadb, mysql or sqlite",
                      source.display()));
   if (!flags.quiet && !has_clock_tokens(source))
-    print_diagnostic(source,
-                     "if it is ever recreated or restored, its tokens go back "
-                     "and the guard refuses them; add tokens=clock to its URL");
+    print_diagnostic(
+      source, "if it is ever recreated or restored, its tokens go back "
+              "and the guard refuses them; remove tokens=counter from its URL");
   return *kind;
 }
 
@@ -162,7 +162,6 @@ int print_guard(const globals& flags, const guard_options& options) {
   auto check = sql.render("check_token", {{"arguments", ":work_id, :token"}});
   if (!wants_document(flags))
     print(fmt::format(
-      "-- Use tokens=clock in the store's URL.\n"
       "-- Set {} to the lease token in every INSERT and UPDATE.\n"
       "-- Run this when a run starts, and in each transaction that deletes:\n"
       "--   {};\n",

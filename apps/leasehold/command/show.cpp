@@ -31,7 +31,6 @@ struct show_options {
 };
 
 void print_details(const backend::row& x, const fleet::unit_report& unit,
-                   const std::vector<std::string>& readers,
                    const fleet::alarm_record& alarm, bool all, const canvas& on,
                    const fleet::view& view) {
   auto now_us = view.now_us;
@@ -76,6 +75,7 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
       line("  last error", on_one_line(alarm.error));
   }
   auto* ended = ended_run(unit);
+  const auto& readers = unit.readers;
   line(x.exit == exit_mode::none ? "holder" : "last holder",
        !readers.empty()   ? fmt::format("shared by {} reader{}", readers.size(),
                                       readers.size() == 1 ? "" : "s")
@@ -129,7 +129,7 @@ int show_lease(const globals& flags, const show_options& options) {
   auto view = try_view(found.source, *found.session);
   view.now_us = found.got.now_us;
   auto unit = fleet::unit_judge{view}.judge(x, view.now_us);
-  auto readers = name_readers(*found.session, unit);
+  name_readers(*found.session, unit);
   auto own = list_alarm(*found.session, x.work_id);
   require_ok(found.source, own);
   auto alarm = own.rows.empty() || x.exit == exit_mode::retired
@@ -138,7 +138,7 @@ int show_lease(const globals& flags, const show_options& options) {
   if (wants_document(flags)) {
     auto document = to_object(unit, view);
     if (has_readers(unit))
-      document["readers"] = readers;
+      document["readers"] = unit.readers;
     if (!alarm.times.empty())
       document["alarm"] = {{"at", internal::rfc3339(alarm.times.front())},
                            {"failures", alarm.failures},
@@ -150,8 +150,7 @@ int show_lease(const globals& flags, const show_options& options) {
   } else if (flags.output == "name") {
     print(as_name(x.work_id) + '\n');
   } else {
-    print_details(x, unit, readers, alarm, options.whole_state,
-                  canvas_of(flags), view);
+    print_details(x, unit, alarm, options.whole_state, canvas_of(flags), view);
   }
   return exit_code::ok;
 }

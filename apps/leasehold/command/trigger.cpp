@@ -108,10 +108,12 @@ void tell_result(const fleet::triggered_unit& x,
 void tell_result(const fleet::reset_unit& x,
                  const fleet::reset_request& request) {
   if (x.is_changed || request.prefix.empty())
-    print_stderr(internal::printable(x.work_id)
-                 + (x.is_changed
-                      ? " is reset, and runs when it is due or triggered"
-                      : " has no failures to clear"));
+    print_stderr(
+      internal::printable(x.work_id)
+      + (x.is_changed ? " is reset, and runs when it is due or triggered"
+         : request.retired
+           ? " is not retired, and has no failures to clear"
+           : " has no failures to clear; to end a retirement, add --retired"));
 }
 
 /// Prints the result for each unit. Returns the exit code for the first unit
@@ -251,6 +253,7 @@ void add_reset(CLI::App& app, globals& flags, chosen& run) {
   cmd->footer(R"(Examples:
   leasehold reset tenant-7 --reason "password renewed"
   leasehold reset --prefix tenant-
+  leasehold reset migration --retired
 
 Ends a backoff or a quarantine; the unit runs when it is due. To run it now, use
 trigger. Also forgets due times that were run early because the store's clock
@@ -258,6 +261,8 @@ was ahead. The checkpoint stays. Exits 75 while the unit is running.)");
   auto& request = set_action(*cmd, flags, run, reset_units);
   add_unit_choice(*cmd, request);
   cmd->add_option("--reason", request.reason, "Why; shown in the history");
+  cmd->add_flag("--retired", request.retired,
+                "Also let retired work start again");
 }
 
 } // namespace leasehold::app

@@ -253,6 +253,9 @@ std::string sample_file() {
                               : std::string{decl.help});
     if (!sample.empty())
       out.put(key, sample);
+    else if (key.ends_with("rerun"))
+      // Even the default has an effect: see `afresh`.
+      out.suggest(key, decl.standard);
     else if (!decl.standard.empty())
       out.put(key, decl.standard);
     else

@@ -33,7 +33,7 @@ public:
                            .deadline = x.schedule.deadline,
                            .late_after = x.late_after,
                            .only_triggered = x.only_triggered,
-                           .rerun = x.rerun,
+                           .rerun = x.has_rerun ? x.rerun : duration::zero(),
                            .backoff = x.backoff};
     if (auto old = get(); old && old->schedule == x.schedule)
       times.schedule = timetable().schedule;

@@ -100,6 +100,7 @@ void reload_timetable(live_settings& live, const config::pool& fresh,
   next.only_triggered = fresh.only_triggered;
   next.late_after = fresh.late_after;
   next.rerun = fresh.rerun;
+  next.has_rerun = fresh.has_rerun;
   next.backoff = fresh.backoff;
   next.max_backoff = fresh.max_backoff;
   live.set(std::move(next));

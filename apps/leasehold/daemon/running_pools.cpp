@@ -41,7 +41,7 @@ lease_options options_of(const config::file& settings, const config::pool& pool,
 
 slot_timing timing_of(const config::pool& pool) {
   return {pool.idle,
-          pool.rerun,
+          pool.has_rerun ? pool.rerun : duration::zero(),
           pool.backoff,
           pool.cleanup,
           time_to_stop(pool.stop.grace, !pool.stop.command.empty()),
@@ -337,7 +337,6 @@ void running_pools::add_pool(const config::pool& x) {
   slots.observer = stream_events_to(
     {std::bind_front(&event_stream::on_event, watched.events),
      failure_hook(context_, live, alerts_), note_run});
-  slots.skips_retired = true;
   slots.lease = add_lease(x, watched.events);
   slots.work = command_workers(context_, live, watched);
   slots.timing = timing_of(x);
@@ -364,7 +363,6 @@ void running_pools::add_election(const config::pool& x) {
   options.cleanup = x.cleanup;
   options.grace = timing_of(x).grace;
   options.observer = events;
-  options.skips_retired = true;
   elections_.push_back(
     {x.name, std::move(live),
      start_election(*sys_, context_, x, std::move(options), failures)});

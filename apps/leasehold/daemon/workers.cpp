@@ -46,7 +46,7 @@ child_plan plan_of(const pool_context& context, const settings_ptr& settings,
     = [settings](auto& how) { return result_of(how, settings->run); };
   result.min_interval = settings->min_interval;
   result.is_in_pool = true;
-  result.is_afresh = settings->afresh;
+  result.is_afresh = settings->afresh.value_or(false);
   result.keeps_stderr = settings->run.keeps_stderr;
   result.has_tokens = has_fencing_tokens(context.source);
   result.is_stopping = [&context] { return context.is_stopping.load(); };

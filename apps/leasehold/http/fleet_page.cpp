@@ -286,7 +286,7 @@ private:
         "<a class=\"{}\" tabindex=-1 href=\"{}\" title=\"{}: {}\"></a>",
         color == tone::bad         ? "bad"
         : color == tone::attention ? "warn"
-        : color == tone::good      ? colors_.of(present_holder(*x))
+        : color == tone::good      ? colors_.of(x->holder_id)
                                    : "",
         page_query{.id = x->work_id}.link(), x->work_id,
         to_string(x->condition));
@@ -312,7 +312,7 @@ private:
   }
 
   html unit_row(const unit_report& x, const timeline& axis) const {
-    auto holder = present_holder(x);
+    const auto& holder = x.holder_id;
     auto progress = progress_bar(x);
     if (x.due_us != 0 && (x.standing.owed_us != 0 || holder.empty()))
       progress += timing_of(x);

@@ -66,7 +66,7 @@ bool page_query::selects(const fleet::unit_report& x,
                          std::int64_t now_us) const {
   auto* run = past_failure(x, now_us);
   return (condition.empty() || condition == to_string(x.condition))
-         && (holder.empty() || holder == present_holder(x)
+         && (holder.empty() || holder == x.holder_id
              || (run != nullptr && holder == run->holder_id
                  && run->ending == run_ending::crashed))
          && (failure.empty()

@@ -10,6 +10,7 @@
 #include "leasehold/text/runs.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -36,7 +37,7 @@ std::vector<holder_load> loads_of(const fleet::overview& all) {
   for (auto& x : all.fleet.members)
     by_holder[x.holder_id].pools.push_back(&x);
   for (auto& x : all.units) {
-    if (auto holder = present_holder(x); !holder.empty()) {
+    if (const auto& holder = x.holder_id; !holder.empty()) {
       ++by_holder[holder].held;
       by_holder[holder].has_pool_units |= !x.pool.empty();
     }
@@ -102,12 +103,6 @@ schedules_of(const fleet::view& all) {
   return result;
 }
 
-std::string_view present_holder(const fleet::unit_report& x) {
-  if (x.runs.empty() || x.runs.front().ended_us != 0)
-    return {};
-  return x.runs.front().holder_id;
-}
-
 std::vector<std::pair<std::string_view, std::string>>
 facts_of(const fleet::unit_report& x, const fleet::view& all) {
   std::vector<std::pair<std::string_view, std::string>> result;
@@ -121,7 +116,8 @@ facts_of(const fleet::unit_report& x, const fleet::view& all) {
   if (x.record) {
     result.emplace_back("lease", describe_lease(*x.record, now_us));
     if (has_readers(x))
-      result.emplace_back("readers", x.runs.front().note.detail);
+      result.emplace_back("readers",
+                          fmt::format("{}", fmt::join(x.readers, ", ")));
     if (!x.record->details.contact.empty())
       result.emplace_back("contact", x.record->details.contact);
     if (x.record->state_bytes)
@@ -134,7 +130,7 @@ facts_of(const fleet::unit_report& x, const fleet::view& all) {
                                     local_time(x.success_us())));
   if (auto* run = x.last_failure(); run != nullptr && run != &x.runs.front())
     result.emplace_back("last failure", run_text(*run, now_us));
-  if (x.due_us != 0 && present_holder(x).empty())
+  if (x.due_us != 0 && x.holder_id.empty())
     result.emplace_back("due", local_time(x.due_us));
   return result;
 }
@@ -156,7 +152,7 @@ unit_refs find_units(const fleet::overview& all, std::string_view text) {
   };
   unit_refs result;
   for (auto& x : all.units)
-    if (matches(x.work_id) || matches(present_holder(x)) || matches(x.pool)
+    if (matches(x.work_id) || matches(x.holder_id) || matches(x.pool)
         || matches(to_string(x.condition)))
       result.push_back(&x);
   std::ranges::sort(result, [](auto* x, auto* y) {

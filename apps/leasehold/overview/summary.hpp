@@ -53,9 +53,6 @@ count_conditions(const fleet::overview& all);
 std::set<std::pair<std::string, std::string>>
 schedules_of(const fleet::view& all);
 
-/// Returns the current holder of the unit; empty if nobody holds it.
-std::string_view present_holder(const fleet::unit_report& x);
-
 /// Returns further details of a unit, as pairs of a name and a text. The caller
 /// must escape the texts.
 std::vector<std::pair<std::string_view, std::string>>

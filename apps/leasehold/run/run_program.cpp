@@ -12,6 +12,7 @@
 #include "leasehold/log/supervisor_log.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
+#include "leasehold/run/choices.hpp"
 #include "leasehold/run/leased_command.hpp"
 #include "leasehold/run/lock_warnings.hpp"
 #include "leasehold/runner/runner.hpp"
@@ -210,6 +211,8 @@ private:
     auto options = setup<runner_options>(store);
     auto terms = internal::terms_of(options, internal::run_owner::caller);
     terms.is_reader = settings_.is_shared;
+    terms.is_lock = settings_.is_lock;
+    terms.spell = [own = &settings_](auto& x) { return command_with(*own, x); };
     return runner_actor{
       internal::spawn_runner_impl(sys, std::move(options), terms)};
   }
@@ -263,7 +266,6 @@ private:
     };
     Options options;
     options.lease = lease_;
-    options.skips_retired = !settings_.retired_codes.empty();
     options.cleanup = internal::longest_release_wait;
     options.work = [this, plan](caf::actor_system& sys, assignment job) {
       if (settings_.places != 0)
@@ -275,6 +277,7 @@ private:
     if constexpr (std::is_same_v<Options, runner_options>) {
       options.time_limit = settings_.time_limit;
       options.afresh = settings_.afresh;
+      options.discard = settings_.discards;
       options.late_after = settings_.late_after;
     }
     options.policy = {
@@ -365,25 +368,13 @@ private:
 
   // -- in the main thread -----------------------------------------------------
 
-  /// Deletes the record that `lock` has created. A record with a checkpoint is
-  /// kept, because `run` may use the same work ID. Errors are ignored, since
+  /// Deletes the record that only locks have used. Errors are ignored, since
   /// the lock may have another holder by now.
   void forget_lock() {
     caf::scoped_actor self{lease_->home_system()};
-    auto limit = 2 * settings_.store_timeout;
-    auto ignore = [](const caf::error&) {};
-    auto is_empty = false;
-    post(self, read_request{new_lock_})
-      .request(lease_, limit)
-      .receive(
-        [&](const prior& found) {
-          is_empty = !found.state && found.exit == exit_mode::none;
-        },
-        ignore);
-    if (is_empty)
-      post(self, forget_request{new_lock_})
-        .request(lease_, limit)
-        .receive([](const confirmation&) {}, ignore);
+    post(self, forget_request{new_lock_})
+      .request(lease_, 2 * settings_.store_timeout)
+      .receive([](const confirmation&) {}, [](const caf::error&) {});
   }
 
   void on_signal(int number) {

@@ -21,8 +21,8 @@ struct run_settings {
   bool is_election = false;
   bool once = false;
 
-  /// For `lock`: leave the record of the lease as it was found, and delete a
-  /// newly created record unless it has a checkpoint.
+  /// For `lock`: leave the record of the lease as it was found, and delete
+  /// one that only locks have used.
   bool is_lock = false;
   /// For `lock --shared`: be one of the lock's readers.
   bool is_shared = false;
@@ -47,7 +47,8 @@ struct run_settings {
   /// The values of --late-after and --time-limit; zero if they were not given.
   duration late_after{0};
   duration time_limit{0};
-  bool afresh = false;
+  std::optional<bool> afresh;
+  bool discards = false;
   /// The scheduled time that this run is for; 0 if there is none.
   std::int64_t due_us = 0;
   /// It was given as a date, and is that date's midnight in UTC.
@@ -78,6 +79,10 @@ struct run_settings {
 
   /// The options that select this store, for commands suggested in messages.
   std::string store_flags;
+  /// The other options as they were given, for such commands. Those about the
+  /// checkpoint are missing, and those about times are in `time_flags`.
+  std::string other_flags;
+  std::string time_flags;
 
   /// Whether the command may run more than once.
   bool repeats() const {

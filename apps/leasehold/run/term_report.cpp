@@ -45,6 +45,8 @@ std::string cause_of(const term_report& x) {
     }
   if (x.code == ec::none)
     return "already_retired";
+  if (x.code == ec::invalid_argument)
+    return "refused";
   return x.number == 0 && x.code == ec::lease_held ? "held" : "store";
 }
 
@@ -83,8 +85,8 @@ void print_notice(const term_report& x, const run_settings& settings) {
       settings.places == 0 ? "show" : "list", argument, settings.store_flags));
   else if (cause == "already_retired")
     print_diagnostic(fmt::format(
-      "{} is retired; to run it again: leasehold forget {} --expect-token {}{}",
-      work, argument, x.number, settings.store_flags));
+      "{} is retired; to run it again: leasehold reset {} --retired{}", work,
+      argument, settings.store_flags));
   else if (settings.repeats() && !x.stopped && x.child)
     print_diagnostic(
       fmt::format("{} (token {}): {}; standing by again{}", work, x.number,
@@ -152,7 +154,8 @@ void print_outcome(const term_report& x, const run_settings& settings,
     print_diagnostic(x.child->detail);
   } else if (cause == "timed_out") {
     print_diagnostic(work + " was stopped: " + x.detail);
-  } else if (cause == "state_file" || cause == "left_over") {
+  } else if (cause == "state_file" || cause == "left_over"
+             || cause == "refused") {
     print_diagnostic(x.detail);
   } else if (cause == "store") {
     if (x.child && x.recorded == exit_mode::none)

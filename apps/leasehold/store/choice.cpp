@@ -168,8 +168,10 @@ std::string store_flags(const globals& flags) {
 }
 
 bool has_clock_tokens(const backend::store_source& source) {
-  return parameter_of(internal::parts_of(source.display()), "tokens")
-         == "clock";
+  return internal::is_one_of(source.kind(),
+                             {"postgresql", "mysql", "sqlite", "redis", "soci"})
+         && parameter_of(internal::parts_of(source.display()), "tokens")
+              != "counter";
 }
 
 } // namespace leasehold::app

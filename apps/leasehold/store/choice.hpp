@@ -60,7 +60,7 @@ std::string store_flags(const globals& flags);
 /// plain locks do not.
 using internal::has_fencing_tokens;
 
-/// Whether the store was opened with tokens=clock.
+/// Whether the store's tokens follow its clock.
 bool has_clock_tokens(const backend::store_source& source);
 
 } // namespace leasehold::app

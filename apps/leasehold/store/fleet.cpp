@@ -25,7 +25,7 @@ void require_leases(const backend::store_source& source,
 
 void require_new_table(const backend::store_source& source,
                        const backend::failure& found, std::string_view what) {
-  if (found.also != ec::schema_outdated || found.lacks_only_history)
+  if (found.also != ec::schema_outdated)
     return;
   print_diagnostic(source,
                    fmt::format("cannot use {}: {}", what, found.detail));

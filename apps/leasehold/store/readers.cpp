@@ -12,29 +12,26 @@
 namespace leasehold::app {
 
 bool has_readers(const fleet::unit_report& x) {
-  return x.record && internal::is_shared_holder(x.record->holder_id)
-         && !x.runs.empty() && x.runs.front().ended_us == 0;
+  return internal::is_shared_holder(x.holder_id);
 }
 
-std::vector<std::string> name_readers(backend::store& from,
-                                      fleet::unit_report& x) {
+void name_readers(backend::store& from, fleet::unit_report& x) {
   if (!has_readers(x))
-    return {};
+    return;
   auto got = from.list(internal::share_query(x.work_id));
   auto seen
     = internal::view_of_share(got, x.work_id, x.record->number, got.now_us);
-  std::vector<std::string> all(seen.readers.size());
+  auto& all = x.readers;
+  all.resize(seen.readers.size());
   std::ranges::transform(seen.readers, all.begin(), &backend::row::holder_id);
   std::ranges::sort(all);
   if (all.empty())
-    return all;
+    return;
   auto first = std::span{all}.first(all.size() == 2 ? 2 : 1);
   auto text = fmt::format("{}", fmt::join(first, " and "));
   if (all.size() > first.size())
     text += fmt::format(" and {} more", all.size() - first.size());
-  x.runs.front().holder_id = internal::as_shared_holder(std::move(text));
-  x.runs.front().note.detail = fmt::format("{}", fmt::join(all, ", "));
-  return all;
+  x.holder_id = internal::as_shared_holder(std::move(text));
 }
 
 } // namespace leasehold::app

@@ -11,10 +11,8 @@ namespace leasehold::app {
 /// Whether readers hold the unit's lease.
 bool has_readers(const fleet::unit_report& x);
 
-/// Returns the holder IDs of the unit's readers in order, and names the first
-/// of them as the holder of its present run, and all in that run's detail. Does
-/// nothing without `has_readers` or if the store fails.
-std::vector<std::string> name_readers(backend::store& from,
-                                      fleet::unit_report& x);
+/// Sets the unit's `readers` in order, and names the first of them as its
+/// holder. Does nothing without `has_readers` or if the store fails.
+void name_readers(backend::store& from, fleet::unit_report& x);
 
 } // namespace leasehold::app

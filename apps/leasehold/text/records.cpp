@@ -6,7 +6,6 @@
 #include "leasehold/duration.hpp"
 #include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/identifier.hpp"
-#include "leasehold/support/shared_holder.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/output.hpp"
@@ -52,10 +51,9 @@ std::string_view without_operator_tag(std::string_view holder_id) {
   return grant ? grant->name : holder_id;
 }
 
-/// Whether the last holder gave its lease back without a run.
-bool was_left_unused(const backend::row& x) {
-  return x.exit != exit_mode::none
-         && x.details.reason == release_reason::unused;
+/// Whether the last holder has had its lease without a run.
+bool is_unused(const backend::row& x) {
+  return x.details.reason == release_reason::unused;
 }
 
 /// Whether the record was last used as a lock, and not for a run. A release
@@ -63,8 +61,9 @@ bool was_left_unused(const backend::row& x) {
 /// it must wait after a failure. So the unit's `standing`, which counts its
 /// failures, must be empty too.
 bool shows_lock(const fleet::unit_report& x) {
-  return x.record && was_left_unused(*x.record)
-         && x.standing == unit_standing{};
+  return x.record && is_unused(*x.record)
+         && (x.record->exit == exit_mode::none
+             || x.standing == unit_standing{});
 }
 
 cell note_cell(const fleet::unit_report& x, const fleet::view& all) {
@@ -83,11 +82,9 @@ std::vector<cell> to_cells(const fleet::unit_report& unit,
                            const backend::row& x, const fleet::view& all,
                            bool wide, const canvas& on) {
   auto* ended = ended_run(unit);
-  auto is_shared
-    = internal::is_shared_holder(x.holder_id) && !unit.runs.empty();
-  auto holder = shown_id(ended != nullptr ? ended->holder_id
-                         : is_shared      ? unit.runs.front().holder_id
-                                          : x.holder_id);
+  auto holder = shown_id(ended != nullptr          ? ended->holder_id
+                         : !unit.holder_id.empty() ? unit.holder_id
+                                                   : x.holder_id);
   auto previous
     = x.previous_holder_id.empty() ? "-" : shown_holder(x.previous_holder_id);
   return {
@@ -158,7 +155,9 @@ void write_fields(document_writer& out, const backend::row& x,
   out.number("state_bytes", x.state_bytes.value_or(0),
              x.state_bytes.has_value());
   out.text_or_null("contact", x.details.contact);
-  out.text("exit_reason", to_string(x.details.reason));
+  out.text("exit_reason",
+           to_string(x.exit == exit_mode::none ? release_reason::none
+                                               : x.details.reason));
   out.time_or_null("last_success_began_at", x.details.success_began_us);
   out.time_or_null("last_success_ended_at", x.details.success_ended_us);
   write_times(out, last, now_us);
@@ -203,8 +202,8 @@ cell state_cell(std::string_view state, const canvas& on) {
 
 std::string release_word(const backend::row& x, std::int64_t now_us) {
   auto runs = runs_of(x, now_us);
-  return runs.empty() || was_left_unused(x) ? "unused"
-                                            : to_string(runs.front().ending);
+  return runs.empty() || is_unused(x) ? "unused"
+                                      : to_string(runs.front().ending);
 }
 
 const run_record* ended_run(const fleet::unit_report& x) {

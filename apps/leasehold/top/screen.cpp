@@ -80,7 +80,8 @@ std::string top_note(const unit_report& x, const fleet::view& all) {
 }
 
 std::int64_t last_change_us(const unit_report& x) {
-  return x.runs.empty()
+  return !x.holder_id.empty() ? x.record->acquired_us
+         : x.runs.empty()
            ? 0
            : std::max(x.runs.front().began_us, x.runs.front().ended_us);
 }
@@ -105,8 +106,8 @@ void screen::select() {
   if (order == "work")
     std::ranges::sort(units_, is_before_by_name, &unit_report::work_id);
   if (order == "holder")
-    std::ranges::stable_sort(units_, {},
-                             [](auto* x) { return present_holder(*x); });
+    std::ranges::stable_sort(
+      units_, {}, [](auto* x) { return std::string_view{x->holder_id}; });
   if (order == "newest")
     std::ranges::stable_sort(units_, std::greater{},
                              [](auto* x) { return last_change_us(*x); });
@@ -304,7 +305,7 @@ void screen::add_units(lines& to, const canvas& on, std::size_t rows) {
   for (auto i = first_unit_;
        i < std::min(first_unit_ + page_rows_, units_.size()); ++i) {
     auto& x = *units_[i];
-    auto holder = present_holder(x);
+    const auto& holder = x.holder_id;
     auto is_chosen = has_cursor && i == cursor_;
     table.push_back(
       {{(is_chosen    ? "> "

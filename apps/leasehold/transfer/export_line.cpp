@@ -46,7 +46,8 @@ bool any_field(exported_record& named, F f) {
          || f("success_ended_us", x.details.success_ended_us)
          || f("schedule", schedule) || f("note", x.note)
          || f("in_runs", x.is_recorded) || f("runs", x.past_runs)
-         || f("failed_run", x.last_failed_run) || f("state", x.state);
+         || f("failed_run", x.last_failed_run) || f("standing", x.standing)
+         || f("state", x.state);
 }
 
 void require_field(bool holds, std::string_view field,
@@ -74,6 +75,9 @@ void check_record(const exported_record& named) {
   require_field(x.exit != exit_mode::expired, "exit",
                 "is not finished, abandoned or retired");
   require_field(is_text(x.note), "note", "is not text");
+  require_field(is_text(x.standing)
+                  && x.standing.size() <= backend::max_standing_bytes,
+                "standing", "is too long, or not text");
   for (const auto* lines : {&x.past_runs, &x.last_failed_run})
     require_field(lines->empty() || (lines->front() == '\n' && is_text(*lines)),
                   "history", "is not lines of text");

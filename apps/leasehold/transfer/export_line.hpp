@@ -11,7 +11,7 @@
 namespace leasehold::app {
 
 struct export_head {
-  std::int64_t version = 1;
+  std::int64_t version = 2;
   /// Whether `export --move` made the export. That blocks all grants in the old
   /// store, so it has issued no token after the export.
   bool is_move = false;

@@ -47,7 +47,7 @@ export_head export_reader::read_head() {
   auto* head = std::get_if<export_head>(&first);
   if (head == nullptr)
     throw bad_line{"it is not the first line of an export"};
-  if (head->version != export_head{}.version)
+  if (head->version < 1 || head->version > export_head{}.version)
     throw bad_line{fmt::format(
       "it has version {}, which needs a newer leasehold", head->version)};
   return *head;

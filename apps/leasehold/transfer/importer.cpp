@@ -109,9 +109,8 @@ void importer::jump_tokens(std::int64_t last_token) {
 }
 
 void importer::keep_tokens_ahead(std::int64_t last_token) {
-  // With tokens=clock in the URL, tokens come from the store's clock. The
-  // counter is then not advanced, because that clock should soon catch up with
-  // the imported tokens.
+  // If tokens come from the store's clock, the counter is not advanced, because
+  // that clock should soon catch up with the imported tokens.
   if (!to_.runs_ahead() && internal::is_ahead_of(last_token, now_us_)
       && last_token < now_us_ + internal::long_lead_us
       && !has_clock_tokens(source_))

@@ -43,7 +43,8 @@ void refuse_store(const std::string& why) {
 }
 
 backend::listing first_record(const backend::store_source& source) {
-  auto got = source.open()->list({.limit = 1});
+  // With the history, this also fails for a table of an earlier format.
+  auto got = source.open()->list({.limit = 1, .with_history = true});
   warn_of_search_path(source, got);
   if (got.also == ec::schema_missing)
     throw internal::session_error{got.code, ec::not_a_store,

@@ -33,8 +33,8 @@ class Paused(NotGranted):
 
 
 class NotDue(NotGranted):
-    """The run for `due` has succeeded already, or the last success is more
-    recent than `at_most_every`."""
+    """The run for `due` has succeeded already, the last success is more
+    recent than `at_most_every`, or the work is retired."""
 
 
 class Stopped(NotGranted):
@@ -52,7 +52,19 @@ for kind in Error, *CLASSES.values():
     kind.__module__ = "leasehold"
 
 
+def in_python(line: str) -> str:
+    """Rewrites a line of a message that offers terms of the C interface."""
+    if not line.startswith("  ."):
+        return line
+    for old, new in ((".no_afresh = 1", "afresh=False"), (" = 1", "=True"),
+                     ("= today", "= datetime.date.today()"),
+                     (" = ", "="), (" .", " "), ("//", "#")):
+        line = line.replace(old, new)
+    return line
+
+
 def error(code: str, message: str) -> Error:
+    message = "\n".join(map(in_python, message.split("\n")))
     result = CLASSES.get(code, Error)(message)
     result.code = code
     return result

@@ -60,20 +60,27 @@ class Leases:
              timeout: "float | timedelta | None" = None,
              places: int | None = None,
              at_most_every: "float | timedelta | None" = None,
-             poll: "float | timedelta | None" = None, afresh: bool = False,
+             poll: "float | timedelta | None" = None,
+             afresh: bool | None = None,
              time_limit: "float | timedelta | None" = None,
              grace: "float | timedelta" = 10, dry_run: bool = False,
              due: "date | str | None" = None, again: bool = False,
-             late_after: "float | timedelta | None" = None) -> Hold:
+             late_after: "float | timedelta | None" = None,
+             discard: bool = False) -> Hold:
         """Holds a lease for a `with` or `async with` block.
 
         Entering the block raises NotGranted unless the lease is free. With
         `wait` it waits for the lease for ever, and with `timeout` for that
-        long. `places` makes the lease a semaphore with that many places.
-        With `afresh`, a success clears the checkpoint. A block that passes its
-        `time_limit` is asked to stop, loses its lease after `grace`, and
-        raises TimedOut. A `dry_run` only pretends to store checkpoints, and
-        does not count as a run.
+        long. `places` makes the lease a semaphore with that many places,
+        which have no checkpoint. A block that passes its `time_limit` is asked
+        to stop, loses its lease after `grace`, and raises TimedOut. A
+        `dry_run` only pretends to store checkpoints, and does not count as a
+        run. Retired work raises NotDue.
+
+        With `afresh=True`, the block starts without the checkpoint of a
+        success or of an earlier night. With `afresh=False` it continues from
+        any checkpoint. If you say neither, such a checkpoint raises Error, as
+        does that of an unfinished later night. `discard` deletes it instead.
 
         On the main thread, TERM and INT ask the block to stop. Without a
         handler of the program, TERM also ends the block as Ctrl-C does, and
@@ -81,10 +88,12 @@ class Leases:
 
         `due` names the night that the run is for: a date, a datetime with a
         time zone, or the text of `leasehold run --due`. If that night has
-        succeeded, entering raises NotDue, unless `again` is true. With
-        `afresh`, only a checkpoint of that night is resumed. `leasehold check`
-        reports the work as late if no success follows within `late_after`.
+        succeeded, entering raises NotDue, unless `again` is true. `leasehold
+        check` reports the work as late if no success follows within
+        `late_after`.
         """
+        if afresh not in (None, True, False):
+            raise TypeError(f"afresh={afresh!r} is not True, False or None")
         terms = c.Terms(
             sizeof(c.Terms), bool(wait if timeout is None else timeout),
             c.positive("places", places, "places"),
@@ -93,7 +102,8 @@ class Leases:
             c.positive("time_limit", time_limit),
             c.positive("grace", 1e-6 if c.in_seconds(grace) == 0 else grace),
             bool(dry_run), c.due_text(due), bool(again),
-            c.positive("late_after", late_after))
+            c.positive("late_after", late_after), discard=bool(discard),
+            no_afresh=afresh is not None and not afresh)
         return Hold(OwnRequest(self._clients, work_id, terms))
 
     def lock(self, name: str, *, timeout: "float | timedelta | None" = None,
@@ -119,7 +129,7 @@ class Leases:
 
     def lead(self, name: str) -> Hold:
         """Waits for a term as the leader of an election."""
-        return self.hold(name, wait=True, poll=1)
+        return self.hold(name, wait=True, poll=1, afresh=False)
 
     def holder(self, work_id: str) -> Holder | None:
         """Who holds a lease, or leads an election."""

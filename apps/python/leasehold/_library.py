@@ -37,7 +37,8 @@ class Terms(Structure):
                 ("time_limit", c_double), ("grace", c_double),
                 ("dry_run", c_int64), ("due", c_char_p), ("again", c_int64),
                 ("late_after", c_double), ("lock", c_int64),
-                ("shared", c_int64), ("stop_delay", c_double)]
+                ("shared", c_int64), ("stop_delay", c_double),
+                ("no_afresh", c_int64), ("discard", c_int64)]
 
 
 class Grant(Structure):

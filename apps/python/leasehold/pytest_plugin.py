@@ -17,7 +17,7 @@ from .testing import Store, variables
 # test. They must not reach the real store either.
 between_tests = ExitStack()
 folder = between_tests.enter_context(tempfile.TemporaryDirectory())
-url = f"{sqlite_url(folder)}/leases.db?tokens=clock"
+url = f"{sqlite_url(folder)}/leases.db"
 between_tests.enter_context(Redirect(url))
 atexit.register(between_tests.close)
 

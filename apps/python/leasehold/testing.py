@@ -53,9 +53,7 @@ class Store:
             elif self._django is None:
                 self.path = Path(undo.enter_context(
                     tempfile.TemporaryDirectory()), "leases.db")
-                # With tokens from the clock, no lease of a real store has the
-                # same token.
-                url = f"{sqlite_url(self.path)}?tokens=clock&"
+                url = f"{sqlite_url(self.path)}?"
             else:
                 url = url_of_test_database(self._django)
             self.url = f"{url}table={quote(self._table)}"
@@ -103,7 +101,7 @@ class Store:
         self._redirect.restart()
 
     @contextmanager
-    def run(self, work_id: str, *, afresh: bool = False,
+    def run(self, work_id: str, *, afresh: bool | None = None,
             retired_exit: int | None = None, due: date | str | None = None,
             again: bool = False) -> Iterator[None]:
         """Holds a lease for `current_job()`, as `leasehold run` does.
@@ -120,7 +118,7 @@ class Store:
                         PRIOR_REASON=job.prior.reason,
                         PRIOR_HOLDER=job.prior.holder,
                         DUE=f"{job.due:%Y-%m-%dT%H:%M:%SZ}" if job.due else "",
-                        AFRESH="1" * afresh),
+                        AFRESH="1" * bool(afresh)),
               self._redirect.as_pool(job) as pool):
             try:
                 yield

@@ -59,8 +59,8 @@ void for_each_chunk(std::span<const backend::operation> ops, const indexes& all,
       run(indexes{i});
       continue;
     }
-    auto size = op.work_id.size() + op.holder_id.size()
-                + (op.state ? op.state->size() : 0);
+    auto size = op.work_id.size() + op.holder_id.size() + op.note.size()
+                + op.standing.size() + (op.state ? op.state->size() : 0);
     if (chunk.size() == limits.rows || bytes + size > limits.bytes)
       flush();
     chunk.push_back(i);

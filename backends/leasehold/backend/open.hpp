@@ -91,9 +91,6 @@ struct [[nodiscard]] failure {
   /// of tokens is behind the records.
   bool heals = false;
 
-  /// With `schema_outdated`: the table lacks nothing but the history.
-  bool lacks_only_history = false;
-
   bool ok() const noexcept {
     return code == ec::none;
   }
@@ -128,9 +125,9 @@ struct [[nodiscard]] failure {
 /// password file. A server is refused if it evicts leases when it is full and,
 /// unless `durability=none` accepts that, if it forgets them in a crash.
 ///
-/// With `tokens=clock` every new fencing token is at least the store's time
-/// in microseconds since 1970, which keeps a restored SQL store from repeating
-/// tokens. On PostgreSQL, `apply_schema` must have run with that URL.
+/// On SQL databases and Redis every new fencing token is at least the store's
+/// time in microseconds since 1970, which keeps a restored store from repeating
+/// tokens. With `tokens=counter` they count up from 1 instead.
 ///
 /// With `history=N` each record keeps its last N runs instead of 10, and with
 /// `history=off` only the one that it shows anyway.

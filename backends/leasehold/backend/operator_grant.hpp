@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // An operator's command acquires a free lease for a moment, to add an entry to
-// its history. The command's holder ID includes the exit mode that the record
-// had, so that this is not lost if the command is killed before it releases the
-// lease (ADR 92).
+// its history. Its holder ID marks it as an operator's, and includes the exit
+// mode that the record had. Where the store has not kept that the grant is no
+// run, as before format 4, only that ID has the exit mode after a kill (ADR
+// 92).
 #pragma once
 
 #include "leasehold/backend/store.hpp"
@@ -60,12 +61,18 @@ inline void undo_operator_lapse(prior& x) {
     x.reason = release_reason::stop;
 }
 
+/// Does that for a row, and for any lapsed grant that is no run.
 inline void undo_operator_lapse(backend::row& x, std::int64_t now_us) {
   if (x.previous_exit == exit_mode::expired)
     restore_exit(x.previous_holder_id, x.previous_exit);
-  if (x.exit == exit_mode::none && x.expires_us < now_us
-      && restore_exit(x.holder_id, x.exit))
-    x.details.reason = release_reason::stop;
+  if (x.exit != exit_mode::none || x.expires_us >= now_us)
+    return;
+  if (x.details.reason != release_reason::unused) {
+    if (restore_exit(x.holder_id, x.exit))
+      x.details.reason = release_reason::stop;
+  } else if (is_declarable(x.previous_exit)) {
+    x.exit = x.previous_exit;
+  }
 }
 
 inline void undo_operator_lapses(backend::listing& page) {

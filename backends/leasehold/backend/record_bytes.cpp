@@ -74,6 +74,8 @@ std::string to_bytes(const record& rec) {
     write_field(result, x);
     return true;
   });
+  if (!rec.standing.empty())
+    write_field(result, rec.standing);
   return result;
 }
 
@@ -83,6 +85,8 @@ std::optional<record> record_from(std::string_view bytes) {
   bytes.remove_prefix(record_magic.size());
   record result;
   if (!each_field(result, [&](auto& x) { return read_field(bytes, x); }))
+    return std::nullopt;
+  if (!bytes.empty() && !read_field(bytes, result.standing))
     return std::nullopt;
   for (std::string later; !bytes.empty();)
     if (!read_field(bytes, later))

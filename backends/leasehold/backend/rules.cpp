@@ -44,7 +44,7 @@ row plain_row(const record& rec) {
 }
 
 /// The history line for the record's own run. Returns nothing if the history
-/// already has that line, or the lease was released as unused.
+/// already has that line, or the grant is unused.
 std::optional<internal::run_line> newest_run(const record& rec) {
   if (rec.is_recorded || rec.details.reason == release_reason::unused)
     return std::nullopt;
@@ -68,8 +68,11 @@ void keep_run(record& rec, const internal::run_line& run,
 
 void annotate(record& rec, const operation& op) {
   if (rec.number == op.number && rec.holder_id == op.holder_id
-      && !rec.released())
+      && !rec.released()) {
     rec.note = op.note;
+    if (!op.standing.empty())
+      rec.standing = op.standing;
+  }
   for (auto* lines : {&rec.past_runs, &rec.last_failed_run})
     *lines = internal::mark_lost(*lines, op.number, op.note);
 }
@@ -89,27 +92,28 @@ outcome acquire(record& rec, std::int64_t& last_number, const operation& op,
     result.holder_id = rec.holder_id;
     return result;
   }
-  if (op.skips_retired && rec.exit == exit_mode::retired)
+  auto is_retired = rec.last_exit() == exit_mode::retired;
+  if (op.skips_retired && is_retired)
     return internal::refuse_retired(rec.number, rec.holder_id, now);
   auto& details = rec.details;
   auto is_handed_over = details.reason == release_reason::handover;
   internal::past_runs past{details.success_began_us, details.success_ended_us,
                            is_handed_over ? rec.updated_us : rec.acquired_us,
-                           rec.schedule, rec.exit == exit_mode::retired};
+                           rec.schedule, is_retired};
   if (auto refusal = internal::refuse_unless_due(op.due, past, now))
     return std::move(*refusal);
   if (auto run = newest_run(rec); run && !fresh)
     keep_run(rec, *run, history_runs);
   rec.note.clear();
   rec.is_recorded = false;
-  // A lease that was released as unused ran no work, so the record keeps the
-  // holder before it as the previous one.
+  // An unused grant ran no work, so the record keeps the holder before it as
+  // the previous one.
   if (!fresh && details.reason != release_reason::unused) {
-    rec.previous_exit = rec.released() ? rec.exit : exit_mode::expired;
+    rec.previous_exit = rec.last_exit();
     rec.previous_holder_id = rec.holder_id;
     rec.previous_reason = details.reason;
   }
-  details.reason = release_reason::none;
+  details.reason = op.reason;
   details.contact = op.contact;
   if (op.due.schedule != 0)
     rec.schedule = op.due.schedule;
@@ -160,6 +164,8 @@ outcome release(record& rec, const operation& op, std::int64_t now) {
   rec.exit = op.exit;
   rec.details.reason = op.reason;
   rec.note = op.note;
+  if (!op.standing.empty())
+    rec.standing = op.standing;
   if (internal::is_success(op.exit, op.reason)) {
     rec.details.success_began_us = rec.acquired_us;
     rec.details.success_ended_us = now;
@@ -205,6 +211,7 @@ row to_row(const std::string& work_id, const record& rec,
     result.history = ((run ? to_text(*run) : "") + rec.past_runs)
                        .append(internal::failure_separator)
                        .append(rec.last_failed_run);
+    result.standing = rec.standing;
   }
   if (query.with_details) {
     result.details = rec.details;
@@ -257,14 +264,16 @@ outcome apply_operation(record& rec, std::int64_t& last_number,
 
 bool is_swept(std::string_view work_id, const record& rec,
               const sweep_query& query, std::int64_t now) {
-  if (now - rec.updated_us <= query.retention.count())
+  if (now - rec.updated_us <= query.retention.count() || rec.is_held(now))
     return false;
-  if (rec.exit == exit_mode::retired)
+  auto last = rec.last_exit();
+  if (rec.exit == exit_mode::retired || last == exit_mode::retired)
     return true;
   auto outlives_holder
     = fleet::is_wish_record(work_id) || fleet::is_entity_record(work_id);
-  return query.include_expired && !outlives_holder && !rec.released()
-         && rec.expires_us < now;
+  return query.include_expired && !outlives_holder
+         && (last == exit_mode::expired
+             || (last == exit_mode::none && !rec.released()));
 }
 
 std::string first_work_id(const list_query& query) {

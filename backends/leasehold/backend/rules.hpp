@@ -40,6 +40,7 @@ struct record {
   /// The size of a state that the store keeps elsewhere and has not loaded. A
   /// checkpoint that replaces the state resets it. Not a part of `to_bytes`.
   std::uint64_t external_state_bytes = 0;
+  std::string standing;
 
   /// False for `record{}`, which stands for a work ID that the store lacks.
   bool exists() const noexcept {
@@ -52,6 +53,14 @@ struct record {
 
   bool is_held(std::int64_t now) const noexcept {
     return !released() && expires_us >= now;
+  }
+
+  /// How the last run ended, which the next holder will read. Only meaningful
+  /// for a record that exists and is not held.
+  exit_mode last_exit() const noexcept {
+    return details.reason == release_reason::unused ? previous_exit
+           : released()                             ? exit
+                                                    : exit_mode::expired;
   }
 
   friend bool operator==(const record&, const record&) = default;

@@ -66,6 +66,7 @@ operation operation::acquire(std::string work_id, std::string holder_id,
   op.due = details.due;
   op.skips_retired = details.skips_retired;
   op.may_defer_state = details.may_defer_state;
+  op.reason = details.is_run ? release_reason::none : release_reason::unused;
   return op;
 }
 
@@ -102,6 +103,7 @@ operation operation::release(const token& tok, exit_mode exit,
   op.reason = details.reason;
   op.note = std::move(details.note);
   op.clears_state = details.clears_state;
+  op.standing = std::move(details.standing);
   return op;
 }
 
@@ -116,8 +118,10 @@ operation operation::fence(const token& tok, duration ttl, std::string note) {
   return op;
 }
 
-operation operation::annotate(const token& tok, std::string note) {
+operation operation::annotate(const token& tok, std::string note,
+                              std::string standing) {
   auto op = with_token(op_kind::annotate, tok);
+  op.standing = std::move(standing);
   op.note = std::move(note);
   return op;
 }
@@ -163,9 +167,21 @@ outcome check(const operation& op, std::size_t max_state_bytes) {
       ec::invalid_argument,
       "a release cannot give " + to_string(op.reason)
         + " as its reason; use none, handover, pause, stop or unused");
-  if (op.note.size() > internal::max_note_bytes
-      || std::ranges::any_of(op.note,
-                             [](char c) { return c < ' ' || c > '~'; }))
+  if (op.kind == op_kind::acquire && op.reason != release_reason::none
+      && op.reason != release_reason::unused)
+    return refused(ec::invalid_argument,
+                   "an acquire cannot give " + to_string(op.reason)
+                     + " as its reason; use none or unused");
+  auto is_unfit = [](const std::string& text, std::size_t most) {
+    return text.size() > most || std::ranges::any_of(text, [](char c) {
+             return c < ' ' || c > '~';
+           });
+  };
+  if (is_unfit(op.standing, max_standing_bytes))
+    return refused(ec::invalid_argument,
+                   "the standing for " + internal::printable(op.work_id)
+                     + " is too long, or not printable ASCII");
+  if (is_unfit(op.note, internal::max_note_bytes))
     return refused(ec::invalid_argument,
                    "the note for " + internal::printable(op.work_id)
                      + " is too long, or not printable ASCII; make it with "

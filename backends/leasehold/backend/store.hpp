@@ -95,6 +95,8 @@ struct acquire_details {
   due_rule due = {};
   bool skips_retired = false;
   bool may_defer_state = false;
+  /// If false, the operation gets the reason `unused`.
+  bool is_run = true;
 };
 
 /// What only some releases need. Each field is that of `operation`.
@@ -102,6 +104,7 @@ struct release_details {
   release_reason reason = release_reason::none;
   std::string note = {};
   bool clears_state = false;
+  std::string standing = {};
 };
 
 /// One operation on one work ID, made by one of its static functions. Each
@@ -144,7 +147,10 @@ struct operation {
   /// that the first one took effect with the same mode, the answer is ok.
   bool is_repeat = false;
 
-  /// release: why the run ended, if not by itself.
+  /// release: why the run ended, if not by itself. acquire: `unused` if the
+  /// grant is no run, as for a lock. However that grant ends, it then gets no
+  /// line in the history, and the next holder finds what this one found, unless
+  /// its release gives another reason.
   release_reason reason = release_reason::none;
 
   /// acquire: where the holder can be reached while this grant lasts. Empty, or
@@ -170,6 +176,11 @@ struct operation {
   /// release: the stored state is cleared in the same step.
   bool clears_state = false;
 
+  /// release, annotate: unless it is empty, this printable text replaces the
+  /// record's standing in the same step, if the token is current. No store
+  /// reads it. It says which due times are done, and which the state is for.
+  std::string standing = {};
+
   static operation acquire(std::string work_id, std::string holder_id,
                            duration ttl, std::int64_t request = 0,
                            acquire_details details = {});
@@ -185,7 +196,8 @@ struct operation {
   static operation forget(const token& tok);
   static operation fence(const token& tok, duration ttl = duration{0},
                          std::string note = {});
-  static operation annotate(const token& tok, std::string note);
+  static operation annotate(const token& tok, std::string note,
+                            std::string standing = {});
 
   /// What to send after the outcome of `first` was unknown.
   static operation repeat_of(operation first);
@@ -274,8 +286,8 @@ struct list_query {
   /// Whether rows carry their `details`.
   bool with_details = false;
 
-  /// Whether rows carry their `history`. A server then reads up to
-  /// `history_page_rows` in one statement.
+  /// Whether rows carry their `history` and `standing`. A server then reads up
+  /// to `history_page_rows` in one statement.
   bool with_history = false;
 
   /// With `with_state`: omit states of more than `small_state_bytes`.
@@ -290,12 +302,15 @@ inline constexpr std::uint32_t small_state_bytes = 4096;
 /// How many runs of each unit a store keeps, unless its URL says otherwise.
 inline constexpr std::uint32_t default_history_runs = 10;
 
-/// What format version 2 adds to a row. Empty on a table of version 1.
+inline constexpr std::size_t max_standing_bytes = 2048;
+
+/// The details of a row. Empty on worklease's table.
 struct row_details {
   /// Of the present grant, and only while it is held.
   std::string contact = {};
 
-  /// Why the present holder released the lease.
+  /// Why the present holder released the lease; `unused` from the start if
+  /// its grant is no run.
   release_reason reason = release_reason::none;
 
   /// When the last success began and ended; 0 if none is known.
@@ -332,6 +347,9 @@ struct row {
   /// If the query asked for it and the store keeps one. `runs_of` reads it.
   std::optional<std::string> history = {};
 
+  /// Comes with the history: see `operation::standing`.
+  std::string standing = {};
+
   friend bool operator==(const row&, const row&) = default;
 };
 
@@ -352,6 +370,7 @@ struct listing {
 /// Selects rows for `store::sweep`: not held, last updated more than
 /// `retention` ago, and retired, or, with `include_expired`, lapsed. Spares
 /// lapsed rows under `wish_prefix` or `entity_prefix`, which are still in use.
+/// Of a row whose grant is `unused`, the exit before that grant counts.
 struct sweep_query {
   duration retention{0};
   bool include_expired = false;

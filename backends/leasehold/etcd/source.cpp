@@ -31,7 +31,7 @@ void take_parameters(url_reader& in, table& to) {
     in.refuse("has layout=locks, which is for the tables of other programs; "
               "remove it, since locks work without it");
   in.take_table(dialect::mysql, to.options);
-  if (to.options.clock_tokens)
+  if (to.options.tokens == token_source::clock)
     in.refuse("has tokens=clock, but etcd has no clock; remove it, and after a "
               "restore run `leasehold after-restore`");
   to.login = in.take_login();

@@ -20,7 +20,7 @@ void take_record_options(url_reader& in, cluster& to) {
     in.refuse("has layout=locks, which is for the tables of other programs; "
               "remove it, since locks work without it");
   in.take_table(dialect::mysql, to.options);
-  if (to.options.clock_tokens)
+  if (to.options.tokens == token_source::clock)
     in.refuse("has tokens=clock; remove it, and after a restore of the cluster "
               "add token-offset");
   if (to.options.history_runs > backend::default_history_runs)

@@ -22,7 +22,9 @@ statement_fault explain_fault(const mysql_reply& res,
     = "MySQL: " + (fault.shows_values ? "the server refused it" : res.message);
   if (res.number != unfit_number)
     result.detail += " (error " + std::to_string(res.number) + ")";
-  if (result.also == ec::schema_missing)
+  if (res.number == 1054 && names_later_column(res.message))
+    result = outdated_table(options);
+  else if (result.also == ec::schema_missing)
     result.detail += "; run " + apply_command(options.display) + " for table "
                      + options.table.plain();
   else if (res.number == 1690)

@@ -153,7 +153,7 @@ failure add_details(mysql_connection& connection, const mysql_options& options,
       fault.why.detail = "MySQL: " + res.message
                          + "; apply the schema as a user who may alter tables";
     if (!fault.retry || limit_clock::now() + 3 * pause >= end)
-      return report.not_upgraded(fault.why, is_denied(res));
+      return report.not_upgraded(fault.why);
     std::this_thread::sleep_for(pause);
   }
 }
@@ -165,8 +165,7 @@ failure upgrade(mysql_connection& connection, const mysql_options& options,
                 limit_clock::time_point end) {
   auto is_old = !report.additions().empty();
   if (is_old)
-    if (auto why = add_details(connection, options, report, end);
-        why.also != ec::none)
+    if (auto why = add_details(connection, options, report, end); !why.ok())
       return why;
   auto& table = options.table;
   auto sql = schema_sql(dialect::mysql, table);

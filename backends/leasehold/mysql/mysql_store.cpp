@@ -75,7 +75,7 @@ public:
     : batch_store("MySQL", limits, options.connection.timeout,
                   options.max_state_bytes),
       options_(options), connection_(options.connection),
-      sql_(lease_sql(dialect::mysql, options, format_)) {
+      sql_(lease_sql(dialect::mysql, options)) {
     // nop
   }
 
@@ -137,34 +137,12 @@ private:
         || (find_commit(packet_)
             && !connection_.run("rollback", deadline_.end()).ok()))
       connection_.drop();
-    if (res.number == 1054 && format_.note_missing(res.message)) {
-      sql_ = lease_sql(dialect::mysql, options_, format_);
-      return true;
-    }
     if (!fault.retry || (fault.locked_row && can_isolate_))
       return false;
     auto needed = options_.connection.timeout / 10;
     if (fault.locked_row)
       needed += connection_.lock_limit();
     return deadline_.has_more_than(needed);
-  }
-
-  void detect_format() override {
-    auto has_all = [this](const std::vector<expected_column>& wanted) {
-      std::string names;
-      for (auto& each : wanted)
-        names.append(names.empty() ? "" : ", ").append(each.name);
-      return run("has_columns", {{"columns", names}}).ok();
-    };
-    format_.has_details
-      = format_.has_details || has_all(detail_columns(dialect::mysql));
-    format_.has_history
-      = format_.has_details && has_all(history_columns(dialect::mysql));
-    sql_ = lease_sql(dialect::mysql, options_, format_);
-  }
-
-  failure outdated() const override {
-    return outdated_table(options_);
   }
 
   std::string work_id_rows(const indexes& chunk) const {
@@ -260,8 +238,9 @@ private:
     constexpr int held = 0;
     constexpr int released = 2;
     constexpr int expired = 3;
+    constexpr int retired = 4;
     indexes lapsed;
-    auto res = run("look", {{"rows", acquire_rows(chunk)}});
+    auto res = run("look" + flags_of(chunk), {{"rows", acquire_rows(chunk)}});
     if (!res.ok())
       return fault_of(res);
     auto now = res.first_row().integer("now");
@@ -270,6 +249,10 @@ private:
     for (auto& found = res.rows(); found.next();) {
       if (found.integer("answer") == expired)
         lapsed.push_back(index_at(found));
+      if (found.integer("answer") == retired)
+        results_[index_at(found)]
+          = refuse_retired(found.integer("fencing_token"),
+                           std::string{found.bytes("holder_id")}, now);
       if (found.integer("answer") >= released)
         continue;
       auto& result = results_[index_at(found)];
@@ -285,7 +268,7 @@ private:
       if (auto bytes = read_prior(found, result.previous))
         incomplete.emplace_back(index_at(found), bytes);
     }
-    if (!lapsed.empty() && format_.has_details)
+    if (!lapsed.empty())
       refuse_open_transactions(lapsed);
     auto rest = unanswered(chunk);
     return rest.empty() ? statement_fault{} : claim_vacant(rest, incomplete);
@@ -293,7 +276,7 @@ private:
 
   statement_fault claim_vacant(const indexes& chunk, omissions& incomplete) {
     auto res
-      = run("claim",
+      = run("claim" + flags_of(chunk),
             {{"highest_seen", issued()},
              {"rows", acquire_rows(chunk)},
              {"state_limit", std::to_string(inline_state_limit(ops_, chunk))}});
@@ -338,9 +321,10 @@ private:
   }
 
   statement_fault release(const indexes& chunk) {
-    auto clears = std::ranges::any_of(
-      chunk, [this](auto i) { return ops_[i].clears_state; });
-    return apply(clears ? "release clearing" : "release", chunk);
+    auto is_extended = std::ranges::any_of(chunk, [this](auto i) {
+      return ops_[i].clears_state || !ops_[i].standing.empty();
+    });
+    return apply(is_extended ? "release extended" : "release", chunk);
   }
 
   statement_fault renew(const indexes& chunk) {
@@ -409,8 +393,10 @@ private:
       if (kind == op_kind::release || kind == op_kind::fence
           || kind == op_kind::annotate)
         rows.add_hex(op.note);
-      if (op.clears_state)
-        rows.add(1);
+      if (kind == op_kind::release)
+        rows.add(op.clears_state ? 1 : 0);
+      if (kind == op_kind::release || kind == op_kind::annotate)
+        rows.add_hex(op.standing);
     }
     return rows.finish();
   }
@@ -571,7 +557,7 @@ private:
 
   const mysql_options options_;
   mysql_connection connection_;
-  sql_text sql_;
+  const sql_text sql_;
   /// The packet that `run` has sent last.
   std::string packet_;
   std::size_t checked_session_ = 0;

@@ -128,14 +128,11 @@ private:
   mysql_reply run(std::string_view call, substitutions values = {},
                   std::initializer_list<unsigned> expected = {},
                   const std::string* state = nullptr) {
-    mysql_reply res;
-    do {
-      auto sql = lease_sql(dialect::mysql, options_, format_);
-      sql.set("known", known_seal_);
-      res = connection_.run(sql.render(call, values),
-                            limit_clock::now() + options_.connection.timeout,
-                            state);
-    } while (res.number == no_column && format_.note_missing(res.message));
+    auto sql = lease_sql(dialect::mysql, options_);
+    sql.set("known", known_seal_);
+    auto res = connection_.run(sql.render(call, values),
+                               limit_clock::now() + options_.connection.timeout,
+                               state);
     if (res.ok() || is_one_of(res.number, expected))
       return res;
     // Dropping the connection rolls back the failed transaction.
@@ -151,7 +148,6 @@ private:
 
   const mysql_options options_;
   mysql_connection connection_{options_.connection};
-  table_format format_;
 };
 
 } // namespace

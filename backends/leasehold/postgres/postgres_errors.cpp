@@ -58,8 +58,10 @@ statement_fault explain_fault(const reply& res, const postgres_options& options,
   if (res.sqlstate == unfit_state || res.sqlstate == hidden_state)
     return fault;
   result.detail += " (SQLSTATE " + res.sqlstate + ")";
-  if (options.clock_tokens && res.sqlstate == "42883") // no such function
+  if (options.has_clock_tokens() && res.sqlstate == "42883") // no such function
     result.also = ec::schema_missing;
+  if (res.sqlstate == "42703" && names_later_column(res.message))
+    return {outdated_table(options)};
   if (res.sqlstate == "42703" && mentions(res, "work_id")) {
     result.also = ec::not_a_store;
     result.detail += "; " + foreign_table(options.table);

@@ -48,20 +48,24 @@ public:
       check_privileges(report);
     if (report.is_clean()) {
       check_sequence(report, is_brief);
-      if (with_clock_function)
+      if (with_clock_function && options_.has_clock_tokens(is_shared_)
+          && report.additions().empty())
         check_clock_function(report);
     }
     return report;
   }
 
   /// Runs `sql` if the check finds something missing. Otherwise this takes no
-  /// lock and needs no privileges.
+  /// lock and needs no privileges. A table of an earlier format is no error
+  /// here, but left to `upgrade`.
   failure apply(bool with_clock_function, const std::string& sql) {
-    if (auto found = check(with_clock_function).result_before_apply();
-        found.also != ec::schema_missing)
-      return found;
-    auto why = change(sql);
-    return why.ok() ? check(with_clock_function).result_after_apply() : why;
+    auto found = check(with_clock_function).result_before_apply();
+    if (found.also == ec::schema_missing) {
+      if (auto why = change(sql); !why.ok())
+        return why;
+      found = check(with_clock_function).result_after_apply();
+    }
+    return found.also == ec::schema_outdated ? failure{} : found;
   }
 
   /// Upgrades a usable table to the current format version.
@@ -70,10 +74,7 @@ public:
     check_columns(report);
     if (!report.is_clean())
       return report.result();
-    // A table that is outdated but has no columns to add is shared with another
-    // program, and is left as it is.
-    if (report.additions().empty()
-        && report.result().also == ec::schema_outdated)
+    if (is_shared_ && report.result().also == ec::schema_outdated)
       return {};
     std::string sql;
     for (auto& addition : report.additions())
@@ -83,7 +84,7 @@ public:
     if (!sql.empty())
       if (auto why = change("alter table " + options_.table.quoted() + sql);
           !why.ok())
-        return report.not_upgraded(why, why.code == ec::store_failed);
+        return report.not_upgraded(why);
     auto routines = create_routines();
     auto states = compress();
     return routines.detail.empty() ? states : routines;
@@ -169,9 +170,9 @@ private:
     }
     // A table that has none of the `own_columns` is shared with another
     // program, and is usable without them.
-    auto is_shared = std::none_of(own_columns.begin(), own_columns.end(),
-                                  [&](auto x) { return found.contains(x); });
-    auto count = lease_columns.size() - (is_shared ? own_columns.size() : 0);
+    is_shared_ = std::none_of(own_columns.begin(), own_columns.end(),
+                              [&](auto x) { return found.contains(x); });
+    auto count = lease_columns.size() - (is_shared_ ? own_columns.size() : 0);
     if (found.empty() && connection_.is_pooled())
       report.add_difference("table " + options_.table.plain()
                             + " does not exist" + search_path_advice);
@@ -181,13 +182,13 @@ private:
     // Detects the table of an old version of worklease, the Go library whose
     // table we can share. Applying the schema would add our columns to it, but
     // would not make it usable.
-    if (is_shared && found.contains("clean_handoff")
+    if (is_shared_ && found.contains("clean_handoff")
         && !found.contains("exit_mode"))
       report.abort({ec::store_failed, ec::not_a_store,
                     "table " + options_.table.plain()
                       + " is that of worklease before 0.6: it has no column "
                         "exit_mode; upgrade worklease and its table first"});
-    report.compare_details(dialect::postgres, found, is_shared);
+    report.compare_details(dialect::postgres, found, is_shared_);
     return !found.empty();
   }
 
@@ -254,7 +255,8 @@ private:
     auto res = query("check_clock_function", report);
     if (auto row = res.rows(); !row.next())
       report.add_difference("function " + name
-                            + ", which tokens=clock needs, does not exist");
+                            + ", which makes tokens follow the clock unless "
+                              "the URL has tokens=counter, does not exist");
     else if (row.bytes("privilege") != "t")
       report.add_denial("function " + name + ": this user may not execute it");
   }
@@ -280,6 +282,8 @@ private:
   postgres_connection& connection_;
   const sql_text sql_;
   const limit_clock::time_point end_;
+  /// Set by `check_columns`.
+  bool is_shared_ = false;
 };
 
 } // namespace
@@ -287,7 +291,7 @@ private:
 std::vector<std::string>
 postgres_schema_statements(const postgres_options& options) {
   std::vector<std::string_view> extras{"compress_states"};
-  if (options.clock_tokens)
+  if (options.has_clock_tokens())
     extras.emplace_back("create_clock_function");
   return schema_statements(dialect::postgres, options.table, extras);
 }
@@ -295,7 +299,7 @@ postgres_schema_statements(const postgres_options& options) {
 failure check_postgres_schema(const postgres_options& options,
                               postgres_connection& connection, bool is_brief) {
   schema_session session{options, connection};
-  return session.check(options.clock_tokens, is_brief).result();
+  return session.check(true, is_brief).result();
 }
 
 failure apply_postgres_schema(postgres_options options) {
@@ -303,13 +307,16 @@ failure apply_postgres_schema(postgres_options options) {
   postgres_connection connection{options.connection};
   schema_session session{options, connection};
   auto sql = schema_sql(dialect::postgres, options.table);
-  // The function for tokens=clock is created in a second step, so that adding
-  // only that function neither locks nor alters the table.
   auto why = session.apply(false, join(sql.render_all("create_tables"), ";")
                                     + ';' + sql.render("repair_sequence"));
-  if (why.ok() && options.clock_tokens)
-    why = session.apply(true, sql.render("create_clock_function"));
-  return why.ok() ? session.upgrade() : why;
+  if (why.ok())
+    why = session.upgrade();
+  if (!why.ok())
+    return why;
+  // The function for clock tokens is created in a step of its own, which
+  // neither locks nor alters the table.
+  auto function = session.apply(true, sql.render("create_clock_function"));
+  return function.ok() ? why : function;
 }
 
 } // namespace leasehold::internal

@@ -9,13 +9,16 @@
 
 namespace leasehold::internal {
 
-sql_text postgres_lease_sql(const postgres_options& options,
-                            const table_format& format, bool is_shared,
+sql_text postgres_lease_sql(const postgres_options& options, bool is_shared,
                             const std::string& sequence) {
-  auto sql = lease_sql(dialect::postgres, options, format);
+  auto sql = lease_sql(dialect::postgres, options);
+  auto has_clock = options.has_clock_tokens(is_shared);
+  sql.set_flag("clock_tokens", has_clock);
+  if (is_shared)
+    sql.set("runs", "");
   sql.set_flag("shared", is_shared);
   sql.set("sequence", sequence);
-  sql.set_flag("draws", options.clock_tokens || !sequence.empty());
+  sql.set_flag("draws", has_clock || !sequence.empty());
   sql.set("modulus", std::to_string(digest::modulus));
   sql.set("channel", options.notify ? channel_of(options.table) : "");
   return sql;
@@ -29,21 +32,17 @@ const prepared_statement& statement_cache::operator[](std::string_view call) {
 }
 
 postgres_statements::postgres_statements(const postgres_options& options,
-                                         table_format& format,
                                          call_deadline& deadline)
-  : options_(options), format_(format), deadline_(deadline),
-    connection_(options.connection), cache_(make_cache()) {
+  : options_(options), deadline_(deadline), connection_(options.connection),
+    cache_(make_cache()) {
   // nop
 }
 
 statement_cache postgres_statements::make_cache() const {
-  // Each format gets its own statement names, because the session may still
-  // have prepared those of another format.
-  std::string suffix = is_shared_ ? "_shared" : "";
-  if (!format_.has_history)
-    suffix += format_.has_details ? "_2" : "_1";
-  return statement_cache{
-    postgres_lease_sql(options_, format_, is_shared_, sequence_), suffix};
+  // The session may still have statements that it has prepared before the table
+  // turned out to be shared.
+  return statement_cache{postgres_lease_sql(options_, is_shared_, sequence_),
+                         is_shared_ ? "_shared" : ""};
 }
 
 reply postgres_statements::connect() {
@@ -56,20 +55,10 @@ reply postgres_statements::run(std::string_view call,
     return connection_.run(cache_[call], params.all(), deadline_.end());
   };
   return deadline_.run(send, [this](const reply& res) {
-    auto lacks_column = res.sqlstate == "42703";
-    if (lacks_column && !is_shared_
-        && std::ranges::any_of(own_columns, [&](auto name) {
-             return res.message.find(name) != std::string::npos;
-           })) {
-      is_shared_ = true;
-      cache_ = make_cache();
+    // A column or the function for clock tokens is missing.
+    if ((res.sqlstate == "42703" || res.sqlstate == "42883")
+        && detect_sharing())
       return true;
-    }
-    if (lacks_column && format_.note_missing(res.message)) {
-      cache_ = make_cache();
-      detect_format(); // to find the other missing columns
-      return true;
-    }
     auto fault = fault_of(res);
     if (fault.reconnect)
       connection_.drop();
@@ -99,22 +88,19 @@ statement_fault postgres_statements::fault_of(const reply& res,
   return fault;
 }
 
-void postgres_statements::detect_format() {
+bool postgres_statements::detect_sharing() {
+  if (is_shared_)
+    return false;
   auto res = run("columns", {});
   if (!res.ok())
-    return;
+    return false;
   std::set<std::string_view> found;
   for (auto row = res.rows(); row.next();)
     found.insert(row.bytes("name"));
-  auto has = [&](std::string_view name) { return found.contains(name); };
-  auto has_all = [&](const std::vector<expected_column>& wanted) {
-    return std::ranges::all_of(wanted, has, &expected_column::name);
-  };
-  is_shared_ = !std::ranges::all_of(own_columns, has);
-  format_.has_details = has_all(detail_columns(dialect::postgres));
-  format_.has_history
-    = format_.has_details && has_all(history_columns(dialect::postgres));
+  is_shared_ = !std::ranges::all_of(
+    own_columns, [&](auto name) { return found.contains(name); });
   cache_ = make_cache();
+  return is_shared_;
 }
 
 void postgres_statements::use_sequence(std::string_view literal) {

@@ -18,11 +18,10 @@ namespace leasehold::internal {
 inline constexpr std::array<std::string_view, 3> own_columns{
   "request_id", "checkpoint_seq", "free_since"};
 
-/// Returns the SQL templates for a lease table of this format. `is_shared` says
+/// Returns the SQL templates for a lease table. `is_shared` says
 /// that the table lacks `own_columns`. `sequence` is the name of the token
 /// sequence as a SQL literal, or empty if it is unknown.
-sql_text postgres_lease_sql(const postgres_options& options,
-                            const table_format& format, bool is_shared,
+sql_text postgres_lease_sql(const postgres_options& options, bool is_shared,
                             const std::string& sequence);
 
 /// Renders each statement at its first use.
@@ -48,8 +47,7 @@ private:
 class postgres_statements {
 public:
   /// The arguments must outlive this object.
-  postgres_statements(const postgres_options& options, table_format& format,
-                      call_deadline& deadline);
+  postgres_statements(const postgres_options& options, call_deadline& deadline);
 
   reply connect();
 
@@ -62,8 +60,6 @@ public:
 
   statement_fault fault_of(const reply& res,
                            op_kind kind = op_kind::read) const;
-
-  void detect_format();
 
   void use_sequence(std::string_view literal);
 
@@ -79,8 +75,10 @@ public:
 private:
   statement_cache make_cache() const;
 
+  /// Returns whether the table has now turned out to lack `own_columns`.
+  bool detect_sharing();
+
   const postgres_options& options_;
-  table_format& format_;
   call_deadline& deadline_;
   postgres_connection connection_;
   bool is_shared_ = false;

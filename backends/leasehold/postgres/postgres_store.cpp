@@ -43,8 +43,7 @@ public:
   explicit postgres_store(const postgres_options& options)
     : batch_store("PostgreSQL", limits, options.connection.timeout,
                   options.max_state_bytes),
-      options_(options), sql_(options_, format_, deadline_),
-      sequence_(sql_, options_) {
+      options_(options), sql_(options_, deadline_), sequence_(sql_, options_) {
     // nop
   }
 
@@ -78,12 +77,8 @@ public:
   }
 
 private:
-  void detect_format() override {
-    sql_.detect_format();
-  }
-
-  failure outdated() const override {
-    return outdated_table(options_, sql_.is_shared());
+  failure without_past_runs() const override {
+    return sql_.is_shared() ? shared_table(options_) : failure{};
   }
 
   failure prepare_counter() override {
@@ -155,12 +150,13 @@ private:
   /// Runs an acquire statement, whose parameters start with work ID, holder,
   /// ttl and request ID.
   template <class... Values>
-  reply run_claim(const indexes& chunk, std::string_view call,
+  reply run_claim(const indexes& chunk, std::string_view name,
                   Values&&... values) {
     binary_array ttls{pg_type::bigint};
     for (auto i : chunk)
       ttls.add(std::int64_t{ops_[i].ttl.count()});
     auto requests = array_of(chunk, pg_type::bigint, &operation::request);
+    auto call = std::string{name} + flags_of(chunk);
     return chunk.size() == 1
              ? run_on(chunk, call, ttls, requests, values...)
              : run_on(chunk, call, ttls, requests, values...,
@@ -254,6 +250,7 @@ private:
     constexpr int repeated = 0;
     constexpr int held = 2;
     constexpr int ahead_of_sequence = 3;
+    constexpr int retired = 4;
     auto row = res.rows();
     while (row.next()) {
       auto pos = index_of(chunk, row.bytes("work_id"));
@@ -264,6 +261,12 @@ private:
       result.now_us = row.timestamp("now");
       result.number = row.integer("fencing_token");
       result.expires_us = row.timestamp("expires_at");
+      if (answer == retired) {
+        result = refuse_retired(result.number,
+                                std::string{row.bytes("prev_holder_id")},
+                                result.now_us);
+        continue;
+      }
       if (answer == held) {
         result.code = ec::lease_held;
         result.holder_id = row.bytes("prev_holder_id");
@@ -353,8 +356,14 @@ private:
       flags.add(std::int64_t{(is_acquired_next(ops_[i]) ? 0 : 1)
                              + (ops_[i].clears_state ? 2 : 0)});
     }
-    return run_on(chunk, defers_flush ? "release unflushed" : "release",
-                  tokens_of(chunk), modes, flags, reasons, notes_of(chunk));
+    std::string call = defers_flush ? "release unflushed" : "release";
+    if (std::ranges::all_of(
+          chunk, [this](auto i) { return ops_[i].standing.empty(); }))
+      return run_on(chunk, call, tokens_of(chunk), modes, flags, reasons,
+                    notes_of(chunk));
+    return run_on(chunk, call + " standing", tokens_of(chunk), modes, flags,
+                  reasons, notes_of(chunk),
+                  array_of(chunk, pg_type::text, &operation::standing));
   }
 
   reply run_change(op_kind kind, const indexes& chunk) {
@@ -393,7 +402,10 @@ private:
   }
 
   statement_fault annotate(const indexes& chunk) override {
-    auto res = run_on(chunk, "annotate", tokens_of(chunk), notes_of(chunk));
+    if (sql_.is_shared())
+      return {};
+    auto res = run_on(chunk, "annotate", tokens_of(chunk), notes_of(chunk),
+                      array_of(chunk, pg_type::text, &operation::standing));
     return res.ok() ? statement_fault{} : sql_.fault_of(res, op_kind::renew);
   }
 

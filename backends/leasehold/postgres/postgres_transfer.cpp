@@ -116,9 +116,8 @@ private:
   }
 
   const postgres_options options_;
-  table_format format_;
   call_deadline deadline_;
-  postgres_statements sql_{options_, format_, deadline_};
+  postgres_statements sql_{options_, deadline_};
 };
 
 } // namespace

@@ -9,7 +9,7 @@ namespace leasehold::internal {
 namespace {
 
 constexpr std::string_view record_lua = R"(
--- After a jump of the counter. If it is at the lead of tokens=clock, it follows
+-- After a jump of the counter. If it is at the lead of clock tokens, it follows
 -- the clock from server to server. Further ahead only jumps keep it safe.
 local function keep_lead(key)
   local last = tonumber(string.match(redis.call('GET', key), '%d+$'))
@@ -70,6 +70,12 @@ local function history(key, expires, updated, exit, owner, d, why)
     string.sub(expires, 1, -4), redis.call('HSTRLEN', key, 'state'),
     (string.gsub(string.gsub(holder, '[\1\2]', '\2%0'), '\n', '\1'))},
     '\t'), f[4] or '', f[5] or ''
+end
+
+-- As record::last_exit in backend/rules.hpp.
+local function last_exit(key, exit, d)
+  if d.reason == 'unused' then return redis.call('HGET', key, 'previous_exit') end
+  return exit == '' and 'expired' or exit
 end
 
 -- The type of a key, if it exists and is not the expected one.
@@ -219,10 +225,11 @@ local function keep_run(key, expires, updated, exit, owner, d, why)
   end
 end
 
-local function annotate(key, exit, owner, who, note)
+local function annotate(key, exit, owner, who, note, standing)
   local token = string.match(who, '^%-?%d+')
   if owner == who and exit == '' then
     redis.call('HSET', key, 'note_token', token, 'note', note)
+    if standing ~= '' then redis.call('HSET', key, 'standing', standing) end
   end
   for _, field in ipairs(owner and {'runs', 'failed_run'} or {}) do
     local lines, start = redis.call('HGET', key, field) or '', '\n' .. token
@@ -271,27 +278,35 @@ local function acquire(key, expires, updated, exit, owner, holder, ttl, request,
     end
     return {'held', owner, expires}
   end
-  if string.sub(rule, 1, 1) == 'r' then
-    if exit == 'retired' then return {'retired', owner} end
-    rule = string.sub(rule, 2)
-  end
   local past = owner and details(key, updated, exit, owner) or no_past
-  local answer, schedule = not_due(rule, past, exit)
+  local last, is_unused = last_exit(key, exit, past), false
+  if rule ~= '' then
+    local flags
+    flags, rule = string.match(rule, '^(%l*)(.*)$')
+    is_unused = string.find(flags, 'u')
+    if last == 'retired' and string.find(flags, 'r') then
+      return {'retired', owner}
+    end
+  end
+  local answer, schedule = not_due(rule, past, last)
   if answer then return answer end
   -- Even if the key belongs to another program, so that lists report it.
   if not owner and not full then redis.call('ZADD', KEYS[2], 0, key) end
   if not owner then
-    redis.call('HDEL', key, 'began', 'ended', 'schedule', 'runs', 'failed_run')
+    redis.call('HDEL', key, 'began', 'ended', 'schedule', 'runs', 'failed_run',
+      'standing')
   end
   if full then return {'error', full} end
   local number = draw(owner)
   if not number then return {'exhausted'} end
   if owner then keep_run(key, expires, updated, exit, owner, past) end
   local reason = past.reason
-  if exit == '' then exit = 'expired' end
   if reason == 'unused' then
-    reason, exit, before = past.previous_reason,
-      unpack(redis.call('HMGET', key, 'previous_exit', 'previous_holder'))
+    reason = past.previous_reason
+    before = redis.call('HGET', key, 'previous_holder')
+  end
+  if is_unused then
+    redis.call('HSET', key, 'exit_token', number, 'reason', 'unused')
   end
   if past.unsaved then
     redis.call('HSET', key, 'began', past.began, 'ended', past.ended)
@@ -301,7 +316,7 @@ local function acquire(key, expires, updated, exit, owner, holder, ttl, request,
     redis.call('HSET', key, 'grant_token', number, 'contact', contact,
       'previous_reason', reason)
   end
-  redis.call('HSET', key, 'previous_exit', exit or 'none', 'previous_holder',
+  redis.call('HSET', key, 'previous_exit', last or 'none', 'previous_holder',
     before or '', 'request', request, 'sequence', '0', 'acquired', at)
   owner = number .. ' ' .. holder
   return found(key, store(key, text(now + ttl), '', owner), owner, expires)
@@ -333,24 +348,23 @@ function run.renew(key, expires, exit, owner, ttl)
 end
 
 function run.release(key, expires, exit, owner, mode, again, reason, note,
-    clears)
+    clears, standing)
   if again == '1' and exit == mode then return expires end
   if exit ~= '' or tonumber(expires) <= now then
     return {'expired', owner, expires}
   end
   if clears == '1' then redis.call('HSET', key, 'state', '') end
   -- Another program's key in this place must not cost the release.
-  if reason ~= '' then
-    redis.pcall('HSET', key, 'exit_token', string.match(owner, '^%d+'),
-      'reason', reason)
-  elseif mode ~= 'abandoned' then
+  if standing ~= '' then redis.pcall('HSET', key, 'standing', standing) end
+  if reason == '' and mode ~= 'abandoned' then
     local began = redis.pcall('HGET', key, 'acquired')
     if type(began) == 'string' then
       redis.pcall('HSET', key, 'began', began, 'ended', at)
     end
   end
-  redis.pcall('HSET', key, 'note_token', string.match(owner, '^%d+'), 'note',
-    note)
+  local token = string.match(owner, '^%d+')
+  redis.pcall('HSET', key, 'note_token', token, 'note', note, 'exit_token',
+    token, 'reason', reason)
   tell(key)
   return store(key, text(now - 1000), mode, owner)
 end
@@ -373,8 +387,9 @@ function run.fence(key, expires, exit, owner, ttl, why)
   local number = draw(owner)
   if not number then return {'exhausted'} end
   local _, updated = parts(records[key])
-  keep_run(key, expires, updated, exit, owner,
-    details(key, updated, exit, owner), why)
+  local past = details(key, updated, exit, owner)
+  keep_run(key, expires, updated, exit, owner, past, why)
+  if past.reason == 'unused' then redis.call('HSET', key, 'exit_token', number) end
   if kept_runs > 0 then redis.call('HSET', key, 'recorded', number) end
   if redis.call('HGET', key, 'grant_token') == string.match(owner, '^%d+') then
     redis.call('HSET', key, 'grant_token', number, 'contact', '')
@@ -396,8 +411,8 @@ local function apply(key, kind, who, ...)
   return run[kind](key, expires, exit, owner, ...)
 end
 
-local words = {acquire = 6, read = 2, checkpoint = 5, renew = 3, release = 7,
-  forget = 2, fence = 4, annotate = 3}
+local words = {acquire = 6, read = 2, checkpoint = 5, renew = 3, release = 8,
+  forget = 2, fence = 4, annotate = 4}
 local first = 3
 for i = 4, #KEYS do
   local last = first + words[ARGV[first]] - 1
@@ -517,6 +532,7 @@ for _, key in ipairs(keys) do
       if ARGV[8] == '2' then
         local line, runs, failed = history(key, l[7], l[8], l[9], l[10], d)
         l[16] = line .. runs .. '\n-' .. failed
+        l[17] = redis.call('HGET', key, 'standing')
       end
     end
     out[#out + 1] = l
@@ -569,10 +585,12 @@ local keys = redis.call('ZRANGEBYLEX', KEYS[1], '(' .. ARGV[2], '+', 'LIMIT', 0,
   ARGV[5])
 local deleted = 0
 for _, key in ipairs(keys) do
-  local expires, updated, exit = parts(redis.call('HGET', KEYS[2], key))
-  if exit and not wrong_type(key, 'hash')
-    and now - updated > tonumber(ARGV[3]) and (exit == 'retired'
-      or ARGV[4] == '1' and exit == '' and tonumber(expires) < now
+  local expires, updated, exit, owner = parts(redis.call('HGET', KEYS[2], key))
+  local last = exit and now - updated > tonumber(ARGV[3])
+    and (exit ~= '' or tonumber(expires) < now) and not wrong_type(key, 'hash')
+    and last_exit(key, exit, details(key, updated, exit, owner))
+  if last and (exit == 'retired' or last == 'retired' or ARGV[4] == '1'
+      and (last == 'expired' or last == 'none' and exit == '')
       and key:sub(1, #ARGV[6]) ~= ARGV[6]
       and key:sub(1, #ARGV[7]) ~= ARGV[7]) then
     redis.call('ZREM', KEYS[1], key)
@@ -611,11 +629,11 @@ std::string with_record_functions(std::string_view script) {
 
 std::vector<redis_script> lease_scripts(const table_options& options) {
   // The Lua variable `lead` is how many microseconds the token counter is kept
-  // ahead of the server's clock. It is 0 unless the URL has tokens=clock.
-  auto settings = "local kept_runs = " + std::to_string(options.history_runs)
-                  + " local lead = "
-                  + std::to_string(options.clock_tokens ? long_lead_us : 0)
-                  + ' ';
+  // ahead of the server's clock. It is 0 with tokens=counter.
+  auto settings
+    = "local kept_runs = " + std::to_string(options.history_runs)
+      + " local lead = "
+      + std::to_string(options.has_clock_tokens() ? long_lead_us : 0) + ' ';
   auto whole = with_record_functions;
   using kind = redis_script::kind;
   return {{settings + whole(execute_lua), kind::confirmed},

@@ -51,15 +51,16 @@ std::string_view holder_of(redis_view owner) {
 }
 
 /// Encodes when an acquire may succeed, for the Lua script: "r" if it skips
-/// retired work, and then the numbers of its `due_rule`. Empty if it has no
-/// such conditions.
+/// retired work, "u" if it is no run, and then the numbers of its `due_rule`.
+/// Empty if it has no such conditions.
 std::string rule_of(const operation& op) {
-  std::string skips = op.skips_retired ? "r" : "";
+  auto flags = std::string{op.skips_retired ? "r" : ""}
+               + (op.reason == release_reason::unused ? "u" : "");
   if (!has_due_rule(op))
-    return skips;
+    return flags;
   auto word = [](std::int64_t x) { return std::to_string(x) + ' '; };
   auto& due = op.due;
-  return skips + word(due.since_end.count()) + word(due.since_begin.count())
+  return flags + word(due.since_end.count()) + word(due.since_begin.count())
          + word(due.at_us) + word(due.missed_us) + std::to_string(due.schedule);
 }
 
@@ -298,9 +299,11 @@ private:
         words.add(stored_reason(op.reason));
         words.add(op.note);
         words.add(op.clears_state ? "1" : "0");
+        words.add(op.standing);
         break;
       case op_kind::annotate:
         words.add(op.note);
+        words.add(op.standing);
         break;
       default:
         break;
@@ -392,6 +395,7 @@ backend::row to_row(redis_view from, std::string work_id,
   result.holder_id = holder_of(from[9]);
   if (auto history = from[15].text(); !history.empty())
     result.history = history;
+  result.standing = from[16].text();
   if (!query.with_details)
     return result;
   result.details

@@ -70,12 +70,13 @@ for _, key in ipairs(redis.call('ZRANGEBYLEX', KEYS[2], '(' .. ARGV[3], '+',
     local d = details(key, updated, exit, owner)
     local token, holder = owner:match('^(%d+) (.*)$')
     local f = redis.call('HMGET', key, 'previous_exit', 'previous_holder',
-      'note_token', 'note', 'recorded', 'runs', 'failed_run')
+      'note_token', 'note', 'recorded', 'runs', 'failed_run', 'standing')
     local size = redis.call('HSTRLEN', key, 'state')
     out[#out + 1] = {key, holder, token, expires, d.acquired, updated,
       exit ~= 'expired' and exit, d.reason, f[1], f[2], d.previous_reason,
       d.schedule, d.began, d.ended, f[3] == token and f[4], f[5] == token, f[6],
-      f[7], size <= tonumber(ARGV[5]) and redis.call('HGET', key, 'state'), size}
+      f[7], f[8],
+      size <= tonumber(ARGV[5]) and redis.call('HGET', key, 'state'), size}
   end
 end
 return out
@@ -183,6 +184,7 @@ private:
     x.is_recorded = next().integer() != 0;
     x.past_runs = next().text();
     x.last_failed_run = next().text();
+    x.standing = next().text();
     if (auto state = next().text(); !state.empty())
       x.state = state;
     else
@@ -221,6 +223,7 @@ private:
     add_if(x.is_recorded, {"recorded", token});
     add_if(!x.past_runs.empty(), {"runs", x.past_runs});
     add_if(!x.last_failed_run.empty(), {"failed_run", x.last_failed_run});
+    add_if(!x.standing.empty(), {"standing", x.standing});
     add_if(x.state.has_value(), {"state", x.state.value_or("")});
     to.add(static_cast<std::int64_t>(fields.count()));
     to.add(fields);

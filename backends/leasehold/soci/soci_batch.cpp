@@ -90,8 +90,12 @@ private:
     const auto& before = rows_[op.work_id];
     auto rec = before;
     auto last = counter_.number;
-    if (auto known = std::max(rec.number, issued_); last < known)
+    auto known = std::max(rec.number, issued_);
+    auto is_behind = last < known;
+    if (is_behind)
       last = jump_past(known, now_);
+    else if (table_.options.has_clock_tokens())
+      last = std::max(last, now_ - 1);
     if (last == INT64_MAX && draws_token(op))
       return result_of({ec::store_failed, ec::none,
                         "SOCI: token space exhausted; choose another table"});
@@ -119,7 +123,7 @@ private:
     if (draws_token(op)
         && (before.number < implausible_token
             || before.number <= counter_.number)) {
-      has_jumped_ |= last - counter_.number > jump_margin;
+      has_jumped_ |= is_behind;
       counter_.number = last;
     }
     return got;

@@ -18,7 +18,7 @@ namespace {
 
 soci_options take_soci_options(url_reader& in, duration timeout) {
   soci_options result;
-  for (std::string key : {"tokens", "layout", "pass"})
+  for (std::string key : {"layout", "pass"})
     if (in.has(key))
       in.refuse("has " + key
                 + (key == "pass" ? "=; write password="

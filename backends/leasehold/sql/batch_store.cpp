@@ -32,8 +32,6 @@ void batch_store::start_call() {
 
 std::vector<outcome> batch_store::execute(std::span<const operation> ops) try {
   start_call();
-  if (format_.should_detect(ops))
-    detect_format();
   // Operations that keep leases alive go first.
   constexpr std::array order_of_kinds{
     op_kind::renew, op_kind::checkpoint, op_kind::release, op_kind::forget,
@@ -65,16 +63,28 @@ std::vector<outcome> batch_store::execute(std::span<const operation> ops) try {
 }
 
 void batch_store::run_kind(op_kind kind, indexes all) {
-  if (kind == op_kind::annotate && !format_.has_history)
-    return;
   if (kind == op_kind::acquire || kind == op_kind::fence
       || kind == op_kind::forget)
     if (auto why = prepare_counter(); !why.ok())
       return fail(all, why);
   if (kind == op_kind::acquire && all.size() > limits_.rows)
     all = without_held(std::move(all));
-  for_each_chunk(ops_, all, limits_,
-                 [&](const indexes& chunk) { run_chunk(kind, chunk); });
+  auto run = [&](const indexes& chunk) { run_chunk(kind, chunk); };
+  if (kind != op_kind::acquire)
+    return for_each_chunk(ops_, all, limits_, run);
+  std::array<indexes, 4> by_flags;
+  for (auto i : all)
+    by_flags[(ops_[i].skips_retired ? 1u : 0u)
+             + (ops_[i].reason == release_reason::unused ? 2u : 0u)]
+      .push_back(i);
+  for (auto& alike : by_flags)
+    for_each_chunk(ops_, alike, limits_, run);
+}
+
+std::string batch_store::flags_of(const indexes& chunk) const {
+  auto& op = ops_[chunk.front()];
+  return std::string{op.reason == release_reason::unused ? " unused" : ""}
+         + (op.skips_retired ? " skipping" : "");
 }
 
 void batch_store::run_chunk(op_kind kind, const indexes& chunk) {
@@ -157,15 +167,12 @@ statement_fault batch_store::refuse_undue(indexes& chunk) {
   if (ruled.empty())
     return {};
   versions_.resize(ops_.size());
-  if (format_.has_details)
+  if (without_past_runs().ok())
     if (auto fault = read_past_runs(ruled); !fault.why.ok())
       return fault;
-  // `has_details` is tested again, because `read_past_runs` may just have found
-  // that the table lacks the columns for past runs.
-  if (!format_.has_details) {
-    std::erase_if(ruled, [this](auto i) { return !has_due_rule(ops_[i]); });
-    fail(ruled, outdated());
-  }
+  // The read may just have found that the table lacks the columns.
+  if (auto why = without_past_runs(); !why.ok())
+    fail(ruled, why);
   chunk = unanswered(chunk);
   return {};
 }
@@ -287,8 +294,6 @@ listing batch_store::list(const list_query& query) try {
 }
 
 listing batch_store::list_whole(const list_query& query) {
-  if (extras_of(query) > 0 && format_.should_detect(true))
-    detect_format();
   listing result;
   auto& lowest = std::max(start_of(query), query.after);
   std::string cursor{valid_prefix(lowest)};

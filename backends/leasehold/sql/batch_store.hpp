@@ -9,6 +9,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstdlib>
 #include <optional>
 #include <span>
 #include <string>
@@ -23,7 +24,8 @@ namespace leasehold::internal {
 /// the statements.
 ///
 /// A *chunk* holds indexes into `ops_` and `results_`: operations of one kind
-/// on distinct work IDs, in byte order, which is the order of row locks.
+/// on distinct work IDs, in byte order, which is the order of row locks. The
+/// acquires of a chunk all have the same `flags_of`.
 class batch_store : public backend::store {
 public:
   std::vector<outcome> execute(std::span<const operation> ops) final;
@@ -82,12 +84,11 @@ protected:
     return {};
   }
 
-  /// Updates `format_`, in case a table of an older version has been upgraded.
-  virtual void detect_format() = 0;
-
-  /// The error for an acquire that is to be granted only if the work is due, on
-  /// a table of format version 1, which keeps no times of past runs.
-  virtual failure outdated() const = 0;
+  /// The error for an acquire that is to be granted only if the work is due, if
+  /// the table is known to keep no times of past runs.
+  virtual failure without_past_runs() const {
+    return {};
+  }
 
   /// Reads the times of past runs, and calls `decide_due` for each operation,
   /// also for one whose record does not exist.
@@ -211,8 +212,9 @@ protected:
                      row.timestamp("attempted_at"), row.integer("schedule"),
                      row.bytes("exit_mode") == "retired"};
       if (past.is_retired && ops_[i].skips_retired)
-        result = refuse_retired(-version, std::string{row.bytes("holder_id")},
-                                result.now_us);
+        result
+          = refuse_retired(std::abs(version),
+                           std::string{row.bytes("holder_id")}, result.now_us);
       else if (auto answer
                = refuse_unless_due(ops_[i].due, past, result.now_us))
         result = std::move(*answer);
@@ -227,15 +229,14 @@ protected:
     }
   }
 
-  /// Whether acquire `i` has a condition for `decide_due` to check: that the
-  /// work is due, or that it is not retired (finished for good). The latter is
-  /// not checked here on a table of format version 1.
+  /// Whether acquire `i` has a condition for `decide_due` to check.
   bool is_conditional(std::size_t i) const {
-    return has_due_rule(ops_[i])
-           || (ops_[i].skips_retired && format_.has_details);
+    return has_due_rule(ops_[i]);
   }
 
-  table_format format_;
+  /// The flags of the SQL templates for a chunk of acquires, each after a
+  /// space.
+  std::string flags_of(const indexes& chunk) const;
 
   // The state of the call in progress.
   call_deadline deadline_;

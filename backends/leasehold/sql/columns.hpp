@@ -21,6 +21,7 @@ inline constexpr auto column_names = std::to_array<std::string_view>(
    "state_bytes", "state", "free_since", "version", "success_began_at",
    "success_ended_at", "attempted_at", "schedule", "contact", "reason",
    "history", "line_note", "digest", "last_failed_run", "is_recorded",
+   "standing",
    // Columns that statements compute.
    "ord", "answer", "now", "is_replica", "found", "deleted", "count", "sum",
    "owner", "connection_id", "is_overdue",
@@ -118,9 +119,10 @@ backend::row read_row(const Row& row, const list_query& query) {
     result.details = {
       std::string{row.bytes("contact")}, reason_from_store(row.bytes("reason")),
       row.timestamp("success_began_at"), row.timestamp("success_ended_at")};
-  // A table before format version 3 has no history.
   if (row.has("history") && !row.is_null("history"))
     result.history.emplace(row.bytes("history"));
+  if (row.has("standing"))
+    result.standing = row.bytes("standing");
   return result;
 }
 

@@ -2,11 +2,10 @@
 #include "leasehold/sql/details.hpp"
 
 #include <algorithm>
-#include <chrono>
 
 namespace leasehold::internal {
 
-std::vector<expected_column> detail_columns(dialect kind) {
+std::vector<expected_column> later_columns(dialect kind) {
   auto is_mysql = kind == dialect::mysql;
   auto* word = is_mysql ? "varchar(16)" : "text";
   auto* time
@@ -21,22 +20,17 @@ std::vector<expected_column> detail_columns(dialect kind) {
     {"exit_reason", word},
     {"success_began_at", time},
     {"success_ended_at", time},
-  };
-  if (is_mysql)
-    result.push_back({"last_transaction", "varbinary(48)"});
-  return result;
-}
-
-std::vector<expected_column> history_columns(dialect kind) {
-  auto is_mysql = kind == dialect::mysql;
-  return {
     {"run_note_token", "bigint"},
     {"run_note", is_mysql ? "varbinary(768)" : "text"},
     {"past_runs", is_mysql                    ? "mediumblob"
                   : kind == dialect::postgres ? "text[]"
                                               : "text"},
     {"last_failed_run", is_mysql ? "varbinary(2560)" : "text"},
+    {"standing", is_mysql ? "varbinary(2048)" : "text"},
   };
+  if (is_mysql)
+    result.push_back({"last_transaction", "varbinary(48)"});
+  return result;
 }
 
 std::string stored_reason(release_reason reason) {
@@ -56,63 +50,36 @@ void hide_stale_contact(backend::row& row, std::int64_t now_us) {
     row.details.contact.clear();
 }
 
-failure outdated_table(const table_options& options, bool is_shared) {
+failure outdated_table(const table_options& options) {
+  return {ec::store_failed, ec::schema_outdated,
+          "table " + options.table.plain()
+            + " has the format of an earlier version; as its owner, run "
+            + apply_command(options.display) + ", which keeps all data"
+            + (options.tokens == token_source::unsaid
+                 ? ". Tokens then rise for good to the store's time in "
+                   "microseconds, and need 64 bits wherever you keep them; to "
+                   "keep them small, add tokens=counter to the URL everywhere"
+                 : "")};
+}
+
+bool names_later_column(std::string_view message) {
+  return std::ranges::any_of(later_columns(dialect::mysql), [&](auto& column) {
+    return message.find(column.name) != std::string_view::npos;
+  });
+}
+
+failure shared_table(const table_options& options) {
   return {ec::store_failed, ec::schema_outdated,
           "table " + options.table.plain()
             + " has format version 1, so it keeps no due times, contacts, "
-              "reasons for a release or history; "
-            + (is_shared ? "once no other program uses it, add the columns "
-                           "that `leasehold schema print` shows"
-                         : "run " + apply_command(options.display))};
+              "reasons for a release or history; once no other program uses "
+              "it, add the columns that `leasehold schema print` shows"};
 }
 
-failure table_without_history(const table_options& options) {
-  return {ec::none, ec::schema_outdated,
-          "table " + options.table.plain()
-            + " has format version 2, so it keeps no history of runs; run "
-            + apply_command(options.display),
-          false, true};
-}
-
-bool table_format::should_detect(bool is_needed) {
-  if (has_history
-      || ((has_details || !is_needed) && limit_clock::now() < next_detection))
-    return false;
-  next_detection = limit_clock::now() + std::chrono::seconds{1};
-  return true;
-}
-
-bool table_format::should_detect(std::span<const operation> ops) {
-  auto is_renewal = [](auto& op) { return op.kind == op_kind::renew; };
-  if (has_history || std::all_of(ops.begin(), ops.end(), is_renewal))
-    return false;
-  return should_detect(std::any_of(ops.begin(), ops.end(), [](auto& op) {
-    return has_due_rule(op) || op.skips_retired || !op.contact.empty()
-           || op.reason != release_reason::none;
-  }));
-}
-
-bool table_format::note_missing(std::string_view message) {
-  auto names_any = [message](const std::vector<expected_column>& all) {
-    return std::any_of(all.begin(), all.end(), [&](auto& column) {
-      return message.find(column.name) != std::string_view::npos;
-    });
-  };
-  if (has_details && names_any(detail_columns(dialect::mysql)))
-    has_details = false;
-  else if (!has_history || !names_any(history_columns(dialect::mysql)))
-    return false;
-  has_history = false;
-  return true;
-}
-
-sql_text lease_sql(dialect kind, const table_options& options,
-                   const table_format& format) {
+sql_text lease_sql(dialect kind, const table_options& options) {
   sql_text sql{kind, options.table};
-  sql.set_flag("details", format.has_details);
-  sql.set_flag("history", format.has_history);
-  sql.set_flag("clock_tokens", options.clock_tokens);
-  auto runs = format.has_history ? options.history_runs : 0;
+  sql.set_flag("clock_tokens", options.has_clock_tokens());
+  auto runs = options.history_runs;
   auto runs_without = [runs](std::uint32_t newest) {
     return runs > 0 && runs >= newest ? std::to_string(runs - newest) : "";
   };

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The columns that later formats add to the lease table. Version 2 adds the
-// "details", such as the reason for a release (ADR 37), and version 3 adds the
-// history of runs (ADR 42).
+// "details", such as the reason for a release (ADR 37), version 3 the history
+// of runs (ADR 42), and version 4 the standing.
 #pragma once
 
 #include "leasehold/backend/due.hpp"
@@ -18,11 +18,10 @@
 namespace leasehold::internal {
 
 /// The format version of the tables that `schema apply` creates.
-inline constexpr std::string_view current_format = "3";
+inline constexpr std::string_view current_format = "4";
 
-std::vector<expected_column> detail_columns(dialect kind);
-
-std::vector<expected_column> history_columns(dialect kind);
+/// The columns that versions after the first have added, in their order.
+std::vector<expected_column> later_columns(dialect kind);
 
 /// Which further columns a listing needs: none (0), the details such as contact
 /// and release reason (1), or those and the history (2).
@@ -46,33 +45,17 @@ release_reason reason_from_store(std::string_view name);
 /// or has expired.
 void hide_stale_contact(backend::row& row, std::int64_t now_us);
 
-/// The error for a table of version 1, with the remedy. Applying the schema
-/// does not upgrade a table that `is_shared` with another program.
-failure outdated_table(const table_options& options, bool is_shared = false);
+/// The error for a table of an earlier format version, with the remedy.
+failure outdated_table(const table_options& options);
 
-/// The warning for a table of version 2, with the remedy.
-failure table_without_history(const table_options& options);
+/// Whether a server's error `message` about a missing column shows such a
+/// table.
+bool names_later_column(std::string_view message);
 
-/// The format version of a table, as far as a session knows it.
-struct table_format {
-  bool has_details = true;
-  /// True only if `has_details` is true as well.
-  bool has_history = true;
-  limit_clock::time_point next_detection = {};
+/// The error for a call that worklease's table cannot serve, with the remedy.
+failure shared_table(const table_options& options);
 
-  /// Whether to check before a call if the table has been upgraded: always if
-  /// the call needs details that are missing, and otherwise once a second.
-  bool should_detect(bool is_needed);
-  bool should_detect(std::span<const operation> ops);
-
-  /// Clears `has_history`, and `has_details` too if need be, when a server's
-  /// error `message` names one of their columns. Returns whether either
-  /// changed.
-  bool note_missing(std::string_view message);
-};
-
-/// The statements of a lease store whose table has this format.
-sql_text lease_sql(dialect kind, const table_options& options,
-                   const table_format& format);
+/// The statements of a lease store.
+sql_text lease_sql(dialect kind, const table_options& options);
 
 } // namespace leasehold::internal

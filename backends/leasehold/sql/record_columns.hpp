@@ -33,7 +33,9 @@ inline auto columns_of_record(const named_record& x) {
      std::max<std::int64_t>(rec.expires_us - rec.updated_us, 0),
      unless_zero(rec.schedule),
      stored_reason(rec.previous_reason),
-     unless_zero(rec.released() ? rec.number : 0),
+     unless_zero(rec.released() || rec.details.reason != release_reason::none
+                   ? rec.number
+                   : 0),
      stored_reason(rec.details.reason),
      unless_zero(rec.details.success_began_us),
      unless_zero(rec.details.success_ended_us),
@@ -41,6 +43,7 @@ inline auto columns_of_record(const named_record& x) {
      rec.note,
      rec.past_runs,
      rec.last_failed_run,
+     rec.standing,
      rec.state.value_or("")});
 }
 
@@ -63,7 +66,7 @@ named_record read_record(const Row& row) {
   rec.previous_reason = reason_from_store(row.bytes("prev_reason"));
   rec.schedule = row.integer("schedule");
   rec.details = std::move(listed.details);
-  // Derives the times of the last success, for which format version 1 has no
+  // Derives the times of the last success, for which worklease's table has no
   // columns.
   if (is_success(rec.exit, rec.details.reason)) {
     rec.details.success_began_us = rec.acquired_us;
@@ -72,6 +75,7 @@ named_record read_record(const Row& row) {
   if (row.has("history")) {
     rec.past_runs = std::move(listed.history).value_or("");
     rec.last_failed_run = row.bytes("last_failed_run");
+    rec.standing = std::move(listed.standing);
     rec.note = row.bytes("line_note");
     rec.is_recorded = row.integer("is_recorded") != 0;
   }

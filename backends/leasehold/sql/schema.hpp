@@ -37,13 +37,15 @@ struct table_name {
   std::string sequence_base() const;
 };
 
+/// The URL's parameter `tokens`.
+enum class token_source : std::uint8_t { unsaid, clock, counter };
+
 /// The options that all stores with a table have.
 struct table_options {
   table_name table;
   std::size_t max_state_bytes = default_max_state_bytes;
 
-  /// tokens=clock: a new token is at least the store's time in microseconds.
-  bool clock_tokens = false;
+  token_source tokens = token_source::unsaid;
 
   /// history=N: how many runs a record keeps; 0 if the history is off.
   std::uint32_t history_runs = backend::default_history_runs;
@@ -54,6 +56,14 @@ struct table_options {
   /// The highest token that this process knows the store to have issued. If the
   /// store's counter is below it, the counter jumps before the next grant.
   highest_number issued;
+
+  /// Whether a new token is at least the store's time in microseconds. Unless
+  /// the URL says otherwise, a table that `is_shared` with worklease keeps that
+  /// program's tokens.
+  bool has_clock_tokens(bool is_shared = false) const noexcept {
+    return tokens == token_source::unsaid ? !is_shared
+                                          : tokens == token_source::clock;
+  }
 };
 
 enum class dialect : std::uint8_t { mysql, postgres, sqlite };

@@ -45,33 +45,26 @@ void schema_report::compare(const std::string& table,
 
 void schema_report::compare_details(dialect kind, const found_columns& found,
                                     bool is_shared) {
-  auto lacks_any = [&](const std::vector<expected_column>& wanted) {
-    auto result = false;
-    for (auto& column : wanted) {
-      if (found.contains(column.name)) {
-        compare(options_.table.plain(), {&column, 1}, found);
-        continue;
-      }
-      result = true;
-      if (!is_shared)
-        additions_.emplace_back(column.name).append(" ").append(column.type);
+  auto is_outdated = false;
+  for (auto& column : later_columns(kind)) {
+    if (found.contains(column.name)) {
+      compare(options_.table.plain(), {&column, 1}, found);
+      continue;
     }
-    return result;
-  };
-  auto lacks_details = lacks_any(detail_columns(kind));
-  if (lacks_any(history_columns(kind)))
-    outdated_ = table_without_history(options_);
-  if (lacks_details)
-    outdated_ = outdated_table(options_, is_shared);
-  outdated_.code = ec::none;
+    is_outdated = true;
+    if (!is_shared)
+      additions_.emplace_back(column.name).append(" ").append(column.type);
+  }
+  if (is_outdated)
+    outdated_ = is_shared ? shared_table(options_) : outdated_table(options_);
+  if (is_shared)
+    outdated_.code = ec::none;
 }
 
-failure schema_report::not_upgraded(const failure& why, bool is_denied) const {
-  auto has_details = outdated_.lacks_only_history;
-  return {is_denied ? ec::none : why.code, ec::schema_outdated,
-          "table " + options_.table.plain() + " stays at format version "
-            + (has_details ? "2: " : "1: ") + why.detail,
-          false, has_details};
+failure schema_report::not_upgraded(const failure& why) const {
+  return {why.code, is_outage(why.code) ? why.also : ec::schema_outdated,
+          "table " + options_.table.plain()
+            + " keeps the format of an earlier version: " + why.detail};
 }
 
 void schema_report::add_difference(std::string line, bool heals) {
@@ -114,7 +107,7 @@ failure schema_report::summary() const {
   if (lines_.empty())
     return outdated_;
   return {ec::store_failed, differs_ ? ec::schema_missing : ec::none,
-          join(lines_, "\n"), heals_};
+          join(lines_, "\n"), heals_ && outdated_.ok()};
 }
 
 failure schema_report::result() const {

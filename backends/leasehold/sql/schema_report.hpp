@@ -41,9 +41,9 @@ public:
                std::span<const expected_column> expected,
                const found_columns& found);
 
-  /// Notes which columns of later format versions the lease table lacks. That
-  /// is not an error: the result only gets `schema_outdated` in
-  /// `failure::also`.
+  /// Notes which columns of later format versions the lease table lacks. The
+  /// result then has `schema_outdated` in `failure::also`. That is an error,
+  /// unless the table `is_shared` with worklease.
   void compare_details(dialect kind, const found_columns& found,
                        bool is_shared = false);
 
@@ -53,10 +53,8 @@ public:
     return additions_;
   }
 
-  /// The result when the `additions` could not be made. `is_denied` says that
-  /// the database user may not alter the table. The result is then only a
-  /// warning, so that `schema apply` succeeds for such a user.
-  failure not_upgraded(const failure& why, bool is_denied) const;
+  /// The error when the `additions` could not be made.
+  failure not_upgraded(const failure& why) const;
 
   /// Adds a problem. `heals` says that the store works anyway, and repairs the
   /// problem by itself.

@@ -87,6 +87,8 @@ failure classify(int code, std::string_view message, bool in_commit,
     default:
       if (message.find("no such column") != std::string_view::npos
           || message.find("has no column") != std::string_view::npos) {
+        if (names_later_column(message))
+          return outdated_table(options);
         result.also = ec::not_a_store;
         result.detail += "; " + foreign_table(options.table);
       } else if (message.find("no such table") != std::string_view::npos) {

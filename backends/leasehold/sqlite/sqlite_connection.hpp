@@ -24,11 +24,6 @@ failure explain_fault(const std::exception& e, const sqlite_options& options,
 /// smaller write might have succeeded.
 bool is_out_of_space(const std::exception& e);
 
-/// Records in `to` whether the lease table has the columns of format versions 2
-/// and 3.
-void read_format(soci::session& sql, const sqlite_options& options,
-                 table_format& to);
-
 /// An open file with our settings and a deadline. Errors are exceptions. Not
 /// movable: SQLite keeps a pointer to it.
 class sqlite_connection {

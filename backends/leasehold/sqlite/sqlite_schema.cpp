@@ -98,13 +98,6 @@ failure create_routines(soci::session& sql, const sqlite_options& options) {
 
 } // namespace
 
-void read_format(soci::session& sql, const sqlite_options& options,
-                 table_format& to) {
-  auto report = check_details(sql, options);
-  to.has_history = report.additions().empty();
-  to.has_details = to.has_history || report.result().lacks_only_history;
-}
-
 failure check_sqlite_schema(const sqlite_options& options) {
   try {
     auto connection = std::make_unique<sqlite_connection>(
@@ -145,8 +138,7 @@ failure apply_sqlite_schema(const sqlite_options& options) {
     return left.ok() ? warning : left;
   } catch (const std::exception& e) {
     auto why = explain_fault(e, options);
-    return found.also == ec::schema_outdated ? before->not_upgraded(why, false)
-                                             : why;
+    return found.also == ec::schema_outdated ? before->not_upgraded(why) : why;
   }
 }
 

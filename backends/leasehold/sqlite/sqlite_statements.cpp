@@ -33,10 +33,8 @@ bool sqlite_statement::run() {
 }
 
 sqlite_statements::sqlite_statements(soci::session& given,
-                                     const table_options& options,
-                                     const table_format& found)
-  : session(given), format(found),
-    text(lease_sql(dialect::sqlite, options, found)),
+                                     const table_options& options)
+  : session(given), text(lease_sql(dialect::sqlite, options)),
     variables{{":work_id", &work_id},
               {":holder_id", &holder_id},
               {":exit_mode", &exit},
@@ -44,6 +42,7 @@ sqlite_statements::sqlite_statements(soci::session& given,
               {":contact", &contact},
               {":state", &state},
               {":note", &note},
+              {":standing", &standing},
               {":prev_exit_mode", &previous_exit},
               {":prev_holder_id", &previous_holder_id},
               {":start", &start},
@@ -66,6 +65,7 @@ sqlite_statements::sqlite_statements(soci::session& given,
               {"contact", &row.contact},
               {"state", &row.state},
               {"history", &row.history},
+              {"standing", &row.standing},
               {"prev_exit_mode", &row.previous_exit},
               {"prev_holder_id", &row.previous_holder_id},
               {"prev_reason", &row.previous_reason},

@@ -56,7 +56,7 @@ private:
 struct sqlite_row {
   std::string work_id, holder_id, exit, reason, contact, state, history;
   std::string previous_exit, previous_holder_id, previous_reason;
-  std::string next_exit, next_holder_id, next_reason;
+  std::string next_exit, next_holder_id, next_reason, standing;
   long long number = 0, request = 0, sequence = 0, schedule = 0;
   long long expires_us = 0, acquired_us = 0, updated_us = 0;
   long long began_us = 0, ended_us = 0, attempted_us = 0;
@@ -91,17 +91,15 @@ struct sqlite_statements {
     std::optional<sqlite_statement> prepared = {};
   };
 
-  sqlite_statements(soci::session& given, const table_options& options,
-                    const table_format& found);
+  sqlite_statements(soci::session& given, const table_options& options);
 
   sqlite_statement prepare(std::string_view call);
 
   soci::session& session;
-  const table_format format;
   const sql_text text;
 
   std::string work_id, holder_id, exit, reason, contact, state, note;
-  std::string previous_exit, previous_holder_id, start, end;
+  std::string previous_exit, previous_holder_id, standing, start, end;
   long long number = 0, request = 0, sequence = 0, schedule = 0;
   long long expires_us = 0, now_us = 0, oldest_us = 0;
   long long limit = 0, include_expired = 0, issued = 0;

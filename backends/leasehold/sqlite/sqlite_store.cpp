@@ -46,7 +46,6 @@ public:
 
   std::vector<outcome> execute(std::span<const operation> ops) override {
     end_ = limit_clock::now() + options_.timeout;
-    detects_format_ = format_.should_detect(ops);
     std::vector<outcome> results;
     results.reserve(ops.size());
     std::vector<std::size_t> chunk;
@@ -85,11 +84,8 @@ private:
     if (!connection_)
       connection_ = std::make_unique<sqlite_connection>(options_, false, end_);
     connection_->limit(end_);
-    if (std::exchange(detects_format_, false) || !sql_)
-      read_format(connection_->sql(), options_, format_);
-    if (!sql_ || sql_->format.has_details != format_.has_details
-        || sql_->format.has_history != format_.has_history)
-      sql_.emplace(connection_->sql(), options_, format_);
+    if (!sql_)
+      sql_.emplace(connection_->sql(), options_);
     clock_.synchronize(*connection_, end_);
   }
 
@@ -234,6 +230,7 @@ private:
     sql_->holder_id = op.holder_id;
     sql_->number = op.number;
     sql_->note = op.note;
+    sql_->standing = op.standing;
     sql_->now_us = now;
   }
 
@@ -263,12 +260,15 @@ private:
   std::optional<outcome> refusal_of_free(const operation& op,
                                          const sqlite_row* row,
                                          std::int64_t now) {
-    if (!has_due_rule(op))
+    if (!has_due_rule(op) && !op.skips_retired)
       return std::nullopt;
     past_runs past;
-    if (row != nullptr && sql_->select_next.run())
+    if (row != nullptr && sql_->select_next.run()) {
       past = {within_calendar(row->began_us), within_calendar(row->ended_us),
-              row->attempted_us, row->schedule, row->exit == "retired"};
+              row->attempted_us, row->schedule, row->next_exit == "retired"};
+      if (past.is_retired && op.skips_retired)
+        return refuse_retired(row->number, row->holder_id, now);
+    }
     return refuse_unless_due(op.due, past, now);
   }
 
@@ -276,10 +276,6 @@ private:
   /// granted request. Returns nothing if a new lease is to be granted.
   std::optional<outcome> refusal(const operation& op, const sqlite_row* row,
                                  std::int64_t now) {
-    if (op.skips_retired && row != nullptr && row->exit == "retired")
-      return refuse_retired(row->number, row->holder_id, now);
-    if (!format_.has_details && has_due_rule(op))
-      return result_of(outdated_table(options_));
     if (row == nullptr || row->released()
         || (row->missing != "expires_at" && row->expires_us < now))
       return refusal_of_free(op, row, now);
@@ -312,6 +308,7 @@ private:
     sql_->expires_us = result.expires_us;
     sql_->request = op.request;
     sql_->contact = op.contact;
+    sql_->reason = stored_reason(op.reason);
     sql_->schedule = op.due.schedule;
     sql_->previous_exit = to_string(result.previous.exit);
     sql_->previous_holder_id = result.previous.holder_id;
@@ -396,8 +393,7 @@ private:
     if (op.kind == op_kind::acquire)
       return acquire(op, now);
     if (op.kind == op_kind::annotate) {
-      if (format_.has_history)
-        sql_->annotate.run();
+      sql_->annotate.run();
       return {};
     }
     // A renewal tries its update first, and reads the record only if the update
@@ -439,11 +435,9 @@ private:
   std::unique_ptr<sqlite_connection> connection_;
   std::optional<sqlite_statements> sql_;
   sqlite_clock clock_;
-  table_format format_;
 
   // The state of the call in progress.
   limit_clock::time_point end_;
-  bool detects_format_ = false;
   bool in_commit_ = false;
   bool is_out_of_space_ = false;
 };
@@ -485,8 +479,10 @@ void sqlite_store::read_rows(const list_query& query, listing& result) {
       if (found.state_bytes <= sql_->limit)
         row.state = std::move(found.state);
     }
-    if (query.with_history && format_.has_history)
+    if (query.with_history) {
       row.history = found.history;
+      row.standing = found.standing;
+    }
   }
   // Frees the memory of the last state, which may be large.
   std::string{}.swap(found.state);
@@ -494,7 +490,6 @@ void sqlite_store::read_rows(const list_query& query, listing& result) {
 
 listing sqlite_store::list(const list_query& query) {
   end_ = limit_clock::now() + options_.timeout;
-  detects_format_ = extras_of(query) > 0 && format_.should_detect(true);
   listing result;
   auto why = guarded([&] {
     // The rows and the stored boot time are read in one transaction, because

@@ -102,7 +102,7 @@ public:
     in_transaction("begin", [&](soci::session& sql) {
       result.now_us = clock_.now();
       auto text
-        = lease_sql(dialect::sqlite, options_, format_)
+        = lease_sql(dialect::sqlite, options_)
             .render("export",
                     {{"limit", std::to_string(limit)},
                      {"state_limit", std::to_string(state_limit_for(limit))}});
@@ -181,7 +181,6 @@ private:
     auto end = limit_clock::now() + apply_timeout(options_.timeout);
     if (!connection_) {
       connection_ = std::make_unique<sqlite_connection>(options_, false, end);
-      read_format(connection_->sql(), options_, format_);
       clock_.synchronize(*connection_, end);
     }
     connection_->limit(end);
@@ -198,7 +197,6 @@ private:
 
   const sqlite_options options_;
   sql_text text_{dialect::sqlite, options_.table};
-  table_format format_;
   // The order of these members matters: the clock has a statement, which must
   // not outlive the connection.
   std::unique_ptr<sqlite_connection> connection_;

@@ -49,6 +49,7 @@ sql_text schema_sql(dialect kind, const table_name& table) {
   sql.set("verify_routine", named_after(table, "verify").base);
   sql.set("fenced_sqlstate", fenced_sqlstate);
   sql.set("fenced_text", fenced_text);
+  sql.set("no_run_text", no_run_text);
   sql.set("autocommit_warning", autocommit_warning);
   return sql;
 }
@@ -69,7 +70,7 @@ schema_statements(dialect kind, const table_name& table,
   auto sql = schema_sql(kind, table);
   auto result = sql.render_all("create_tables");
   for (auto name : extras)
-    result.push_back(sql.render(name));
+    result.push_back(replace_all(sql.render(name), ";\n", "; \n"));
   for (auto& stmt : routine_statements(sql))
     result.push_back(std::move(stmt));
   return result;

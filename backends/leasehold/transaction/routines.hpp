@@ -17,6 +17,11 @@ namespace leasehold::internal {
 inline constexpr std::string_view fenced_text
   = "the lease token is superseded or released; roll back and stop this work";
 
+/// The error of the checkpoint routine under a grant that is no run. An
+/// installed routine without this text counts as outdated.
+inline constexpr std::string_view no_run_text
+  = "a lock, a place or a dry run has no checkpoint";
+
 /// The warning that the routines raise under autocommit. Installed routines
 /// without this text count as outdated.
 inline constexpr std::string_view autocommit_warning

@@ -207,14 +207,8 @@ failure store_source::prepare_schema(schema_policy policy) const {
                                         : check_schema();
       return found.heals ? failure{} : found;
     }
-    case schema_policy::apply: {
-      auto applied = apply_schema();
-      // If only the upgrade of an older table has failed, for example because
-      // the table is busy, it can still be used in its old format.
-      if (applied.also == ec::schema_outdated)
-        applied.code = ec::none;
-      return applied;
-    }
+    case schema_policy::apply:
+      return apply_schema();
     default:
       return {};
   }

@@ -135,12 +135,17 @@ void url_reader::take_table(dialect kind, table_options& out) {
     throw invalid_url{problem};
   if (name != backend::store_options{}.table)
     show("table", name);
-  out.clock_tokens = take_switch("tokens", "counter", "clock");
+  if (has("tokens")) {
+    auto is_clock = !take_switch("tokens", "clock", "counter");
+    out.tokens = is_clock ? token_source::clock : token_source::counter;
+    if (is_clock)
+      show("tokens", "clock");
+  }
   out.history_runs = take_history();
   out.max_state_bytes = options_.max_state_bytes;
   if (shown_layout_.empty())
     return;
-  if (out.clock_tokens)
+  if (out.tokens == token_source::clock)
     refuse("has tokens=clock, but layout=locks has no fencing tokens; remove "
            "one of the two");
   if (!out.table.schema.empty())

@@ -137,7 +137,8 @@ set @lh_state = null;
 
 -- release
 -- A row ends with exit mode, whether it is a repeat, reason, whether it is a
--- success, and note. With `clearing`, a 1 after that clears the state.
+-- success, and note. With `extended`, whether to clear the state and the
+-- standing follow.
 set @lh_now = timestampdiff(microsecond, '1970-01-01', utc_timestamp(6)),
   @lh_out = null;
 start transaction;
@@ -177,7 +178,7 @@ select g.o as ord, g.r as answer, g.e as expires_at
   from json_table(@lh_out, '$[*]' columns (
     o int path '$[0]', r int path '$[2]', e bigint path '$[3]')) g;
 
--- release clearing
+-- release extended
 set @lh_now = timestampdiff(microsecond, '1970-01-01', utc_timestamp(6)),
   @lh_out = null;
 start transaction;
@@ -186,7 +187,7 @@ select json_arrayagg(json_array(j.o, j.i,
       when l.exit_mode is not null or l.expires_at <= @lh_now then 1
       else 0 end,
     if(l.exit_mode is not null or l.expires_at <= @lh_now, l.expires_at,
-      @lh_now - 1000), j.m, j.y, j.s, j.w, j.c))
+      @lh_now - 1000), j.m, j.y, j.s, j.w, j.c, j.z))
   from json_table('[[0,"6a6f62","616e6e",1,"finished",0,"",1,""]]',
     '$[*]' columns (o int path '$[0]',
     i varchar(1024) character set latin1 path '$[1]',
@@ -194,7 +195,7 @@ select json_arrayagg(json_array(j.o, j.i,
     n bigint path '$[3]', m varchar(16) character set ascii path '$[4]',
     a int path '$[5]', y varchar(16) character set ascii path '$[6]',
     s int path '$[7]', w varchar(1536) character set latin1 path '$[8]',
-    c int path '$[9]')) j
+    c int path '$[9]', z varchar(4096) character set latin1 path '$[10]')) j
   straight_join `leasehold_leases` l force index (primary)
     on l.work_id = unhex(j.i)
   where l.holder_id = unhex(j.h) and l.fencing_token = j.n
@@ -219,6 +220,12 @@ update json_table(@lh_out, '$[*]' columns (
     on l.work_id = unhex(g.i)
   set l.checkpoint = null, l.checkpoint_bytes = null
   where g.r = 0 and g.c = 1;
+update json_table(@lh_out, '$[*]' columns (
+    i varchar(1024) character set latin1 path '$[1]', r int path '$[2]',
+    z varchar(4096) character set latin1 path '$[9]')) g
+  straight_join `leasehold_leases` l force index (primary)
+    on l.work_id = unhex(g.i)
+  set l.standing = unhex(g.z) where g.r = 0 and g.z <> '';
 commit;
 select @lh_now as now;
 select g.o as ord, g.r as answer, g.e as expires_at
@@ -290,7 +297,7 @@ select json_arrayagg(json_array(j.o, j.i, if(l.exit_mode is not null, 1, 0),
   for update /*!80020 of l */ into @lh_out, @lh_most;
 update `leasehold_leases_seq` set last_number =
     case when last_number >= greatest(coalesce(@lh_most, 0), 0)
-        then last_number
+        then greatest(last_number, @lh_now)
       when @lh_most >= 4611686018427387904 then 9223372036854775807
       else greatest(coalesce(@lh_most, 0), 0, @lh_now) + 1000000 end
     + coalesce(json_length(@lh_out), 0) where id = 1;
@@ -305,6 +312,7 @@ update json_table(@lh_out, '$[*]' columns (n for ordinality,
   set l.fencing_token = @lh_last + g.n, l.expires_at = g.e,
     l.updated_at = @lh_now, l.request_id = null, l.checkpoint_seq = null,
     l.grant_token = if(l.grant_token = g.t, @lh_last + g.n, null),
+    l.exit_token = if(l.exit_token = g.t, @lh_last + g.n, null),
     l.grant_contact = null, l.run_note_token = 0,
     l.past_runs = if(g.u = '', l.past_runs, substring_index(
       concat(coalesce(unhex(g.u), ''), coalesce(l.past_runs, '')), '\n', 10)),
@@ -351,11 +359,20 @@ select g.o as ord, g.r as answer, g.e as expires_at
 set @lh_now = timestampdiff(microsecond, '1970-01-01', utc_timestamp(6)),
   @lh_in = null, @lh_out = null, @lh_most = null;
 select json_arrayagg(json_array(hex(c.work_id))) into @lh_in from (
-  select work_id from `leasehold_leases`
-  where work_id > unhex('') and updated_at < @lh_now - 2592000000000
-    and (exit_mode = 'retired' or (0 <> 0 and exit_mode is null
-      and expires_at < @lh_now and work_id not like 'leasehold:wish/%'
-      and work_id not like 'leasehold.entity/%'))
+  select work_id from `leasehold_leases` l
+  where work_id > unhex('')
+    and l.updated_at < @lh_now - 2592000000000
+    and (l.exit_mode is not null or l.expires_at < @lh_now)
+    and (l.exit_mode = 'retired' or case
+      case
+        when l.exit_reason = 'unused' and l.exit_token = l.fencing_token
+        then l.prev_exit_mode else coalesce(l.exit_mode, 'expired') end
+      when 'retired' then true
+      when 'expired' then 0 <> 0 and l.work_id not like 'leasehold:wish/%'
+        and l.work_id not like 'leasehold.entity/%'
+      when 'none' then l.exit_mode is null
+        and 0 <> 0 and l.work_id not like 'leasehold:wish/%'
+          and l.work_id not like 'leasehold.entity/%' end)
   order by work_id limit 500) c;
 start transaction;
 select json_arrayagg(json_array(j.i)),
@@ -365,8 +382,17 @@ select json_arrayagg(json_array(j.i)),
   straight_join `leasehold_leases` l force index (primary)
     on l.work_id = unhex(j.i)
   where l.updated_at < @lh_now - 2592000000000
-    and (l.exit_mode = 'retired' or (0 <> 0 and l.exit_mode is null
-      and l.expires_at < @lh_now))
+  and (l.exit_mode is not null or l.expires_at < @lh_now)
+  and (l.exit_mode = 'retired' or case
+    case
+      when l.exit_reason = 'unused' and l.exit_token = l.fencing_token
+      then l.prev_exit_mode else coalesce(l.exit_mode, 'expired') end
+    when 'retired' then true
+    when 'expired' then 0 <> 0 and l.work_id not like 'leasehold:wish/%'
+      and l.work_id not like 'leasehold.entity/%'
+    when 'none' then l.exit_mode is null
+      and 0 <> 0 and l.work_id not like 'leasehold:wish/%'
+        and l.work_id not like 'leasehold.entity/%' end)
   for update /*!80020 of l */ skip locked into @lh_out, @lh_most;
 update `leasehold_leases_seq` set last_number = greatest(@lh_most, @lh_now) + 1000000
   where id = 1 and last_number < @lh_most;

@@ -6,12 +6,13 @@
 
 -- annotate
 -- A note goes to the row while that shows its run, and else to the run's line.
--- A row is [position, work, holder, token, note].
+-- A row is [position, work, holder, token, note, standing].
 start transaction;
-update json_table('[[0,"6a6f62","616e6e",1,"657869743d30"]]', '$[*]' columns (
+update json_table('[[0,"6a6f62","616e6e",1,"657869743d30",""]]', '$[*]' columns (
     i varchar(1024) character set latin1 path '$[1]',
     h varchar(1024) character set latin1 path '$[2]', n bigint path '$[3]',
-    w varchar(1536) character set latin1 path '$[4]')) j
+    w varchar(1536) character set latin1 path '$[4]',
+    z varchar(4096) character set latin1 path '$[5]')) j
   straight_join `leasehold_leases` l force index (primary)
     on l.work_id = unhex(j.i)
   set
@@ -23,6 +24,10 @@ update json_table('[[0,"6a6f62","616e6e",1,"657869743d30"]]', '$[*]' columns (
       when (l.fencing_token = j.n and l.holder_id = unhex(j.h)
         and l.exit_mode is null)
       then j.n else l.run_note_token end,
+    standing = case
+      when (l.fencing_token = j.n and l.holder_id = unhex(j.h)
+        and l.exit_mode is null)
+        and j.z <> '' then unhex(j.z) else l.standing end,
     past_runs = replace(l.past_runs,
       concat('\n', coalesce(j.n, ''), '\texpired\t'),
       concat('\n', coalesce(j.n, ''), '\tlost\t',

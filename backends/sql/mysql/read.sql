@@ -108,7 +108,7 @@ select work_id, holder_id, fencing_token, expires_at, acquired_at, updated_at,
         '\t', coalesce(replace(replace(replace(l.holder_id,
           x'02', x'0202'), x'01', x'0201'), '\n', x'01'), '')) end, ''),
     coalesce(l.past_runs, ''), '\n-', coalesce(l.last_failed_run, ''))
-    as history
+    as history, l.standing
 from `leasehold_leases` l force index (primary)
 where work_id >= unhex('6a') and work_id < unhex('6affff')
 order by work_id limit 256;
@@ -132,8 +132,3 @@ from (
 ) s left join `leasehold_leases` l force index (primary)
   on work_id >= unhex('6a') and work_id < unhex('6affff')
   and updated_at >= 1800000000000000;
-
--- has_columns
--- Fails while a table of an older format has not been upgraded.
-select run_note_token, run_note, past_runs, last_failed_run
-from `leasehold_leases` limit 0;

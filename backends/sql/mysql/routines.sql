@@ -30,8 +30,14 @@ begin
     l.checkpoint = if(octet_length(state) > 0, state, null),
     l.checkpoint_bytes = nullif(octet_length(state), 0),
     l.run_note_token = token, l.run_note = concat('stored=', now_us)
-  where l.work_id = work_id and l.fencing_token = token and l.exit_mode is null;
+  where l.work_id = work_id and l.fencing_token = token and l.exit_mode is null
+    and (l.exit_reason = 'unused' and l.exit_token = l.fencing_token) is not true;
   if row_count() = 0 then
+    if exists (select 1 from `leasehold_leases` l where l.work_id = work_id
+        and l.fencing_token = token and l.exit_mode is null for update) then
+      signal sqlstate '22023' set message_text =
+        'a lock, a place or a dry run has no checkpoint';
+    end if;
     signal sqlstate 'LH079' set message_text =
       'the lease token is superseded or released; roll back and stop this work';
   elseif is_alone then

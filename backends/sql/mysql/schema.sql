@@ -43,7 +43,8 @@ create table if not exists `leasehold_leases` (
   run_note_token bigint,
   run_note varbinary(768),
   past_runs mediumblob,
-  last_failed_run varbinary(2560)
+  last_failed_run varbinary(2560),
+  standing varbinary(2048)
 ) engine = InnoDB row_format = dynamic;
 create table if not exists `leasehold_leases_seq` (
   id tinyint not null primary key check (id = 1),
@@ -99,7 +100,8 @@ delete from `leasehold_leases` where false;
 update `leasehold_leases_seq` set last_number = 0 where false;
 
 -- check_routines
-select instr(routine_definition, 'the lease token protects no earlier write; turn autocommit off, and call this last in the transaction') = 0 as is_outdated
+select instr(routine_definition, if(routine_name = 'leasehold_leases_verify',
+  'the lease token protects no earlier write; turn autocommit off, and call this last in the transaction', 'a lock, a place or a dry run has no checkpoint')) = 0 as is_outdated
 from information_schema.routines
 where routine_schema = database()
   and routine_name in ('leasehold_leases_checkpoint', 'leasehold_leases_verify');

@@ -52,7 +52,7 @@ select timestampdiff(microsecond, '1970-01-01', utc_timestamp(6)) as now,
   case when l.grant_token = l.fencing_token
     then l.prev_exit_reason end as prev_reason,
   l.grant_schedule as schedule,
-  l.past_runs as history, l.last_failed_run,
+  l.past_runs as history, l.last_failed_run, l.standing,
   case when l.run_note_token = l.fencing_token
     then l.run_note end as line_note,
   case when l.request_id is null and l.run_note_token = 0
@@ -81,8 +81,8 @@ replace into `leasehold_leases` (
   exit_mode, prev_exit_mode, prev_holder_id, grant_token, grant_ttl,
   grant_schedule, prev_exit_reason, exit_token, exit_reason, success_began_at,
   success_ended_at, run_note_token, run_note, past_runs, last_failed_run,
-  checkpoint, checkpoint_bytes)
-values (x'6a6f62',x'616e6e',1,0,0,0,null,x'6e6f6e65',null,1,0,null,null,null,null,null,null,1,null,null,null,x'31',1);
+  standing, checkpoint, checkpoint_bytes)
+values (x'6a6f62',x'616e6e',1,0,0,0,null,x'6e6f6e65',null,1,0,null,null,null,null,null,null,1,null,null,null,null,x'31',1);
 update `leasehold_leases_seq`
 set last_number = if(coalesce(seal, '') = 'moved', last_number, null);
 commit;

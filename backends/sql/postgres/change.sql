@@ -155,6 +155,29 @@ returning i.ord, l.expires_at, l.updated_at as now,
   case when i.flags & 1 > 0 then pg_notify('leasehold_2c84ce7f5c3a4f4c', l.work_id)::text end,
   (select set_config('synchronous_commit', 'off', true));
 
+-- release standing
+prepare lh_release_standing as
+update "leasehold_leases" l
+set exit_mode = i.mode,
+  checkpoint = case when i.flags & 2 = 0 then l.checkpoint end,
+  expires_at = statement_timestamp() - interval '1 millisecond',
+  updated_at = statement_timestamp(),
+  exit_token = i.number, exit_reason = i.reason,
+  success_began_at = case when i.mode <> 'abandoned' and i.reason is null
+    then l.acquired_at else l.success_began_at end,
+  success_ended_at = case when i.mode <> 'abandoned' and i.reason is null
+    then statement_timestamp() else l.success_ended_at end,
+  run_note_token = i.number, run_note = nullif(i.note, ''),
+  standing = coalesce(nullif(i.standing, ''), l.standing)
+from (select $1::text, $2::text, $3::bigint, $4::text, $5::bigint,
+    $6::text, $7::text, 1::bigint, $8::text)
+  as i(work_id, holder_id, number, mode, flags, reason, note, ord, standing)
+where l.work_id between i.work_id and i.work_id
+  and l.holder_id = i.holder_id and l.fencing_token = i.number
+  and l.exit_mode is null and l.expires_at > statement_timestamp()
+returning i.ord, l.expires_at, l.updated_at as now,
+  case when i.flags & 1 > 0 then pg_notify('leasehold_2c84ce7f5c3a4f4c', l.work_id)::text end;
+
 -- flush
 -- Returns once all earlier commits are on disk, and on synchronous standbys.
 select pg_logical_emit_message(true, 'leasehold', '');
@@ -186,8 +209,12 @@ returning i.ord;
 prepare lh_fence as
 update "leasehold_leases" l
 set
-  (fencing_token, grant_token) = (select n, n from (select greatest(
-    nextval('leasehold_leases_seq'::regclass), l.fencing_token + 1) as n) drawn),
+  (fencing_token, grant_token, exit_token) = (select n, n,
+      case when l.exit_reason = 'unused' and l.exit_token = l.fencing_token then n end
+    from (select greatest(
+      nextval((select case when pg_sequence_last_value('leasehold_leases_seq'::regclass)
+          >= (extract(epoch from clock_timestamp()) * 1000000)::bigint
+        then 'leasehold_leases_seq'::regclass else "leasehold_leases_seq"() end)), l.fencing_token + 1) as n) drawn),
   expires_at = least(l.expires_at, statement_timestamp() + i.ttl),
   updated_at = statement_timestamp(),
   request_id = null, checkpoint_seq = null,
@@ -246,8 +273,12 @@ returning i.ord, l.expires_at, l.updated_at as now,
 prepare lh_fence_many as
 update "leasehold_leases" l
 set
-  (fencing_token, grant_token) = (select n, n from (select greatest(
-    nextval('leasehold_leases_seq'::regclass), l.fencing_token + 1) as n) drawn),
+  (fencing_token, grant_token, exit_token) = (select n, n,
+      case when l.exit_reason = 'unused' and l.exit_token = l.fencing_token then n end
+    from (select greatest(
+      nextval((select case when pg_sequence_last_value('leasehold_leases_seq'::regclass)
+          >= (extract(epoch from clock_timestamp()) * 1000000)::bigint
+        then 'leasehold_leases_seq'::regclass else "leasehold_leases_seq"() end)), l.fencing_token + 1) as n) drawn),
   expires_at = least(l.expires_at, statement_timestamp() + i.ttl),
   updated_at = statement_timestamp(),
   request_id = null, checkpoint_seq = null,
@@ -355,10 +386,17 @@ with c as materialized (
   where l.work_id collate "C" > $1::text
     and case when l.updated_at
         < statement_timestamp() - $2::bigint * interval '1 microsecond'
-      and (l.exit_mode = 'retired' or ($3::bigint <> 0 and l.exit_mode is null
-        and l.expires_at < statement_timestamp()
-        and l.work_id collate "C" not like 'leasehold:wish/%'
-        and l.work_id collate "C" not like 'leasehold.entity/%'))
+      and (l.exit_mode is not null or l.expires_at < statement_timestamp())
+      and (l.exit_mode = 'retired' or case
+        case
+          when l.exit_reason = 'unused' and l.exit_token = l.fencing_token
+          then l.prev_exit_mode else coalesce(l.exit_mode, 'expired') end
+        when 'retired' then true
+        when 'expired' then $3::bigint <> 0 and l.work_id collate "C" not like 'leasehold:wish/%'
+          and l.work_id collate "C" not like 'leasehold.entity/%'
+        when 'none' then l.exit_mode is null
+          and $3::bigint <> 0 and l.work_id collate "C" not like 'leasehold:wish/%'
+            and l.work_id collate "C" not like 'leasehold.entity/%' end)
       then (select pg_advisory_xact_lock(
           hashoid('"leasehold_leases"'::regclass), 64) is not null)
         and pg_try_advisory_xact_lock(

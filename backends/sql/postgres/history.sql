@@ -18,6 +18,10 @@ set
     when (l.fencing_token = i.number and l.holder_id = i.holder_id
       and l.exit_mode is null)
     then i.number else l.run_note_token end,
+  standing = case
+    when (l.fencing_token = i.number and l.holder_id = i.holder_id
+      and l.exit_mode is null)
+      and i.standing <> '' then i.standing else l.standing end,
   past_runs = array(select replace(x,
     concat(E'\n', i.number, E'\texpired\t'),
     concat(E'\n', i.number, E'\tlost\t', i.note, '&'))
@@ -25,8 +29,8 @@ set
   last_failed_run = replace(l.last_failed_run,
     concat(E'\n', i.number, E'\texpired\t'),
     concat(E'\n', i.number, E'\tlost\t', i.note, '&'))
-from (select $1::text, $2::text, $3::bigint, $4::text, 1::bigint)
-  as i(work_id, holder_id, number, note, ord)
+from (select $1::text, $2::text, $3::bigint, $4::text, $5::text, 1::bigint)
+  as i(work_id, holder_id, number, note, standing, ord)
 where l.work_id between i.work_id and i.work_id
   and ((l.fencing_token = i.number and l.holder_id = i.holder_id
     and l.exit_mode is null)
@@ -47,6 +51,10 @@ set
     when (l.fencing_token = i.number and l.holder_id = i.holder_id
       and l.exit_mode is null)
     then i.number else l.run_note_token end,
+  standing = case
+    when (l.fencing_token = i.number and l.holder_id = i.holder_id
+      and l.exit_mode is null)
+      and i.standing <> '' then i.standing else l.standing end,
   past_runs = array(select replace(x,
     concat(E'\n', i.number, E'\texpired\t'),
     concat(E'\n', i.number, E'\tlost\t', i.note, '&'))
@@ -55,8 +63,8 @@ set
     concat(E'\n', i.number, E'\texpired\t'),
     concat(E'\n', i.number, E'\tlost\t', i.note, '&'))
 from (select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
-    unnest($4::text[]), generate_series(1, cardinality($1)))
-  as i(work_id, holder_id, number, note, ord)
+    unnest($4::text[]), unnest($5::text[]), generate_series(1, cardinality($1)))
+  as i(work_id, holder_id, number, note, standing, ord)
 where l.work_id between i.work_id and i.work_id
   and ((l.fencing_token = i.number and l.holder_id = i.holder_id
     and l.exit_mode is null)

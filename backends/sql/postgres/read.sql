@@ -172,7 +172,7 @@ from (select 1) as one left join lateral (
           then l.exit_reason end is null
       then l.updated_at else l.success_ended_at end as success_ended_at,
     concat(array_to_string(l.past_runs, ''), E'\n-', l.last_failed_run)
-      as history,
+      as history, l.standing,
     case when (not coalesce(
         l.exit_reason = 'unused' and l.exit_token = l.fencing_token, false)
       and (l.request_id is not null or coalesce(l.run_note_token, 1) <> 0))
@@ -207,7 +207,7 @@ from (select 1) as one left join lateral (
           then l.exit_reason end is null
       then l.updated_at else l.success_ended_at end as success_ended_at,
     concat(array_to_string(l.past_runs, ''), E'\n-', l.last_failed_run)
-      as history,
+      as history, l.standing,
     case when (not coalesce(
         l.exit_reason = 'unused' and l.exit_token = l.fencing_token, false)
       and (l.request_id is not null or coalesce(l.run_note_token, 1) <> 0))
@@ -263,7 +263,7 @@ lateral (
 ) d;
 
 -- columns
--- Shows whether a table of an older format has been upgraded.
+-- Tells worklease's table from one of an older format.
 select attname::text as name from pg_attribute
 where attrelid = '"leasehold_leases"'::regclass and attnum > 0;
 

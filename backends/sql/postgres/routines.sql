@@ -16,6 +16,7 @@ create or replace function %1$s."leasehold_leases_checkpoint"(
 language plpgsql set enable_seqscan = off as $$
 declare
   time_left interval;
+  is_no_run boolean;
   setting constant text := 'idle_in_transaction_session_timeout';
 begin
   if txid_current_if_assigned() is null then
@@ -35,11 +36,15 @@ begin
     run_note_token = $2, run_note = concat('stored=',
       (extract(epoch from clock_timestamp()) * 1e6)::bigint)
   where l.work_id = $1 and l.fencing_token = $2 and l.exit_mode is null
-  returning l.expires_at - l.updated_at into time_left;
+  returning l.expires_at - l.updated_at, l.exit_reason = 'unused' and l.exit_token = l.fencing_token
+    into time_left, is_no_run;
   if not found then
     raise sqlstate 'LH079' using
       message = 'the lease token is superseded or released; roll back and stop this work',
       detail = concat('work ID ', quote_nullable($1), ', token ', $2);
+  elsif is_no_run then
+    raise invalid_parameter_value using
+      message = 'a lock, a place or a dry run has no checkpoint';
   end if;
   perform set_config(setting, greatest(1, 1000 * extract(epoch from least(
     time_left, nullif(current_setting(setting)::interval, '0'), '24 days'
@@ -53,6 +58,7 @@ create or replace function %1$s."leasehold_leases_checkpoint"(
 language plpgsql set enable_seqscan = off as $$
 declare
   time_left interval;
+  is_no_run boolean;
   setting constant text := 'idle_in_transaction_session_timeout';
 begin
   if txid_current_if_assigned() is null then
@@ -72,11 +78,15 @@ begin
     run_note_token = $2, run_note = concat('stored=',
       (extract(epoch from clock_timestamp()) * 1e6)::bigint)
   where l.work_id = $1 and l.fencing_token = $2 and l.exit_mode is null
-  returning l.expires_at - l.updated_at into time_left;
+  returning l.expires_at - l.updated_at, l.exit_reason = 'unused' and l.exit_token = l.fencing_token
+    into time_left, is_no_run;
   if not found then
     raise sqlstate 'LH079' using
       message = 'the lease token is superseded or released; roll back and stop this work',
       detail = concat('work ID ', quote_nullable($1), ', token ', $2);
+  elsif is_no_run then
+    raise invalid_parameter_value using
+      message = 'a lock, a place or a dry run has no checkpoint';
   end if;
   perform set_config(setting, greatest(1, 1000 * extract(epoch from least(
     time_left, nullif(current_setting(setting)::interval, '0'), '24 days'
@@ -106,7 +116,8 @@ begin
       else l.expires_at - l.updated_at end),
     updated_at = clock_timestamp()
   where l.work_id = $1 and l.fencing_token = $2 and l.exit_mode is null
-  returning l.expires_at - l.updated_at into time_left;
+  returning l.expires_at - l.updated_at
+    into time_left;
   if not found then
     raise sqlstate 'LH079' using
       message = 'the lease token is superseded or released; roll back and stop this work',

@@ -43,7 +43,8 @@ alter table "leasehold_leases"
   add column if not exists run_note_token bigint,
   add column if not exists run_note text,
   add column if not exists past_runs text[],
-  add column if not exists last_failed_run text;
+  add column if not exists last_failed_run text,
+  add column if not exists standing text;
 
 -- compress_states
 -- lz4 gives up on incompressible bytes quickly, which the server's own method
@@ -56,7 +57,7 @@ $alter$; exception when feature_not_supported or syntax_error
   then null; end $do$;
 
 -- create_clock_function
--- For tokens=clock: a function that keeps the sequence ahead of the clock, and
+-- A function that keeps the sequence ahead of the clock, and
 -- returns it. The exception releases the advisory lock at once; setval is not
 -- rolled back.
 do $do$ begin execute format($create$
@@ -243,7 +244,8 @@ select 1 from pg_proc p join pg_class t on t.relnamespace = p.pronamespace
 where t.oid = to_regclass('"leasehold_leases"')::oid
   and p.proname in ('leasehold_leases_checkpoint', 'leasehold_leases_verify')
   and strpos(p.prosrc, 'update ' || t.relnamespace::regnamespace || '.') > 0
-  and strpos(p.prosrc, 'the lease token protects no earlier write; turn autocommit off, and call this last in the transaction') > 0;
+  and strpos(p.prosrc, case when p.proname = 'leasehold_leases_verify'
+    then 'the lease token protects no earlier write; turn autocommit off, and call this last in the transaction' else 'a lock, a place or a dry run has no checkpoint' end) > 0;
 
 -- check_namespace
 -- Has a row if the user cannot create tables in the schema.

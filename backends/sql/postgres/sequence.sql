@@ -65,7 +65,11 @@ from s;
 prepare lh_redraw as
 update "leasehold_leases" l
 set
-  (fencing_token, grant_token) = (select n, n from (select greatest(
-    nextval('leasehold_leases_seq'::regclass), l.fencing_token + 1) as n) drawn)
+  (fencing_token, grant_token, exit_token) = (select n, n,
+      case when l.exit_reason = 'unused' and l.exit_token = l.fencing_token then n end
+    from (select greatest(
+      nextval((select case when pg_sequence_last_value('leasehold_leases_seq'::regclass)
+          >= (extract(epoch from clock_timestamp()) * 1000000)::bigint
+        then 'leasehold_leases_seq'::regclass else "leasehold_leases_seq"() end)), l.fencing_token + 1) as n) drawn)
 where l.work_id = $1::text and l.fencing_token = $2::bigint
 returning l.fencing_token;

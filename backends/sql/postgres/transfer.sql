@@ -106,7 +106,7 @@ select statement_timestamp() as now,
   case when l.grant_token = l.fencing_token
     then l.prev_exit_reason end as prev_reason,
   l.grant_schedule as schedule,
-  array_to_string(l.past_runs, '') as history, l.last_failed_run,
+  array_to_string(l.past_runs, '') as history, l.last_failed_run, l.standing,
   case when l.run_note_token = l.fencing_token
     then l.run_note end as line_note,
   case when l.request_id is null and l.run_note_token = 0
@@ -137,7 +137,7 @@ insert into "leasehold_leases" (
   exit_mode, prev_exit_mode, prev_holder_id, grant_token, grant_ttl,
   grant_schedule, prev_exit_reason, exit_token, exit_reason, success_began_at,
   success_ended_at, run_note_token, run_note, past_runs, last_failed_run,
-  checkpoint)
+  standing, checkpoint)
 select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
   unnest($4::bigint[]) * interval '1 microsecond' + timestamptz 'epoch',
   unnest($5::bigint[]) * interval '1 microsecond' + timestamptz 'epoch',
@@ -150,11 +150,11 @@ select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
   unnest($18::bigint[]), unnest($19::text[]),
   string_to_array(substr(replace(unnest($20::text[]), E'\n', E'\n\n\n'), 3),
     E'\n\n'),
-  unnest($21::text[]), unnest($22::bytea[])
+  unnest($21::text[]), unnest($22::text[]), unnest($23::bytea[])
 where (select set_config('leasehold.importing', 'on', true)) = 'on'
   and coalesce((select substr(conname, 18) from pg_constraint
   where conrelid = '"leasehold_leases"'::regclass
-    and starts_with(conname, 'leasehold_sealed_')), '') = any ($23::text[]);
+    and starts_with(conname, 'leasehold_sealed_')), '') = any ($24::text[]);
 
 -- import replacing
 prepare lh_import_replacing as
@@ -163,7 +163,7 @@ insert into "leasehold_leases" (
   exit_mode, prev_exit_mode, prev_holder_id, grant_token, grant_ttl,
   grant_schedule, prev_exit_reason, exit_token, exit_reason, success_began_at,
   success_ended_at, run_note_token, run_note, past_runs, last_failed_run,
-  checkpoint)
+  standing, checkpoint)
 select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
   unnest($4::bigint[]) * interval '1 microsecond' + timestamptz 'epoch',
   unnest($5::bigint[]) * interval '1 microsecond' + timestamptz 'epoch',
@@ -176,23 +176,23 @@ select unnest($1::text[]), unnest($2::text[]), unnest($3::bigint[]),
   unnest($18::bigint[]), unnest($19::text[]),
   string_to_array(substr(replace(unnest($20::text[]), E'\n', E'\n\n\n'), 3),
     E'\n\n'),
-  unnest($21::text[]), unnest($22::bytea[])
+  unnest($21::text[]), unnest($22::text[]), unnest($23::bytea[])
 where (select set_config('leasehold.importing', 'on', true)) = 'on'
   and coalesce((select substr(conname, 18) from pg_constraint
   where conrelid = '"leasehold_leases"'::regclass
-    and starts_with(conname, 'leasehold_sealed_')), '') = any ($23::text[])
+    and starts_with(conname, 'leasehold_sealed_')), '') = any ($24::text[])
 on conflict (work_id) do update set request_id = null, checkpoint_seq = null,
   grant_contact = null, (
     work_id, holder_id, fencing_token, expires_at, acquired_at, updated_at,
     exit_mode, prev_exit_mode, prev_holder_id, grant_token, grant_ttl,
     grant_schedule, prev_exit_reason, exit_token, exit_reason, success_began_at,
     success_ended_at, run_note_token, run_note, past_runs, last_failed_run,
-    checkpoint) = (select
+    standing, checkpoint) = (select
     work_id, holder_id, fencing_token, expires_at, acquired_at, updated_at,
     exit_mode, prev_exit_mode, prev_holder_id, grant_token, grant_ttl,
     grant_schedule, prev_exit_reason, exit_token, exit_reason, success_began_at,
     success_ended_at, run_note_token, run_note, past_runs, last_failed_run,
-    checkpoint from (select excluded.*) x);
+    standing, checkpoint from (select excluded.*) x);
 
 -- clear
 do $do$ begin

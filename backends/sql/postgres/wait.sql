@@ -48,7 +48,10 @@ select i.ord, statement_timestamp() as now,
     when case when l.exit_token = l.fencing_token
       then l.exit_reason end = 'handover'
     then l.updated_at else l.acquired_at end as attempted_at,
-  l.grant_schedule as schedule, l.exit_mode
+  l.grant_schedule as schedule,
+  case
+    when l.exit_reason = 'unused' and l.exit_token = l.fencing_token
+    then l.prev_exit_mode else coalesce(l.exit_mode, 'expired') end as exit_mode
 from (select $1::text, 1::bigint) as i(work_id, ord)
 left join "leasehold_leases" l on l.work_id between i.work_id and i.work_id;
 
@@ -70,7 +73,10 @@ select i.ord, statement_timestamp() as now,
     when case when l.exit_token = l.fencing_token
       then l.exit_reason end = 'handover'
     then l.updated_at else l.acquired_at end as attempted_at,
-  l.grant_schedule as schedule, l.exit_mode
+  l.grant_schedule as schedule,
+  case
+    when l.exit_reason = 'unused' and l.exit_token = l.fencing_token
+    then l.prev_exit_mode else coalesce(l.exit_mode, 'expired') end as exit_mode
 from unnest($1::text[]) with ordinality as i(work_id, ord)
 left join "leasehold_leases" l on l.work_id between i.work_id and i.work_id;
 

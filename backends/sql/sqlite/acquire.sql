@@ -61,7 +61,7 @@ from "leasehold_leases" as l where work_id = :work_id;
 -- Has no row at the maximum, beyond which SQLite would switch to floats. The
 -- counter jumps if it is behind :issued or the lease's last token.
 select case when last_number < known then max(known, :now) + 1000000
-  else last_number + 1 end as next_number,
+  else max(last_number + 1, :now) end as next_number,
   last_number < known as found
 from "leasehold_leases_seq", (select max(:issued, coalesce((select fencing_token
   from "leasehold_leases" where work_id = :work_id
@@ -76,12 +76,15 @@ update "leasehold_leases_seq" set last_number = :token where id = 1;
 select count(*) as found from "leasehold_leases_seq";
 
 -- claim
+-- The reason is 'unused' for a grant that is no run, and otherwise empty.
 insert into "leasehold_leases" as l (work_id, holder_id, fencing_token,
   expires_at, prev_exit_mode, acquired_at, updated_at, request_id,
-  grant_token, grant_ttl, grant_contact, grant_schedule)
+  grant_token, grant_ttl, grant_contact, grant_schedule, exit_token,
+  exit_reason)
 values (:work_id, :holder_id, :token,
   :expires_at, 'none', :now, :now, nullif(:request_id, 0),
-  :token, :expires_at - :now, nullif(:contact, ''), nullif(:schedule, 0))
+  :token, :expires_at - :now, nullif(:contact, ''), nullif(:schedule, 0),
+  iif(:reason <> '', :token, null), nullif(:reason, ''))
 on conflict (work_id) do update set holder_id = :holder_id,
   fencing_token = :token, expires_at = :expires_at, exit_mode = null,
   prev_exit_mode = :prev_exit_mode,
@@ -90,6 +93,7 @@ on conflict (work_id) do update set holder_id = :holder_id,
   checkpoint_seq = null, grant_token = :token,
   grant_ttl = excluded.grant_ttl, grant_contact = excluded.grant_contact,
   grant_schedule = coalesce(excluded.grant_schedule, l.grant_schedule),
+  exit_token = excluded.exit_token, exit_reason = excluded.exit_reason,
   prev_exit_reason = case
     when l.exit_reason = 'unused' and l.exit_token = l.fencing_token
     then case when l.grant_token = l.fencing_token

@@ -29,7 +29,8 @@ set expires_at = :expires_at, updated_at = :now, exit_mode = :exit_mode,
     acquired_at, success_began_at),
   success_ended_at = iif(:exit_mode <> 'abandoned' and :reason = '',
     :now, success_ended_at),
-  run_note_token = fencing_token, run_note = nullif(:note, '')
+  run_note_token = fencing_token, run_note = nullif(:note, ''),
+  standing = coalesce(nullif(:standing, ''), standing)
 where work_id = :work_id;
 
 -- fence
@@ -37,6 +38,7 @@ update "leasehold_leases" as l
 set fencing_token = :token, expires_at = :expires_at, updated_at = :now,
   request_id = null, checkpoint_seq = null,
   grant_token = case when l.grant_token = l.fencing_token then :token end,
+  exit_token = case when l.exit_token = l.fencing_token then :token end,
   grant_contact = null,
   past_runs = case
     when (not coalesce(
@@ -88,18 +90,34 @@ delete from "leasehold_leases" where work_id = :work_id;
 
 -- last_to_sweep
 select coalesce(max(work_id), '') as work_id from (
-  select work_id from "leasehold_leases"
+  select work_id from "leasehold_leases" l
     where work_id > :start and updated_at < :oldest
-      and (exit_mode = 'retired' or (:include_expired <> 0 and exit_mode is null
-        and expires_at < :now and work_id not glob 'leasehold:wish/*'
-        and work_id not glob 'leasehold.entity/*'))
+      and (exit_mode is not null or expires_at < :now)
+      and (l.exit_mode = 'retired' or case
+        case
+          when l.exit_reason = 'unused' and l.exit_token = l.fencing_token
+          then l.prev_exit_mode else coalesce(l.exit_mode, 'expired') end
+        when 'retired' then true
+        when 'expired' then :include_expired <> 0 and work_id not glob 'leasehold:wish/*'
+          and work_id not glob 'leasehold.entity/*'
+        when 'none' then l.exit_mode is null
+          and :include_expired <> 0 and work_id not glob 'leasehold:wish/*'
+            and work_id not glob 'leasehold.entity/*' end)
     order by work_id limit :limit);
 
 -- sweep
 delete from "leasehold_leases" where work_id in (
-  select work_id from "leasehold_leases"
+  select work_id from "leasehold_leases" l
     where work_id > :start and updated_at < :oldest
-      and (exit_mode = 'retired' or (:include_expired <> 0 and exit_mode is null
-        and expires_at < :now and work_id not glob 'leasehold:wish/*'
-        and work_id not glob 'leasehold.entity/*'))
+      and (exit_mode is not null or expires_at < :now)
+      and (l.exit_mode = 'retired' or case
+        case
+          when l.exit_reason = 'unused' and l.exit_token = l.fencing_token
+          then l.prev_exit_mode else coalesce(l.exit_mode, 'expired') end
+        when 'retired' then true
+        when 'expired' then :include_expired <> 0 and work_id not glob 'leasehold:wish/*'
+          and work_id not glob 'leasehold.entity/*'
+        when 'none' then l.exit_mode is null
+          and :include_expired <> 0 and work_id not glob 'leasehold:wish/*'
+            and work_id not glob 'leasehold.entity/*' end)
     order by work_id limit :limit);

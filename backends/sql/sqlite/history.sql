@@ -16,6 +16,10 @@ set
     when (l.fencing_token = :token and l.holder_id = :holder_id
       and l.exit_mode is null)
     then :token else l.run_note_token end,
+  standing = case
+    when (l.fencing_token = :token and l.holder_id = :holder_id
+      and l.exit_mode is null)
+      and :standing <> '' then :standing else l.standing end,
   past_runs = replace(l.past_runs,
     char(10) || :token || char(9) || 'expired' || char(9),
     char(10) || :token || char(9) || 'lost' || char(9) || :note || '&'),

@@ -103,6 +103,7 @@ select work_id, coalesce(holder_id, '') as holder_id,
         || char(9) || coalesce(replace(replace(replace(l.holder_id,
           char(2), char(2, 2)), char(1), char(2, 1)), char(10), char(1)), '')) end, '')
     || coalesce(l.past_runs, '') || char(10) || '-'
-    || coalesce(l.last_failed_run, '') as history
+    || coalesce(l.last_failed_run, '') as history,
+  coalesce(l.standing, '') as standing
 from "leasehold_leases" l
 where work_id >= :start and work_id < :end order by work_id;

@@ -18,6 +18,10 @@ create view if not exists "leasehold_leases_verify" as
 create trigger if not exists "leasehold_leases_checkpoint"
 instead of insert on "leasehold_leases_checkpoint"
 begin
+  select raise(rollback,
+    'a lock, a place or a dry run has no checkpoint')
+  from "leasehold_leases" l where work_id = new.work_id and fencing_token = new.token
+    and exit_mode is null and l.exit_reason = 'unused' and l.exit_token = l.fencing_token;
   update "leasehold_leases"
   set expires_at = max(expires_at, cast((julianday('now') - 2440587.5) * 864e8 as integer)
       + case when grant_token = fencing_token then grant_ttl

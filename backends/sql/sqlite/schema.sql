@@ -36,6 +36,7 @@ create table if not exists "leasehold_leases" (
   run_note text,
   past_runs text,
   last_failed_run text,
+  standing text,
   checkpoint blob
 );
 create table if not exists "leasehold_leases_seq" (
@@ -61,9 +62,9 @@ select
   (select coalesce(max(fencing_token), 0) from "leasehold_leases") as highest;
 
 -- check_routines
--- Counts the current routines. An outdated one ignores the type of the state.
+-- Counts the current routines. An outdated one stores the checkpoint of a lock.
 select count(*) as found from sqlite_master
 where type = 'trigger'
   and (name collate nocase = 'leasehold_leases_checkpoint'
-      and instr(sql, 'typeof(new.state)')
+      and instr(sql, 'a lock, a place or a dry run has no checkpoint')
     or name collate nocase = 'leasehold_leases_verify');

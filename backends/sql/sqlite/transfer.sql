@@ -51,7 +51,7 @@ l.updated_at, l.exit_mode, l.prev_exit_mode, l.prev_holder_id,
 case when l.grant_token = l.fencing_token
   then l.prev_exit_reason end as prev_reason,
 l.grant_schedule as schedule,
-l.past_runs as history, l.last_failed_run,
+l.past_runs as history, l.last_failed_run, l.standing,
 case when l.run_note_token = l.fencing_token
   then l.run_note end as line_note,
 case when l.request_id is null and l.run_note_token = 0
@@ -78,8 +78,8 @@ insert or replace into "leasehold_leases" (
   exit_mode, prev_exit_mode, prev_holder_id, grant_token, grant_ttl,
   grant_schedule, prev_exit_reason, exit_token, exit_reason, success_began_at,
   success_ended_at, run_note_token, run_note, past_runs, last_failed_run,
-  checkpoint)
-values ('job', 'ann', 1, 0, 0, 0, null, 'none', null, 1, 0, null, null, null, null, null, null, 1, null, null, null, cast(? as blob));
+  standing, checkpoint)
+values ('job', 'ann', 1, 0, 0, 0, null, 'none', null, 1, 0, null, null, null, null, null, null, 1, null, null, null, null, cast(? as blob));
 
 -- clear
 delete from "leasehold_leases";

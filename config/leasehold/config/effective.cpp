@@ -45,6 +45,10 @@ std::string to_yaml(T number_or_bool) {
   return out.str();
 }
 
+std::string to_yaml(std::optional<bool> x) {
+  return x ? to_yaml(*x) : "";
+}
+
 std::string to_yaml(const std::pair<std::string, std::string>& variable) {
   return yaml_text(variable.first) + ": " + yaml_text(variable.second);
 }
@@ -147,7 +151,8 @@ std::string value_of(const pool& x, std::string_view key) {
   if (x.schedule == schedule_options{} ? key.starts_with("schedule.")
                                        : key == "rerun")
     return {};
-  if (x.only_triggered && key == "rerun")
+  // A pool that names its `rerun` treats checkpoints otherwise.
+  if ((x.only_triggered || !x.has_rerun) && key == "rerun")
     return {};
   auto is_listed = x.source.range.empty() && x.source.file.empty()
                    && x.source.command.empty();

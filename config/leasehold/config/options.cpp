@@ -249,9 +249,10 @@ constexpr std::array options{
     "Whether a unit runs only after `leasehold trigger`. Replaces rerun. It "
     "then gets one attempt, unless attempts is set.",
     "true", reloadable},
-  option{"pools[].afresh", choice, "false", "true false",
-    "Whether a checkpoint serves only retries and successors. The run after a "
-    "success then starts without one, and so does each due time.",
+  option{"pools[].afresh", choice, "", "true false",
+    "Whether a run starts without the checkpoint of a success, or of another "
+    "due time. If this is not set, a pool with schedule, rerun or "
+    "only-triggered refuses such a run, and any other pool continues.",
     "true"},
   option{"pools[].late-after", duration, "", "1s 36500d",
     "A unit is late if it has not succeeded this long after it was due. By "

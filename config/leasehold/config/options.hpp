@@ -5,6 +5,7 @@
 
 #include <csignal>
 #include <cstdint>
+#include <optional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -104,6 +105,8 @@ struct pool {
   retry_options retry;
   duration idle = std::chrono::seconds{1};
   duration rerun = std::chrono::seconds{1};
+  /// The file gives `rerun`.
+  bool has_rerun = false;
   duration backoff = std::chrono::seconds{1};
   duration cleanup = std::chrono::minutes{1};
   stop_options stop;
@@ -133,8 +136,8 @@ struct pool {
   std::uint32_t places = 0;
   /// Empty: the name of the pool.
   std::string semaphore = {};
-  /// A success clears the checkpoint, and each due time begins without one.
-  bool afresh = false;
+  /// Whether a run starts anew after a success, and for each due time.
+  std::optional<bool> afresh = {};
   bool only_triggered = false;
   /// 0: it follows from the interval.
   duration late_after{0};

@@ -18,7 +18,6 @@ int main(int argc, char** argv) {
   lease_service service{sys};
   pool_options options;
   options.work = worker_from(bill, 100'000);
-  options.skips_retired = true;
   options.fleet.name = "billing";
   service.add_pool(options, read_regions);
   return service.run();

@@ -43,13 +43,13 @@ class CheckTest(worlds.ProgramTest):
 
     def kill_lock(self, name, *options, verb="lock"):
         self.hold(verb, name, *options).kill()
-        worlds.wait_for(lambda: self.world.show(name)["state"] == "lapsed",
+        worlds.wait_for(lambda: self.world.show(name)["state"] != "held",
                         10, "the lapse")
 
     def lose(self, verb, name):
         holder = self.hold(verb, name)
         holder.send_signal(signal.SIGSTOP)
-        worlds.wait_for(lambda: self.world.show(name)["state"] == "lapsed",
+        worlds.wait_for(lambda: self.world.show(name)["state"] != "held",
                         10, "the lapse")
         holder.send_signal(signal.SIGCONT)
         self.assertEqual(holder.wait(30), 79)
@@ -230,14 +230,14 @@ class FalseAlarms(CheckTest):
         self.lose("lock", "w")
         self.command("check")
 
-    def test_the_next_lock_clears_a_crash_that_may_be_a_locks(self):
+    def test_a_lock_clears_no_crash_of_a_first_run(self):
         self.command("run", "w", "--ttl", "4s", "--", "sh", "-c",
                      "read -r _ _ _ pid _ </proc/$PPID/stat; kill -9 $pid",
                      expect=-9)
         self.await_check(2, "uncovered")
         self.command("lock", "w", "--", "true")
-        self.command("check")
-        self.command("check", "w")
+        self.command("check", expect=2)
+        self.command("check", "w", expect=2)
 
     def test_a_drain_ends_with_its_member(self):
         config = self.file(self.job("a", list=["w"]))

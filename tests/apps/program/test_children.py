@@ -65,7 +65,7 @@ class Environment(worlds.ProgramTest):
         self.world.sql(
             f"update {self.world.table} set checkpoint = x'00ff0a'")
         self.world.make_due()
-        _, seen = self.seen(self.config())
+        _, seen = self.seen(self.config(pool={"afresh": False}))
         self.assertEqual(base64.b64decode(seen["state"]), b"\0\xff\n")
         self.assertEqual(seen["state_mode"], 0o600)
         self.assertEqual(seen["environment"]["LEASEHOLD_PRIOR_EXIT"],

@@ -36,7 +36,7 @@ class ClockIsSet(worlds.ProgramTest):
         self.assertEqual(second.code, 75, second.err)
         self.world.write("set", "")
         self.assertEqual(first.wait(10 * worlds.PATIENCE), 0)
-        third = self.world.run("run", "w", "--", "true", env=self.env)
+        third = self.world.run("lock", "w", "-n", "--", "true", env=self.env)
         self.assertEqual(third.code, 0, third.err)
 
     def test_forward(self):

@@ -29,7 +29,7 @@ pools:
         for line in ("holder: me  # from LEASEHOLD_HOLDER",
                      f"ttl: 20s  # {path}:4",
                      f"renew: 4s  # {path}:8",
-                     "rerun: 1s  # default",
+                     "backoff: 1s  # default",
                      "max-held: 0  # default",
                      f'list: [a, "b c"]  # {path}:7'):
             self.assertIn(line, got.out)

@@ -61,7 +61,8 @@ class CutOff(RunTest):
         was_in_time = "only after the command" in got.err
         if was_in_time:
             self.assertEqual(self.world.show()["exit"], "abandoned")
-            self.assertIn("lost", self.world.run("history", "w").out)
+            self.assertEqual("lost" in self.world.run("history", "w").out,
+                             verb != "lock")
         return was_in_time
 
     def test_run_exits_with_79_and_keeps_the_last_state(self):

@@ -120,7 +120,8 @@ class Descendants(RunTest):
 
     def test_a_break_waits_for_work_that_runs_here(self):
         run, name = self.begin("w", "10s", "--renew", "1s")
-        got = self.world.run("break", "w", "--expect-token", "1", "--reason",
+        got = self.world.run("break", "w", "--expect-token",
+                             str(self.world.show()["token"]), "--reason",
                              "test", "--yes")
         self.assertEqual(got.code, 0, got.err)
         self.assertIn("waiting for it to stop", got.err)
@@ -131,7 +132,8 @@ class Descendants(RunTest):
 
     def test_a_break_that_waits_shows_the_lease_as_it_found_it(self):
         self.begin("w", "6s", "--renew", "1s")
-        got = self.world.run("break", "w", "--expect-token", "1", "--reason",
+        got = self.world.run("break", "w", "--expect-token",
+                             str(self.world.show()["token"]), "--reason",
                              "test", "--yes", "--wait")
         self.assertRegex(got.out, r"before +w +held")
 

@@ -44,7 +44,8 @@ class Executable(worlds.ProgramTest):
     stores = ("sqlite",)
 
     def in_run(self, script, **env):
-        got = self.world.run("run", "w", "--", "sh", "-c", script, env=env)
+        got = self.world.run("run", "w", "--no-afresh", "--", "sh", "-c",
+                             script, env=env)
         self.assertEqual(got.code, 0, got.err)
         return got
 

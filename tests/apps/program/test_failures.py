@@ -98,7 +98,7 @@ class OnOneStore(fleets.FleetTest):
         pool.await_event("not_due")
         self.assertEqual(pool.stop(), 0)
         self.call("lock", "w", "--", "true")
-        self.assertIn("-02-29T02:00", self.world.show()["due_at"])
+        self.assertIn("idle: due in", self.call("show", "w", code=1).err)
 
     def test_standard_error_is_kept_by_option_wherever_it_goes(self):
         job = self.world.script(FLAKY)

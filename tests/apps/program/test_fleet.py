@@ -67,7 +67,8 @@ class OnEveryStore(fleets.FleetTest):
             6, "the node")[1]
         with socket.create_server(("127.0.0.1", 0)) as door:
             door.settimeout(10 * worlds.PATIENCE)
-            pause = self.start("pause", "pause", "eu-", "--reason", "cut here",
+            pause = self.start("pause", "pause", "--prefix", "eu-",
+                               "--reason", "cut here",
                                "-s", "leasehold://%s:%d" % door.getsockname())
             near = door.accept()[0]
         with near, socket.create_connection(("127.0.0.1", int(port))) as far:
@@ -91,8 +92,10 @@ class OnEveryStore(fleets.FleetTest):
     def test_a_pause_stops_its_prefix_until_it_is_resumed(self):
         pool = self.pool("a", work=["eu-1", "us-1"], rerun="1h")
         self.await_running(a=2)
-        self.assertRegex(self.call("pause", "eu-").out, r"eu-1 +a +yes")
-        got = self.document("pause", "eu-", "--stop", "--reason", "it's 100%")
+        self.assertRegex(self.call("pause", "--prefix", "eu-").out,
+                         r"eu-1 +a +yes")
+        got = self.document("pause", "--prefix", "eu-", "--stop", "--reason",
+                            "it's 100%")
         self.assertEqual(got["running"], [])
         self.assertEqual(self.world.lines("stops"), ["eu-1 a pause"])
         for words in ["run"], ["lock", "-n"], ["lead", "--no-wait"]:
@@ -168,7 +171,8 @@ class SingleRuns(fleets.FleetTest):
         got = self.call("handover", "shard-00001", "x", "--wait=1s", code=1)
         self.assertRegex(got.out, r"shard-00001 +silent.*\nx +not_held")
         self.assertIn("leasehold break", got.err)
-        self.call("pause", "shard", "--stop", "--wait", "100ms", code=1)
+        self.call("pause", "--prefix", "shard", "--stop", "--wait", "100ms",
+                  code=1)
         self.start("a", "run", "w", "--renew", "100ms", "--grace", "10m", "--",
                    "sh", "-c", "trap '' TERM; echo up; sleep 600")
         self.await_text("a", "up")

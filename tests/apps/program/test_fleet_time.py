@@ -15,8 +15,7 @@ class Periods(fleets.FleetTest):
     stores = fleets.ALL_STORES
 
     def test_only_a_success_counts(self):
-        self.call("lock", "w", "--shell", "--",
-                  "echo 0 | leasehold checkpoint put")
+        self.call("lock", "w", "--", "true")
         self.call(*NIGHTLY, "--", "false", code=1)
         self.call("lock", "w", "--", "true")
         first = self.start("a", *NIGHTLY, "--", self.relay)
@@ -35,7 +34,8 @@ class Periods(fleets.FleetTest):
         token = self.world.show()["token"]
         self.assertEqual(self.call(*NIGHTLY, "--", "false").err.count("\n"), 1)
         self.assertEqual(self.world.show()["token"], token)
-        self.call("run", "w", "--at-most-every", "1ms", "--", "false", code=1)
+        self.call("run", "w", "--at-most-every", "1ms", "--afresh", "--",
+                  "false", code=1)
         self.call("pause", "w")
         self.call(*NIGHTLY, "--", "true", code=80)
 

@@ -225,7 +225,7 @@ class Move(Tour, worlds.ProgramTest):
     def follow(self, reader):
         reader.type(f"""echo sqlite:new-{self.round}.db >store-url
             leasehold schema apply -s "$(cat store-url)"
-            echo 7 | leasehold run w -s sqlite:leases.db -- \\
+            echo 7 | leasehold run w --no-afresh -s sqlite:leases.db -- \\
               leasehold checkpoint put""")
         reader.open("move")
         reader.finish()

@@ -27,8 +27,8 @@ class HistoryTest(fleets.FleetTest):
         return [(x["holder_id"], x["ending"]) for x in self.runs(work)]
 
     def run_as(self, holder, script, *args, work="w", code=0):
-        return self.call("run", work, "--holder", holder, *args, "--", "sh",
-                         "-c", script, code=code)
+        return self.call("run", work, "--holder", holder, *args, "--no-afresh",
+                         "--", "sh", "-c", script, code=code)
 
 
 class OneAnswer(HistoryTest):
@@ -79,8 +79,8 @@ class Endings(HistoryTest):
     def hold(self, holder, ttl="30s"):
         process = self.start(holder, "run", "w", "--wait", "100s", "--ttl",
                              ttl, "--renew", "300ms", "--timeout", "1500ms",
-                             "--", "sh", "-c", f"echo {holder} >>$OUT/held; "
-                             "exec sleep 600")
+                             "--no-afresh", "--", "sh", "-c",
+                             f"echo {holder} >>$OUT/held; exec sleep 600")
         self.await_text("held", holder)
         return process
 
@@ -216,29 +216,6 @@ class CutOff(HistoryTest):
         self.assert_ends(run, 79)
         wait_for(lambda: self.endings() != [("ann", "running")], 10, "the end")
         self.assertEqual(self.endings(), [("ann", "lost")])
-
-
-class OlderTable(HistoryTest):
-    stores = ("sqlite", "postgres")
-
-    def test_all_else_works_on_version_2_until_it_is_upgraded(self):
-        for column in ("run_note_token", "run_note", "past_runs",
-                       "last_failed_run"):
-            self.world.sql(f"alter table {self.world.table} drop {column}")
-        self.assertIn("keeps no history", self.call("schema", "check").err)
-        store = "-c", self.config()
-        for holder in "ann", "bob":
-            self.run_as(holder, "echo x | leasehold checkpoint put --progress "
-                        "1/2", *store, "--at-most-every=1ms", "--contact=x")
-        self.assertEqual(self.endings(), [("bob", "succeeded")])
-        self.assertIn("schema apply", self.call("history", "w").err)
-        pool = self.pool("cid", ["true"], work=["v"])
-        pool.await_event("schema_outdated")
-        pool.await_event("released")
-        self.create_table()
-        wait_for(lambda: len(self.call("history", "v").out.splitlines()) > 3,
-                 10, self.told)
-        self.assertEqual(pool.stop(), 0)
 
 
 class Check(HistoryTest):

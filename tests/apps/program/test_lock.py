@@ -43,8 +43,7 @@ class Lock(RunTest):
     def test_a_plain_lock_and_a_semaphore_warn_of_each_other(self):
         for outer, inner, count in (("w", "w --places 3", 1),
                                     ("w --places 3", "w", 1),
-                                    ("w --places 3", "w --places 3", 0),
-                                    ("v#1", "v", 0)):
+                                    ("w --places 3", "w --places 3", 0)):
             got = self.world.run(
                 "lock", *outer.split(), "--", "leasehold", "lock", "-qs",
                 self.world.url, *inner.split(), "--", "echo", "ran")
@@ -76,6 +75,13 @@ class Lock(RunTest):
         self.assertEqual(self.world.run("lock", "w", "--", "true").code, 0)
         self.assertEqual(self.world.run("list", "-o", "name").out, "w\n")
 
+    def test_is_shown_as_the_holder_of_a_units_lease(self):
+        self.world.run("run", "w", "--holder", "ann", "--", "true")
+        for command in ["list"], ["show", "w"], ["top", "--once"]:
+            got = self.world.run("lock", "w", "--holder", "bob", "--",
+                                 "leasehold", *command, "-s", self.world.url)
+            self.assertRegex(got.out, r"(held|holder|idle) +bob\b")
+
     def test_gives_a_record_back_as_it_found_it(self):
         def prior():
             got = self.world.run("run", "w", "--", "sh", "-c",
@@ -92,7 +98,8 @@ class Lock(RunTest):
         lock("false", code=1)
         lock("./nothing-here", code=127)
         self.assertEqual(self.world.show()["exit"], "retired")
-        self.assertEqual(prior(), "retired")
+        self.world.run("reset", "w", "--retired")
+        self.assertEqual(prior(), "finished")
         lock("false", code=1)
         self.assertEqual(prior(), "finished")
         self.world.run("run", "w", "--", "false")
@@ -106,8 +113,7 @@ class Lock(RunTest):
         self.world.break_lease()
         lock("true")
         self.assertEqual(self.world.show()["state_bytes"], 3)
-        # A crash cannot be declared.
-        self.assertEqual(prior(), "abandoned")
+        self.assertEqual(prior(), "expired")
 
     def test_does_not_run_retired_work_of_a_pool_again(self):
         config = self.world.config(
@@ -131,10 +137,11 @@ class PausedLock(RunTest):
         self.world.run("pause", "w", "--stop", "--wait", "1ms")
         return process
 
-    def test_stays_a_lock_in_the_history(self):
-        self.end_of(self.pause("echo 1 | leasehold checkpoint put"))
-        self.assertIn("it served as a lock",
-                      self.world.run("history", "w").out)
+    def test_leaves_no_history(self):
+        self.world.run("run", "w", "--", "true")
+        self.end_of(self.pause("true"))
+        got = self.world.run("history", "w", "-o", "json").json()
+        self.assertEqual([x["ending"] for x in got["runs"]], ["succeeded"])
 
     def test_is_not_lost_because_its_release_fails(self):
         process = self.pause('trap "echo >asked; read x; exit 3" TERM',

@@ -203,7 +203,7 @@ class Worklease(Page):
         export, check, run = sample.splitlines()
         fits, too_old = promised(check)
         periodic = (f"{export}\nleasehold run invoices --at-most-every 1ms "
-                    "-- ./send-invoices")
+                    "--no-afresh -- ./send-invoices")
         self.world.sql(WORKLEASE_TABLE)
         self.addCleanup(self.world.sql, "drop table worklease_leases; "
                         "drop sequence worklease_fencing_seq cascade")

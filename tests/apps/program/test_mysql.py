@@ -29,7 +29,7 @@ class Mysql(worlds.ProgramTest):
         self.ok("run", "job", "--", "sh", "-c",
                 "echo half | leasehold checkpoint put")
         self.assertEqual(
-            self.ok("run", "job", "--", "sh", "-c",
+            self.ok("run", "job", "--no-afresh", "--", "sh", "-c",
                     'cat "$LEASEHOLD_STATE"; echo "$LEASEHOLD_PRIOR_EXIT"'),
             "half\nfinished\n")
         lead = self.world.run("lead", "boss", "--retired-exit", "3", "--",

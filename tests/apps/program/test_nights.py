@@ -102,7 +102,7 @@ class OnOneStore(fleets.FleetTest):
         self.assertIn("units=1 ", self.call("check").out)
 
     def test_resume_exact_leaves_the_pause_of_a_prefix(self):
-        self.call("pause", "w")
+        self.call("pause", "w", "--prefix")
         self.call("pause", "w", "--exact")
         got = self.document("resume", "w", "--exact")
         self.assertEqual([x["exact"] for x in got["withdrawn"]], [True])

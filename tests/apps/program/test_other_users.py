@@ -71,7 +71,7 @@ class RuntimeFolder(worlds.ProgramTest):
 
     def test_what_a_cleaner_removes_is_made_again(self):
         self.world.run("run", "w", "--", "sh", "-c",
-                       "echo first | leasehold checkpoint put")
+                       "echo first | leasehold checkpoint put; exit 1")
         got = self.world.run("run", "w", "--", "sh", "-c", AWAIT + """
             rm "$LEASEHOLD_SOCKET"
             echo second | leasehold checkpoint put || exit

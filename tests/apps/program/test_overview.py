@@ -113,7 +113,7 @@ class OnATerminal(troubles.TroubledFleet):
     def test_list_drops_columns_and_cuts_no_name(self):
         work, holder = "w" * 36, "h" * 28
         self.call("run", work, "--holder", holder, "--", "true")
-        self.call("pause", "w", "--reason", "a long story " * 9)
+        self.call("pause", "--prefix", "w", "--reason", "a long story " * 9)
         terminal = Terminal(self)
         terminal.press("leasehold list", "Enter")
         self.assertRegex(terminal.expect("1 lease"),

@@ -47,7 +47,7 @@ class Snippets(worlds.ProgramTest):
     """Checkpoints from a shell and from Python, as they are printed."""
 
     def run_it(self, *command):
-        got = self.world.run("run", "w", "--", *command)
+        got = self.world.run("run", "w", "--no-afresh", "--", *command)
         self.assertEqual(got.code, 0, got.err)
         return got.out
 

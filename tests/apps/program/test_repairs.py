@@ -170,11 +170,11 @@ class OnOneStore(Repairs):
             self.assertIn("no password",
                           self.world.show(name)["last_run"]["stderr"], name)
 
-    def test_a_checkpoint_that_is_older_than_the_period_is_named(self):
+    def test_a_checkpoint_that_is_older_than_the_period_is_refused(self):
         run = "run", "w", "--afresh", "--at-most-every"
         job = "--", self.world.script(NIGHT)
         self.world.write("bad", "")
         self.call(*run, "1h", *job, code=1)
         self.assertEqual(self.call(*run, "1h", *job, code=1).err, "")
-        self.assertIn("--due", self.call(*run, "1ms", *job, code=1).err)
+        self.assertIn("--discard", self.call(*run, "1ms", *job, code=64).err)
         self.assertIn("pause", self.call("cancel", "w", code=64).err)

@@ -78,13 +78,13 @@ class NextStep(RunTest):
             "lock", "-w", "0.1", work, "--", "true").err)
         holder.kill()
 
-    def test_forgets_retired_work_where_it_is(self):
+    def test_resets_retired_work_where_it_is(self):
         self.world.run("run", "w", "--retired-exit", "9", "--", "sh", "-c",
                        "exit 9")
         config = self.world.config(command=["true"])
         got = self.world.run("run", "w", "--retired-exit", "9", "-c", config,
                              "--", "true", store=False)
-        self.assertIn("leasehold forget w --expect-token", got.err)
+        self.assertIn("leasehold reset w --retired", got.err)
         self.assertEqual(self.proposed(got.err).returncode, 0)
 
 
@@ -335,7 +335,7 @@ class Run(RunTest):
         show = ('echo "$LEASEHOLD_WORK_ID $LEASEHOLD_TOKEN $LEASEHOLD_SOCKET '
                 '${LEASEHOLD_STATE:-none}"')
         self.world.run("run", "outer", "--", "sh", "-c",
-                       "echo x | leasehold checkpoint put")
+                       "echo x | leasehold checkpoint put; exit 1")
         got = self.world.run(
             "run", "outer", "--", "sh", "-c",
             f"{show}; leasehold -s '{self.world.url}' run inner -- "
@@ -362,7 +362,7 @@ class Run(RunTest):
                                   "--config FILE")
 
     def test_state_goes_through_files(self):
-        run = ["run", "w", "--state-in", self.world.path("in"),
+        run = ["run", "w", "--no-afresh", "--state-in", self.world.path("in"),
                "--state-out", self.world.path("out"), "--", "sh", "-c"]
         step = 'cat "$OUT/in"; echo "$(cat "$OUT/in")x" >"$OUT/out"'
         outputs = [self.world.run(*run, step + "; exit " + code).out
@@ -378,8 +378,9 @@ class Run(RunTest):
         self.world.write("out", "old\n")
         self.assertEqual(self.world.run(*run, "exit 3").code, 3)
         self.assertEqual(self.world.run(*run, 'cat "$OUT/in"').out, "xxx\n")
-        got = self.world.run("run", "w", "--state-in", "/nowhere/at-all", "--",
-                             "touch", self.world.path("no"))
+        got = self.world.run("run", "w", "--state-in", "/nowhere/at-all",
+                             "--no-afresh", "--", "touch",
+                             self.world.path("no"))
         self.assertEqual(got.code, 74)
         self.assertIn("--state-in /nowhere/at-all: No such file", got.err)
         self.assertFalse(os.path.exists(self.world.path("no")))
@@ -395,10 +396,8 @@ class Run(RunTest):
         self.assertIn("is retired", got.err)
         self.assertEqual(self.world.read("runs"), b"x\n")
         self.assertEqual(self.world.show()["exit"], "retired")
-        # Without the option the command decides.
-        got = self.world.run("run", "w", "--", "sh", "-c",
-                             "echo $LEASEHOLD_PRIOR_EXIT")
-        self.assertEqual(got.out, "retired\n")
+        got = self.world.run("run", "w", "--", "echo", "ran")
+        self.assertEqual((got.code, got.out), (0, ""))
 
     def test_a_missing_table(self):
         if worlds.STORE == "sqlite":
@@ -643,7 +642,7 @@ class Terminal(RunTest):
     def test_a_key_ends_a_leader(self):
         # Without a fork, in which dash may miss the key.
         self.say("leasehold lead s -- sh -c 'echo at-work-$((1)); read x'\n")
-        self.heard('leading "s" (token 1)')
+        self.heard('leading "s" (token ')
         self.heard("at-work-1")
         self.say("\x03")
         self.heard("READY> ")

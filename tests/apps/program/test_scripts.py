@@ -193,12 +193,13 @@ class Machine(RunTest):
         self.world.run("run", "w", "--", "sh", "-c",
                        "echo 40 | leasehold checkpoint put")
         got = self.in_full_folder(
-            ["run", "w", "--", "sh", "-c", 'cat "$LEASEHOLD_STATE"'])
+            ["run", "w", "--no-afresh", "--",
+             "sh", "-c", 'cat "$LEASEHOLD_STATE"'])
         if got.code == 99:
             self.skipTest("nothing can be mounted here")
         self.assertEqual((got.code, got.out), (0, "40\n"), got.err)
         # Not even a folder can be made.
-        got = self.in_full_folder(["run", "w", "--", "echo", "hi"],
+        got = self.in_full_folder(["run", "v", "--", "echo", "hi"],
                                   "size=16k,nr_inodes=2")
         self.assertEqual((got.code, got.out), (0, "hi\n"), got.err)
 
@@ -216,7 +217,7 @@ class Jobs(RunTest):
                         'echo "$((n + 1))" | leasehold checkpoint put\n')
             os.chmod(job, 0o755)
             for wanted in "1\n", "2\n":
-                got = self.world.run("run", shell, "--", job)
+                got = self.world.run("run", shell, "--no-afresh", "--", job)
                 self.assertEqual(got.code, 0, got.err)
                 got = self.world.run("checkpoint", "get", shell)
                 self.assertEqual(got.out, wanted, got.err)
@@ -365,7 +366,8 @@ class Records(RunTest):
     def test_a_state_file_that_was_not_written_keeps_its_date(self):
         path = self.world.write("state", "old")
         os.utime(path, (1e9, 1e9))
-        run = ["run", "w", "--state-out", path, "--", "sh", "-c"]
+        run = ["run", "w", "--no-afresh", "--state-out", path, "--", "sh",
+               "-c"]
         self.world.run(*run, "true")
         self.assertEqual(os.stat(path).st_mtime, 1e9)
         self.assertIsNone(self.world.show()["state_bytes"])

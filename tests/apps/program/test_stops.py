@@ -69,7 +69,8 @@ class Stops(test_run.RunTest):
                 "s.sendall(b'{\"op\":\"stop\"}\\n'); s.recv(99)"))
 
         dry_run("dry")
-        self.stop("lock", "lock", f"echo 1 | leasehold checkpoint put; {LOOP}")
+        self.world.run("run", "lock", "--", "true")
+        self.stop("lock", "lock", LOOP)
         self.stop("run", "seats", LOOP, "--places=1")
         for work in "removed", "resumed", "hidden":
             self.stop("run", work, LOOP)

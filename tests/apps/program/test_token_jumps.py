@@ -12,6 +12,8 @@ class Jumps(fleets.FleetTest):
 
     def setUp(self):
         super().setUp()
+        if worlds.STORE not in ("etcd", "kubernetes"):
+            self.world.url += "?&"["?" in self.world.url] + "tokens=counter"
         self.call("after-restore", "--by", "5000000", "-s", self.owner_url())
         self.assertEqual(self.jumps("run", "w", "--", "true"), 0)
 

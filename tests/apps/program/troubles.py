@@ -32,7 +32,7 @@ class TroubledFleet(fleets.FleetTest):
         self.call("run", "backup", "--at-most-every", "20h", "--", "true")
         self.call("run", "export", "--holder", "cron-1", "--", "true")
         self.call("run", "report", "--", "true")
-        self.call("pause", "report", "--reason", "quarter close")
+        self.call("pause", "--prefix", "report", "--reason", "quarter close")
         ago = 48 * HOUR_MS * 1000
         self.world.sql(
             f"update {self.world.table} set acquired_at = acquired_at - {ago},"

@@ -25,7 +25,7 @@ def turns(b):
 
 def under_lease(b, verb, store):
     return [f"{b.build}/apps/leasehold", verb, "-q", "-s", b.urls[store],
-            f"short-{verb}", "--"]
+            *["--afresh"] * (verb == "run"), f"short-{verb}", "--"]
 
 
 def side_by_side(b, *wrappers):

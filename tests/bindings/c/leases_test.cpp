@@ -27,7 +27,9 @@ BOOST_AUTO_TEST_CASE(the_next_holder_gets_the_bytes_of_the_checkpoint) {
   BOOST_TEST(ok(leasehold_read(job, &state, &size)));
   BOOST_TEST(std::string(state, size) == bytes);
   BOOST_TEST(ok(release()));
-  BOOST_REQUIRE(ok(acquire("work")));
+  BOOST_TEST(
+    gives(acquire("work"), LEASEHOLD_INVALID_ARGUMENT, ".no_afresh = 1"));
+  BOOST_REQUIRE(ok(acquire("work", with(&leasehold_terms::no_afresh, 1))));
   BOOST_TEST(std::string(grant->state, grant->state_size + 1) == bytes + '\0');
   BOOST_TEST(grant->token > token);
   BOOST_TEST(grant->prior_holder == "me");
@@ -49,7 +51,8 @@ BOOST_AUTO_TEST_CASE(the_next_holder_sees_the_exit) {
   BOOST_TEST(after(LEASEHOLD_FINISHED, nullptr) == "finished none");
   BOOST_TEST(after(LEASEHOLD_ABANDONED, "it broke") == "abandoned none");
   BOOST_TEST(after(LEASEHOLD_ABANDONED, nullptr) == "abandoned stop");
-  BOOST_TEST(after(LEASEHOLD_RETIRED, nullptr) == "retired none");
+  BOOST_TEST(ok(release(LEASEHOLD_RETIRED)));
+  BOOST_TEST(gives(acquire("work"), LEASEHOLD_NOT_DUE, "is retired"));
 }
 
 // contract 481
@@ -91,16 +94,21 @@ BOOST_AUTO_TEST_CASE(a_wait_ends_at_its_timeout) {
 
 BOOST_AUTO_TEST_CASE(afresh_clears_the_state_unless_the_terms_end_before_it) {
   auto terms = with(&leasehold_terms::afresh, 1);
-  for (auto bytes : {offsetof(leasehold_terms, afresh),
-                     offsetof(leasehold_terms, time_limit),
-                     offsetof(leasehold_terms, dry_run), sizeof terms}) {
+  for (auto bytes : {sizeof terms, offsetof(leasehold_terms, dry_run),
+                     offsetof(leasehold_terms, time_limit)}) {
     terms.size = bytes;
     BOOST_TEST(ok(leasehold_checkpoint(job, "1", 1)));
     BOOST_TEST(ok(release()));
     BOOST_REQUIRE(ok(acquire("work", terms)));
-    BOOST_TEST((grant->state == nullptr)
-               == (bytes > offsetof(leasehold_terms, afresh)));
+    BOOST_TEST(!grant->state);
   }
+  BOOST_TEST(ok(release()));
+  BOOST_REQUIRE(ok(acquire("work")));
+  BOOST_TEST(ok(leasehold_checkpoint(job, "1", 1)));
+  BOOST_TEST(ok(release()));
+  terms.size = offsetof(leasehold_terms, afresh);
+  BOOST_TEST(
+    gives(acquire("work", terms), LEASEHOLD_INVALID_ARGUMENT, "has succeeded"));
 }
 
 BOOST_AUTO_TEST_CASE(only_a_success_makes_work_not_due) {

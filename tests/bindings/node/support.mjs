@@ -23,8 +23,8 @@ export async function client(t, options = {}, url = STORE) {
 }
 
 /** What the next holder of `name` finds. */
-export const found = (leases, name, options = {}) => leases.hold(name, options,
-  ({ prior, state }) => [prior.exit, prior.reason, state]);
+export const found = (leases, name, options = {}) => leases.hold(name,
+  { afresh: false, ...options }, ({ prior, state }) => [prior.exit, prior.reason, state]);
 
 /** A process that lasts at most as long as the test `t`. */
 export function start(t, program, ...words) {

@@ -26,7 +26,7 @@ leasehold_test_python(sqlite sqlite test_asyncio test_forks test_guide
   test_transactions test_db_clients test_unstored test_testing test_endings)
 leasehold_test_python(outages sqlite test_outages test_time_limits)
 leasehold_test_python(locks sqlite test_locks test_term)
-leasehold_test_python(nights sqlite test_nights)
+leasehold_test_python(nights sqlite test_nights test_killed_nights)
 leasehold_test_python(relay sqlite test_relay)
 leasehold_test_python(recipes postgres test_recipes)
 leasehold_test_python(loops postgres test_loops)
@@ -35,7 +35,7 @@ foreach(server postgres mariadb mysql)
   leasehold_test_python(${server} ${server} test_blocks test_forks test_transactions
     test_locks.Locks
     test_db_clients test_testing.Django test_testing.OwnStore test_endings.DryRuns
-    test_nights.Nights)
+    test_nights.Nights test_killed_nights)
 endforeach()
 foreach(server redis etcd kubernetes)
   leasehold_test_python(${server} ${server} test_blocks test_forks

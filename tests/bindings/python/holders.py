@@ -71,7 +71,8 @@ class HolderTest(worlds.ProgramTest):
         """Holds and releases the unit as another holder, and returns that
         holder's job."""
         with leasehold.open(self.world.url, holder="b") as leases:
-            with leases.hold(work, timeout=LONG, poll=0.05) as job:
+            with leases.hold(work, timeout=LONG, poll=0.05,
+                             afresh=False) as job:
                 return job
 
     def environment(self, **more):

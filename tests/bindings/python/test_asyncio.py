@@ -67,7 +67,8 @@ class Tasks(HolderTest, unittest.IsolatedAsyncioTestCase):
             await asyncio.sleep(step / 10000)
             while task.cancel():
                 await asyncio.sleep(0)
-            async with self.leases.hold("w", timeout=20, poll=0.05) as job:
+            async with self.leases.hold("w", timeout=20, poll=0.05,
+                                        afresh=True) as job:
                 self.assertNotEqual(job.prior.exit, "expired")
 
     async def test_a_loss_in_the_cleanup_of_a_child_is_no_group(self):

@@ -27,7 +27,7 @@ class Blocks(HolderTest):
     def test_bytes_are_stored_as_they_are(self):
         with self.leases.hold("w") as job:
             job.checkpoint(b"secret\0\xff")
-        with self.leases.hold("w") as job:
+        with self.leases.hold("w", afresh=False) as job:
             self.assertEqual(job.raw_state, b"secret\0\xff")
             with self.assertRaisesRegex(leasehold.Error, "raw_state") as got:
                 job.state
@@ -52,7 +52,7 @@ class Blocks(HolderTest):
             job.retire()
         self.assertIsInstance(sleeper.exception(LONG), leasehold.LeaseLost)
         self.assertRaises(leasehold.LeaseLost, job.checkpoint, 1)
-        self.assertEqual(self.successor().prior.exit, "retired")
+        self.assertRaisesRegex(leasehold.NotDue, "--retired", self.successor)
 
     def test_a_held_lease_is_refused_and_its_holder_is_known(self):
         with self.open(holder="b", contact="http://b").lead("w") as job:

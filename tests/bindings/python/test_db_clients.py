@@ -46,8 +46,8 @@ class Clients(HolderTest):
         table, places = self.table_for(way), itertools.count()
 
         def count(steps, *more):
-            db_clients.count(way, self.url, self.leases.hold(way), table,
-                             steps, *more)
+            hold = self.leases.hold(way, afresh=False)
+            db_clients.count(way, self.url, hold, table, steps, *more)
 
         count(2)
         self.assertEqual(self.last_run(way)["ending"], "succeeded")
@@ -132,7 +132,7 @@ class Clients(HolderTest):
 
         async def blocks():
             for n in range(1000 if worlds.STORE == "mysql" else 20):
-                async with self.leases.hold("w") as job:
+                async with self.leases.hold("w", afresh=True) as job:
                     await step(job, n)
 
         async def main():
@@ -149,7 +149,7 @@ class Clients(HolderTest):
         for way, name in ((db_clients.session, "sqlalchemy.engine"),
                           (db_clients.django, "django.db.backends")):
             with self.assertLogs(name, "DEBUG") as log, way(self.url) as step:
-                with self.leases.hold("w") as job, step(insert) as db:
+                with self.leases.lead("w") as job, step(insert) as db:
                     job.checkpoint_in(db, b"secret\0\xff")
             self.assertEqual(job.raw_state, b"secret\0\xff")
             self.assertNotRegex(str(log.output), f"secret|{b'secret'.hex()}")

@@ -31,8 +31,6 @@ class DryRuns(HolderTest):
                 job.checkpoint(7)
                 if ending == "abandoned":
                     raise OSError
-                if ending == "retired":
-                    job.retire()
 
     def seen(self, work):
         check = self.world.run("check", work)
@@ -50,7 +48,7 @@ class DryRuns(HolderTest):
 
     # contract 455
     def test_nobody_notices_a_dry_run_even_if_it_crashes(self):
-        endings = "none", "finished", "abandoned", "retired", "expired"
+        endings = "none", "finished", "abandoned", "expired"
         units = {f"{x}-{y}": x
                  for x, y in itertools.product(endings, ("ends", "crashes"))}
         before = {}
@@ -63,7 +61,7 @@ class DryRuns(HolderTest):
                 job.checkpoint(8)
                 self.assertEqual(self.seen(work), before[work])
             if work.endswith("crashes"):
-                self.kill_in_block(work, dry_run=True)
+                self.kill_in_block(work, dry_run=True, afresh=True)
         for work, ending in units.items():
             self.await_lapse(work)
             self.assertEqual(self.seen(work), before[work])
@@ -76,7 +74,7 @@ class DryRuns(HolderTest):
         self.leave_as("w", "finished")
         before = self.seen("w")
         process = self.start("""
-            with leasehold.open(ttl=2).hold("w", dry_run=True):
+            with leasehold.open(ttl=2).hold("w", dry_run=True, afresh=True):
                 os.kill(os.getpid(), signal.SIGSTOP)
             """)
         os.waitid(os.P_PID, process.pid, os.WSTOPPED)
@@ -86,7 +84,7 @@ class DryRuns(HolderTest):
         self.assertEqual(self.seen("w"), before)
 
     def test_a_dry_run_that_fails_is_no_failure_of_its_unit(self):
-        self.leave_as("w", "finished")
+        self.command("run", "w", "--", "true")
         before = self.seen("w")
         with self.assertRaises(OSError), self.leases.hold("w", dry_run=True):
             raise OSError
@@ -115,6 +113,7 @@ class Stops(HolderTest):
             self.assertTrue(job.stop_requested)
             self.assertEqual((self.last_run()["ending"], job.was_stopped),
                              (ending, ending == "stopped"), steps)
+            self.command("reset", "w", "--retired")
 
     def test_a_task_can_complete_despite_a_stop(self):
         async def main():
@@ -264,6 +263,7 @@ class Exits(HolderTest):
                 self.assertEqual(
                     (got.exception.code, self.last_run()["ending"]),
                     (code, ending), step)
+                self.command("reset", "w", "--retired")
 
     def test_a_script_that_retires_and_exits_has_retired(self):
         self.world.run("run", "w", "--retired-exit=10", "--", *self.python("""

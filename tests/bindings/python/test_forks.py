@@ -27,7 +27,7 @@ BUSY_PARENT = """
                     except leasehold.Error as why:
                         assert "fork" in str(why)
                 mine = leases if n % 3 else leasehold.open()
-                with mine.hold("child") as own:
+                with mine.hold("child", afresh=False) as own:
                     assert own.holder != job.holder
                     own.checkpoint((own.state or 0) + 1)
                 if n % 2:

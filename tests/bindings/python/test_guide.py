@@ -20,7 +20,8 @@ class Guide(HolderTest):
     def test_the_script_runs_under_the_program(self):
         for _ in range(2):
             self.assertEqual(
-                self.command("run", "w", "--", *self.python(POOL)).out,
+                self.command("run", "w", "--no-afresh", "--",
+                             *self.python(POOL)).out,
                 "w is at 3\n")
 
     def test_the_other_samples_are_examples_that_tests_run(self):

@@ -33,6 +33,29 @@ class Nights(HolderTest):
                 raise OSError
         return found
 
+    # contract 524
+    def test_the_checkpoint_of_a_success_needs_a_choice(self):
+        with self.leases.hold("w") as job:
+            job.checkpoint(5)
+        with self.assertRaises(leasehold.Error) as caught:
+            self.enterContext(self.leases.hold("w"))
+        self.assertEqual(caught.exception.code, "invalid_argument")
+        self.assertRegex(str(caught.exception),
+                         r"(?s)\n  afresh=True, due=.*\n  afresh=False  # ")
+        for hold in self.leases.lead("w"), self.leases.hold("w", afresh=False):
+            with hold as job:
+                self.assertEqual(job.state, 5)
+        with self.leases.hold("w", discard=True) as job:
+            self.assertIsNone(job.state)
+
+    def test_an_older_night_spares_an_unfinished_newer_one(self):
+        self.night(SECOND, fails=True)
+        self.assertRaisesRegex(leasehold.Error, "discard=True",
+                               self.night, FIRST)
+        self.assertEqual(self.night(SECOND, fails=True), "2026-03-02")
+        with self.assertLogs("leasehold"):
+            self.assertIsNone(self.night(FIRST, discard=True))
+
     def test_a_night_resumes_only_itself_and_succeeds_once(self):
         self.assertIsNone(self.night(FIRST, fails=True))
         self.assertEqual(self.night(FIRST, fails=True), "2026-03-01")

@@ -128,7 +128,7 @@ class Scripts(HolderTest):
     def test_the_job_has_the_calls_of_any_other(self):
         self.command("run", "w", "--", "sh", "-c",
                      "echo 40 | leasehold checkpoint put")
-        got = self.command("run", "w", "--", *self.python("""
+        got = self.command("run", "w", "--no-afresh", "--", *self.python("""
             import sqlite3
             db = sqlite3.connect(os.environ["OUT"] + "/leases.db")
             with leasehold.current_job() as job:

@@ -32,7 +32,7 @@ if not (child := os.fork()):
         pass
     os._exit(0)
 assert os.waitpid(child, 0)[1] == 0
-holds = [leases.hold(str(n)) for n in range(100)]
+holds = [leases.hold(str(n), afresh=True) for n in range(100)]
 jobs = [x.__enter__() for x in holds]
 def end(n):
     if n % 2:

@@ -34,7 +34,7 @@ import leasehold, multiprocessing, os, pytest, subprocess, sys
 leases = leasehold.open(os.environ["DATABASE_URL"])
 
 def count():
-    with leases.hold("w") as job:
+    with leases.hold("w", afresh=False) as job:
         job.checkpoint((job.state or 0) + 1)
         return job.state
 
@@ -66,7 +66,7 @@ class Stores(unittest.TestCase):
         self.db.execute("create table numbers (n)")
 
     def found(self):
-        with leasehold.open().hold("w") as job:
+        with leasehold.open().hold("w", afresh=False, dry_run=True) as job:
             return job.state, job.prior.exit
 
     def count(self, hold):
@@ -125,8 +125,10 @@ class Stores(unittest.TestCase):
         with self.store.run("w", retired_exit=10):
             with leasehold.current_job(retired_exit=10) as job:
                 job.retire()
-        self.assertEqual(self.found(), (1, "retired"))
-        with self.store.run("w"), leasehold.current_job(dry_run=True):
+        self.assertRaisesRegex(leasehold.NotDue, "retired", self.found)
+        subprocess.check_call([worlds.PROGRAM, "reset", "w", "--retired"])
+        with self.store.run("w", afresh=False), \
+                leasehold.current_job(dry_run=True):
             pass
         self.assertEqual(self.found(), (1, "abandoned"))
         with (self.assertRaisesRegex(leasehold.Error, "never committed"),
@@ -142,7 +144,7 @@ class Stores(unittest.TestCase):
                 (None, self.store.path, None, "autocommit"),
                 (None, ":memory:", "", "lease_store.path"),
                 ("redis:///?socket=/nowhere", self.store.path, "", "a redis")):
-            with (leasehold.open(url).hold("w") as job, closing(
+            with (leasehold.open(url).hold("w", afresh=True) as job, closing(
                     sqlite3.connect(file, isolation_level=level)) as db):
                 self.assertRaisesRegex(leasehold.Error, words,
                                        job.checkpoint_in, db, 1)
@@ -153,7 +155,7 @@ class Stores(unittest.TestCase):
             self.store.lose("w", after=after)
         for _ in range(2):
             self.assertRaises(leasehold.LeaseLost, self.count,
-                              self.leases.hold("w", places=1))
+                              self.leases.hold("w"))
         with self.assertRaisesRegex(leasehold.Error, "never happened"):
             with Store() as store:
                 store.stop("typo", after=1)

@@ -149,14 +149,14 @@ class Unstored(HolderTest):
                     job.checkpoint_in(db, 4)
                 own_sql(job)
 
-    def test_a_dry_run_keeps_a_cursor_and_a_retirement(self):
+    def test_a_dry_run_keeps_a_cursor_and_retires_nothing(self):
         with self.leases.hold("w") as job:
             job.checkpoint(9)
-            job.retire()
         with self.leases.hold("w", afresh=True, dry_run=True) as job:
             self.assertIsNone(job.state)
+            job.retire()
         after = self.successor()
-        self.assertEqual((after.state, after.prior.exit), (9, "retired"))
+        self.assertEqual((after.state, after.prior.exit), (9, "finished"))
 
     def test_checkpoints_in_tasks_of_their_own_precede_the_release(self):
         async def main():

@@ -23,7 +23,8 @@ auto assign_from(const scope& options) {
     auto* found = options.find(key);
     if (found == nullptr)
       return;
-    if constexpr (std::is_same_v<T, bool>) {
+    if constexpr (std::is_same_v<
+                    T, bool> || std::is_same_v<T, std::optional<bool>>) {
       member = std::get<std::string>(found->what) == "true";
     } else if constexpr (std::is_enum_v<T>) {
       auto words = choices_of(key);
@@ -44,6 +45,7 @@ pool check_section(scope options, std::string_view kind,
   pool x;
   x.name = "?";
   for_each_pool_field(x, assign_from(options));
+  x.has_rerun = options.has("rerun");
   options.title = concat(kind, " ", leasehold::internal::printable(x.name));
   if (options.is_missing("name"))
     options.error("name", "this ", kind, " needs a name");

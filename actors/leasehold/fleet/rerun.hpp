@@ -1,0 +1,17 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/duration.hpp"
+
+#include <algorithm>
+
+namespace leasehold::fleet {
+
+/// The pause after a success, for a `rerun` that is zero or less if the pool's
+/// options have none.
+inline duration rerun_in_force(duration given) {
+  return given <= duration::zero() ? std::chrono::seconds{1}
+                                   : std::min(given, internal::max_duration);
+}
+
+} // namespace leasehold::fleet

@@ -1,0 +1,56 @@
+// SPDX-License-Identifier: Apache-2.0
+//
+// Pure functions that decide what a run does with the checkpoint that it finds
+// (ADR 103).
+#pragma once
+
+#include "leasehold/fleet/standing.hpp"
+#include "leasehold/protocol/private_messages.hpp"
+#include "leasehold/protocol/run_terms.hpp"
+
+namespace leasehold::internal {
+
+/// A checkpoint, and the run that has found it.
+struct state_case {
+  fleet::state_origin origin;
+  /// The due time of the run; 0 if it has none.
+  std::int64_t due_us = 0;
+  /// The work before this time is not the run's; 0 if there is no such time.
+  std::int64_t round_us = 0;
+  duration at_most_every{0};
+  std::int64_t now_us = 0;
+};
+
+/// What a checkpoint is to the run that finds it.
+enum class state_kind : std::uint8_t {
+  /// It is from the same work, which is unfinished.
+  own,
+  finished,
+  /// It is from unfinished work for an earlier due time or round.
+  earlier,
+  /// It is from unfinished work for a later due time.
+  later,
+  /// It is from unfinished work that began `at_most_every` ago or more.
+  stale,
+};
+
+state_kind kind_of(const state_case& x);
+
+enum class state_use : std::uint8_t { resume, clear, refuse };
+
+state_use use_of(state_kind kind, const run_terms& terms);
+
+/// Identifies an unfinished checkpoint: see run_note::discarded_us.
+inline std::int64_t time_of(const fleet::state_origin& x) {
+  return x.is_finished ? 0 : x.due_us != 0 ? x.due_us : x.since_us;
+}
+
+/// What the SLOT with the token `number` needs to know of its unit's `past`.
+slot_start start_after(fleet::unit_past past, std::int64_t number,
+                       std::int64_t now_us);
+
+/// Why a run is refused, and a line for each choice that its author has.
+std::string explain_refusal(std::string_view work_id, const state_case& x,
+                            const run_terms& terms);
+
+} // namespace leasehold::internal

@@ -1,0 +1,88 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/fleet/ledger.hpp"
+
+#include <boost/test/unit_test.hpp>
+
+#include <random>
+#include <set>
+
+namespace ledger_test {
+
+using namespace leasehold;
+using namespace leasehold::fleet;
+
+constexpr std::int64_t day_us = 86'400'000'000;
+
+std::int64_t night(std::int64_t number) {
+  return (20'000 + number) * day_us;
+}
+
+BOOST_AUTO_TEST_SUITE(ledger_suite)
+
+// contract 523
+BOOST_AUTO_TEST_CASE(a_year_of_nights_is_one_series_in_whatever_order_it_ran) {
+  unit_ledger x;
+  for (int i = 0; i < 365; ++i)
+    x.done.insert(night(i * 7 % 365));
+  BOOST_TEST(encode_ledger(x) == "token=0&done=1728000000+86400*365");
+}
+
+// contract 523
+BOOST_AUTO_TEST_CASE(
+  a_night_is_known_as_it_was_or_forgotten_but_never_mistaken) {
+  auto has_forgotten = false;
+  for (unsigned seed = 1; seed <= 20; ++seed) {
+    std::mt19937 random{seed};
+    auto nights = 10 * seed * seed / 2;
+    std::set<std::int64_t> done;
+    unit_ledger x;
+    for (unsigned i = 0; i < nights; ++i) {
+      auto due_us = night(
+        random() % 4 == 0 ? static_cast<std::int64_t>(random() % (i + 1)) : i);
+      x.begin(i + 1, {due_us, due_us});
+      done.erase(due_us);
+      if (random() % 4 != 0) {
+        x.succeed(due_us, false);
+        done.insert(due_us);
+      }
+      auto text = encode_ledger(x);
+      BOOST_TEST_REQUIRE(text.size() <= backend::max_standing_bytes);
+      x = decode_ledger(text);
+    }
+    for (unsigned i = 0; i < nights; ++i)
+      if (x.has_forgotten(night(i)))
+        has_forgotten = true;
+      else
+        BOOST_TEST_REQUIRE(x.done.contains(night(i)) == done.contains(night(i)),
+                           "seed " << seed << ", night " << i);
+    BOOST_TEST(!x.has_forgotten(night(nights - 300 * nights / (nights + 300))));
+  }
+  BOOST_TEST(has_forgotten);
+}
+
+BOOST_AUTO_TEST_CASE(
+  damaged_nights_count_as_forgotten_and_unknown_keys_do_not) {
+  BOOST_TEST(decode_ledger("done=1728000000+0*3").has_forgotten(night(1)));
+  auto x = decode_ledger("later=x&done=1728000000+86400*3");
+  BOOST_TEST((x.done.contains(night(2)) && !x.has_forgotten(night(-1))));
+}
+
+// contract 527
+BOOST_AUTO_TEST_CASE(a_full_history_without_a_standing_knows_no_earlier_night) {
+  std::vector<run_record> lines;
+  for (int i = 1; i <= 10; ++i) {
+    lines.push_back(
+      {.number = i,
+       .ending = i == 5 ? run_ending::failed : run_ending::succeeded,
+       .note = {.due_us = night(i)}});
+    unit_ledger x;
+    add_history(x, lines);
+    BOOST_TEST(x.done.contains(night(i)) == (i != 5));
+    BOOST_TEST(x.has_forgotten(night(0)) == (i >= 9));
+    BOOST_TEST(!x.has_forgotten(night(5)));
+  }
+}
+
+BOOST_AUTO_TEST_SUITE_END()
+
+} // namespace ledger_test
