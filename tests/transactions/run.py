@@ -306,6 +306,7 @@ class Transactions(unittest.TestCase):
         self.assertEqual(got.returncode, 65)
         self.assertIn("keeps the format of an earlier version", got.stderr)
 
+    @unittest.skipUnless("postgres" in SERVER, "only it renames schemas")
     def test_the_routines_follow_a_renamed_schema(self):
         self.sql("create schema before")
         leasehold("schema", "apply", "-qs", self.url + "?table=before.t")
