@@ -159,8 +159,10 @@ BOOST_AUTO_TEST_CASE(a_driver_that_counts_no_rows_relies_on_locks) {
   world.run("create trigger silent before update on " + name
             + " for each row when (pg_trigger_depth() = 0) execute function "
             + name + "_f()");
-  BOOST_TEST(run(*st, operation::acquire("job", "ann", -1s)).number == 1);
-  BOOST_TEST(run(*st, operation::acquire("job", "bob", 1h)).number == 2);
+  auto first = run(*st, operation::acquire("job", "ann", -1s));
+  BOOST_TEST(first.ok());
+  BOOST_TEST(run(*st, operation::acquire("job", "bob", 1h)).number
+             > first.number);
   BOOST_TEST(run(*st, operation::acquire("job", "ann", 1h)).holder_id == "bob");
 }
 

@@ -332,15 +332,15 @@ class Refusals(ClusterTest):
         self.assertNotIn(name, kubectl("get", "leases"))
 
     def test_what_it_cannot_do_is_refused_with_the_way_out(self):
-        put = "run", "w", "--", "leasehold", "checkpoint", "put"
+        put = "run", "w", "--no-afresh", "--", "leasehold", "checkpoint", "put"
         self.call(*put, stdin=b"x" * 16384)
         self.assertRegex(self.call(*put, stdin=b"x" * 16385, code=65).err,
                          "limit of 16384 .* use a database")
         for words in ["export"], ["import"], ["after-restore", "--yes"]:
             self.assertIn("token-offset", self.call(*words, code=64).err)
         new = f"sqlite://{self.world.folder}/new.db"
-        self.call("run", "v", "--", *put[3:], stdin=b"7")
-        self.call("run", "v", "-s", new, "--", *put[3:],
+        self.call("run", "v", "--", *put[4:], stdin=b"7")
+        self.call("run", "v", "-s", new, "--", *put[4:],
                   stdin=self.call("checkpoint", "get", "v").out.encode())
         self.assertEqual(self.call("checkpoint", "get", "v", "-s", new).out,
                          "7")
