@@ -104,4 +104,4 @@ add_simulation(fleet.cut_short simulate --scene fleet --seeds 270104524-27010452
 add_simulation(fleet.late_grant simulate --scene fleet --seeds 270204280-270204280)
 add_simulation(short simulate --seeds 521-540)
 add_simulation(same_seed_same_run simulate --seeds 501-520 --times 2)
-add_simulation(planted_bugs simulate_bugs --seeds 1-200 --bug all)
+add_simulation(planted_bugs simulate_bugs --seeds 1-1000 --bug all)
