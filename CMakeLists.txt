@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(leasehold VERSION 0.7.0 LANGUAGES CXX
   DESCRIPTION "Lease-based work coordination, as actors")
 
@@ -40,6 +40,8 @@ if(PROJECT_IS_TOP_LEVEL)
   include(cmake/LeaseholdJobs.cmake)
 endif()
 set(CMAKE_CXX_EXTENSIONS OFF)
+# We have no modules, and the search for them would preprocess each unit twice.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 # Warnings are ours alone; they do not reach those who link against us.
 add_library(leasehold_warnings INTERFACE)

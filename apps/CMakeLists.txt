@@ -19,7 +19,7 @@ add_executable(lease-guard
   leasehold/process/guard/guard_start.cpp
   leasehold/process/guard/service_end.cpp)
 target_include_directories(lease-guard PRIVATE "${CMAKE_CURRENT_SOURCE_DIR}")
-target_compile_features(lease-guard PRIVATE cxx_std_20)
+target_compile_features(lease-guard PRIVATE cxx_std_23)
 target_compile_options(lease-guard PRIVATE
   -fno-exceptions -fno-rtti -fno-sanitize=all)
 target_link_options(lease-guard PRIVATE -static -fno-sanitize=all)

@@ -24,5 +24,5 @@ add_custom_target(leasehold_find_commit
   BYPRODUCTS "${output}" COMMENT "Looking up the commit" VERBATIM)
 add_library(leasehold_commit STATIC EXCLUDE_FROM_ALL "${output}")
 add_dependencies(leasehold_commit leasehold_find_commit)
-target_compile_features(leasehold_commit PRIVATE cxx_std_20)
+target_compile_features(leasehold_commit PRIVATE cxx_std_23)
 target_link_libraries(leasehold_app PRIVATE leasehold_commit)

@@ -113,7 +113,7 @@ function(leasehold_add_component name)
       FILES ${arg_HEADERS} ${arg_PRIVATE_HEADERS})
     set_target_properties(${target} PROPERTIES leasehold_headers "${arg_HEADERS}")
   endif()
-  target_compile_features(${target} ${scope} cxx_std_20)
+  target_compile_features(${target} ${scope} cxx_std_23)
   target_link_libraries(${target} ${scope} ${arg_PUBLIC})
   if(arg_STORE)
     leasehold_keep_flag(flag ${name} "${BUILD_SHARED_LIBS}"

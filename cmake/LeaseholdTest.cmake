@@ -14,7 +14,7 @@ target_include_directories(test_paths PUBLIC "${PROJECT_SOURCE_DIR}/tests")
 add_library(test_main OBJECT "${PROJECT_SOURCE_DIR}/tests/support/main.cpp")
 target_link_libraries(test_main PUBLIC
   Boost::unit_test_framework test_paths leasehold_warnings)
-target_compile_features(test_main PUBLIC cxx_std_20)
+target_compile_features(test_main PUBLIC cxx_std_23)
 # Load tests that run in real time divide their size by this factor.
 set(slowdown 1)
 if(LEASEHOLD_SANITIZE)
@@ -34,7 +34,7 @@ if(LEASEHOLD_UNITY AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
       "${CMAKE_CURRENT_BINARY_DIR}/empty.cpp")
     target_link_libraries(${target} PRIVATE
       Boost::unit_test_framework leasehold_warnings)
-    target_compile_features(${target} PRIVATE cxx_std_20)
+    target_compile_features(${target} PRIVATE cxx_std_23)
     target_precompile_headers(${target} PRIVATE <boost/test/unit_test.hpp>
       <chrono> <filesystem> <fstream> <functional> <future> <random> <thread>)
   endforeach()

@@ -74,7 +74,7 @@ leasehold_end_install_if()
 
 if(PROJECT_IS_TOP_LEVEL)
   add_executable(wheel-launcher python/launcher.cpp)
-  target_compile_features(wheel-launcher PRIVATE cxx_std_20)
+  target_compile_features(wheel-launcher PRIVATE cxx_std_23)
   target_compile_definitions(wheel-launcher PRIVATE
     LEASEHOLD_VERSION="${PROJECT_VERSION}")
   target_compile_options(wheel-launcher PRIVATE -fno-exceptions)

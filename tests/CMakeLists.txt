@@ -6,7 +6,7 @@ include(../cmake/LeaseholdTest.cmake)
 if(CAF_VERSION VERSION_LESS 1)
   add_library(caf_for_tsan OBJECT EXCLUDE_FROM_ALL support/caf_for_tsan.cpp)
   target_link_libraries(caf_for_tsan PUBLIC CAF::core ${CMAKE_DL_LIBS})
-  target_compile_features(caf_for_tsan PRIVATE cxx_std_20)
+  target_compile_features(caf_for_tsan PRIVATE cxx_std_23)
 endif()
 
 # The commit of the last release. The fixture `released_program` builds it.

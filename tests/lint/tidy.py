@@ -119,7 +119,7 @@ def precompile(build, expanded, flags):
     """Returns the flags that spare a unit the parsing of its libraries."""
     text = "".join(f"#include <{name}>\n" for name, sign in HEAVY.items()
                    if sign in expanded)
-    if not text or "-std=c++20" not in flags or "-fno-rtti" in flags:
+    if not text or "-std=c++23" not in flags or "-fno-rtti" in flags:
         return []
     with precompiling:
         if text not in precompiled:
@@ -185,5 +185,5 @@ def finds_mistakes(root, build):
     which shows that these do not skip the project's own code."""
     source = build / "mistake.cpp"
     source.write_text(MISTAKE)
-    found = check(root, build, [source], ["-std=c++20"], [source])
+    found = check(root, build, [source], ["-std=c++23"], [source])
     return "bugprone-use-after-move" in found and "core.DivideZero" in found

@@ -229,7 +229,7 @@ class Cpp(worlds.ProgramTest):
                  for n, code in enumerate(blocks(page, "cpp"))]
         self.assertEqual(len(files), 3)
         got = subprocess.run(
-            ["c++", "-std=c++20", "-fsyntax-only", "-Wall", "-Werror",
+            ["c++", "-std=c++23", "-fsyntax-only", "-Wall", "-Werror",
              "-Iactors", "-Ibackends", *files],
             cwd=worlds.ROOT, capture_output=True, text=True)
         self.assertEqual(got.returncode, 0, got.stderr)

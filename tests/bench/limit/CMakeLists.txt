@@ -7,7 +7,7 @@ set(client_of_redis Hiredis::hiredis)
 foreach(name postgres mysql sqlite redis)
   add_executable(limit_${name} ${name}.cpp)
   target_compile_options(limit_${name} PRIVATE -O2)
-  target_compile_features(limit_${name} PRIVATE cxx_std_20)
+  target_compile_features(limit_${name} PRIVATE cxx_std_23)
   target_link_libraries(limit_${name} PRIVATE
     ${client_of_${name}} Threads::Threads leasehold_warnings)
 endforeach()

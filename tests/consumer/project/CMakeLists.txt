@@ -1,5 +1,5 @@
 # A user's project. Configured by the tests, not by the build of leasehold.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(consumer CXX)
 
 set(STORE sqlite CACHE STRING "The component with the stores")
