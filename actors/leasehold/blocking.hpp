@@ -265,6 +265,15 @@ struct run_options {
   duration late_after{0};
   /// A run that would be refused for its checkpoint clears it instead.
   bool discard = false;
+  /// Succeed once in each period: "hour", "day" (the date on this machine), or
+  /// a cron expression with its zone, such as "CRON_TZ=UTC 0 2 * * mon". Sets
+  /// `due`, and waits for another holder, though not for the end of a pause.
+  /// `afresh` defaults to true, and `late_after` to 1.1 periods.
+  std::string every{};
+  /// Succeed one time, and fail with not_due ever after, unless `again` is set.
+  /// Waits and defaults `afresh` as `every` does. `once` and `every` exclude
+  /// each other, `due`, `at_most_every` and `places`.
+  bool once = false;
 };
 
 /// A run that succeeded, or that did not start because its work is retired.

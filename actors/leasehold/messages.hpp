@@ -408,6 +408,16 @@ struct run_work {
   /// to a second. Fails with not_due if a run for it has succeeded. See
   /// also `runner_options::afresh`. Needs `obeys_wishes`.
   std::int64_t due_us = 0;
+  /// Succeed once in each period: "hour", "day" (the date on this machine), or
+  /// a cron expression with its zone, such as "CRON_TZ=UTC 0 2 * * mon". Sets
+  /// `due_us`, and waits for another holder, though not for the end of a pause.
+  /// `afresh` defaults to true, and `late_after` to 1.1 periods.
+  std::string every{};
+  /// Succeed one time, and fail with not_due ever after. Waits and defaults
+  /// `afresh` as `every` does. Work that retires counts as finished, so that
+  /// sweeps keep its record. `once` and `every` exclude each other, `due_us`,
+  /// `at_most_every` and `places`.
+  bool once = false;
 };
 
 namespace internal {

@@ -60,7 +60,7 @@ struct run_policy {
   /// stays. Zero or less means 2 s.
   duration slowest_poll{0};
 
-  /// Whether a call with `due_us` runs even if that time has succeeded.
+  /// Whether a call with `due_us`, `every` or `once` runs even after a success.
   bool runs_again = false;
 
   /// Reads the history before each run, also after a success. No number of runs

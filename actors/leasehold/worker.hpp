@@ -238,4 +238,18 @@ worker_factory worker_from(F fn, Args... args) {
                                                         std::move(args)...);
 }
 
+/// Makes a worker that calls `step` with the numbers from 0 to `total` - 1, and
+/// then ends with `end`. It stores a checkpoint after each step, begins at the
+/// last one, and begins no step after a stop or a loss.
+///
+///   worker_from_steps(50, [](const assignment& job, std::size_t n) { ... })
+///
+/// `step` may block, and the runs of several units call it at once. If it
+/// throws, the run fails, and the next one repeats that step. A checkpoint for
+/// another total fails the run for good, since its numbers mean other work.
+worker_factory
+worker_from_steps(std::size_t total,
+                  std::function<void(const assignment&, std::size_t)> step,
+                  work_result end = completed());
+
 } // namespace leasehold

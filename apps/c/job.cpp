@@ -17,6 +17,8 @@ blocking::run_options run_options_of(const leasehold_terms& terms,
                                      std::stop_token stop) {
   if (terms.due != nullptr && *terms.due == '\0')
     refuse("due is empty; write a date such as 2027-03-01, or leave it out");
+  if (terms.every != nullptr && *terms.every == '\0')
+    refuse("every is empty; write a period such as day, or leave it out");
   if (terms.afresh != 0 && terms.no_afresh != 0)
     refuse("afresh and no_afresh exclude each other; set one of them");
   return {.wait = terms.wait != 0,
@@ -33,7 +35,9 @@ blocking::run_options run_options_of(const leasehold_terms& terms,
           .due = text("due", terms.due),
           .again = terms.again != 0,
           .late_after = seconds("late_after", terms.late_after),
-          .discard = terms.discard != 0};
+          .discard = terms.discard != 0,
+          .every = text("every", terms.every),
+          .once = terms.once != 0};
 }
 
 std::unique_ptr<blocking::open_job>
@@ -45,7 +49,7 @@ open_job_of(client_state& owner, const std::string& work_id,
     return std::make_unique<blocking::open_run>(
       owner.leases, work_id, x, log_waits(owner.log), terms.dry_run != 0);
   if (x.places != 0 || x.afresh || x.discard || x.again || !x.due.empty()
-      || terms.dry_run != 0
+      || !x.every.empty() || x.once || terms.dry_run != 0
       || x.at_most_every + x.time_limit + x.late_after > duration::zero())
     refuse("a lock takes only the terms wait, timeout, poll and shared; leave "
            "out the others, or lock");

@@ -149,6 +149,12 @@ typedef struct leasehold_terms {
    * with INVALID_ARGUMENT unless it has `afresh` or one of these. */
   int64_t no_afresh; /* continue from any checkpoint */
   int64_t discard;   /* delete a checkpoint for which the run would fail */
+  /* Both imply `afresh` and a wait for another holder, and fail with NOT_DUE
+   * if the work is done, unless `again` is set. They exclude each other, `due`,
+   * `at_most_every` and `places`. `every` is "hour", "day" (the date on this
+   * machine) or a cron expression with its zone: "CRON_TZ=UTC 0 2 * * mon". */
+  const char* every; /* succeed once in each period; late if one is missed */
+  int64_t once;      /* succeed one time, also across sweeps */
 } leasehold_terms;
 
 /** A granted lease. The job owns it. Later versions may append fields. */

@@ -36,6 +36,7 @@ leasehold_add_test(fleet
           turns_test.cpp overtime_test.cpp shared_lock_test.cpp
           short_outage_test.cpp stop_order_test.cpp removal_test.cpp
           records_test.cpp endings_test.cpp fleet_takeover_test.cpp
+          periods_test.cpp
   LINK leasehold::testing
   LABELS unit)
 
@@ -58,7 +59,7 @@ leasehold_add_test(actors_threads
   SOURCES blocking_test.cpp busy_children_test.cpp busy_scheduler_test.cpp
           embedding_test.cpp grouped_wakes_test.cpp
           fleet_calls_test.cpp function_worker_test.cpp lease_config_test.cpp
-          lease_service_test.cpp lock_test.cpp pool_main_test.cpp
+          lease_service_test.cpp lock_test.cpp pool_main_test.cpp steps_test.cpp
   LINK leasehold::actors leasehold::sql
   LABELS threads realtime)
 
@@ -66,7 +67,7 @@ leasehold_add_test(actors_threads
 if(LEASEHOLD_UNITY)
   set_target_properties(actors_test actors_threads_test entities_test fleet_test
     PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 7)
-  set_target_properties(actors_threads_test PROPERTIES UNITY_BUILD_BATCH_SIZE 11)
+  set_target_properties(actors_threads_test PROPERTIES UNITY_BUILD_BATCH_SIZE 12)
 endif()
 
 leasehold_add_test(actors_wake

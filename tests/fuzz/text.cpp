@@ -15,6 +15,7 @@
 #include "leasehold/process/output/output_tail.hpp"
 #include "leasehold/redis/redis_info.hpp"
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/schedule/period.hpp"
 #include "leasehold/session/password.hpp"
 #include "leasehold/url/url_login.hpp"
 
@@ -213,6 +214,14 @@ void due_time(std::string_view text) {
     HOLDS(times.latest(std::get<0>(got)) == std::get<0>(got));
 }
 
+void period(std::string_view text) {
+  constexpr std::int64_t now_us = 1'803'859'200'000'000;
+  auto got = internal::period_at(text, now_us);
+  HOLDS(got ? got->late_after > duration::zero()
+                && (got->is_date || got->due_us <= now_us)
+            : !got.error().empty());
+}
+
 void error_output(std::string_view text) {
   process::output_tail tail;
   tail.add(text);
@@ -228,7 +237,7 @@ constexpr target all[] = {
   {"work_id", work_id},           {"secret_file", secret_file},
   {"etcd_reply", etcd_reply},     {"due_time", due_time},
   {"error_output", error_output}, {"kubernetes_reply", kubernetes_reply},
-  {"standing", standing},
+  {"standing", standing},         {"period", period},
 };
 
 } // namespace

@@ -2,6 +2,7 @@
 #include "leasehold/blocking/rendezvous.hpp"
 
 #include "leasehold/protocol/run_end.hpp"
+#include "leasehold/runner/periods.hpp"
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/schedule/due_text.hpp"
 
@@ -14,8 +15,10 @@ namespace {
 /// The time that `options.due` names, or 0 without one; or why it is invalid.
 std::variant<std::int64_t, std::string>
 due_time_in(const run_options& options) {
-  if (options.due.empty() && options.again)
-    return "again repeats the run for a due time; also give due";
+  if (options.again && options.due.empty() && options.every.empty()
+      && !options.once)
+    return "again repeats a run that has succeeded; also give every, once or "
+           "due";
   if (options.due.empty())
     return 0;
   if (options.places != 0)
@@ -26,6 +29,30 @@ due_time_in(const run_options& options) {
   if (auto* why = std::get_if<std::string>(&got))
     why->insert(0, "due ");
   return got;
+}
+
+/// The request for the RUNNER, or why that would refuse it. A refusal would
+/// reach nobody, since the request has no sender.
+std::expected<run_work, std::string> call_for(std::string_view work_id,
+                                              const run_options& options) {
+  auto due = due_time_in(options);
+  if (auto* why = std::get_if<std::string>(&due))
+    return std::unexpected{std::move(*why)};
+  run_work call{.work_id = std::string{work_id},
+                .wait = options.wait,
+                .poll = options.poll,
+                .timeout = options.timeout,
+                .at_most_every = options.at_most_every,
+                .places = options.places,
+                .due_us = std::get<std::int64_t>(due),
+                .every = options.every,
+                .once = options.once};
+  if (call.once || !call.every.empty())
+    if (auto got = leasehold::internal::spell_out(call, {}, options.again,
+                                                  system_store_clock()());
+        !got)
+      return std::unexpected{std::move(got.error())};
+  return call;
 }
 
 } // namespace
@@ -61,13 +88,10 @@ rendezvous::start(host& owner, std::string_view work_id,
     self->answer(
       leasehold::internal::failed_run(code_of(why), leasehold::render(why)));
   });
-  auto due = due_time_in(options);
-  if (auto* why = std::get_if<std::string>(&due))
-    answer(leasehold::internal::failed_run(ec::invalid_argument, *why));
+  if (auto call = call_for(work_id, options))
+    post_anon(runner, std::move(*call));
   else
-    post_anon(runner, run_work{std::string{work_id}, options.wait, options.poll,
-                               options.timeout, 0, options.at_most_every,
-                               options.places, std::get<std::int64_t>(due)});
+    answer(leasehold::internal::failed_run(ec::invalid_argument, call.error()));
   return runner;
 }
 

@@ -176,7 +176,8 @@ LEASEHOLD_INSPECT(run_work, field("work_id", x.work_id), field("wait", x.wait),
                   field("poll", x.poll), field("timeout", x.timeout),
                   field("ticket", x.ticket),
                   field("at_most_every", x.at_most_every),
-                  field("places", x.places), field("due_us", x.due_us))
+                  field("places", x.places), field("due_us", x.due_us),
+                  field("every", x.every), field("once", x.once))
 LEASEHOLD_INSPECT(stop_runs, field("ticket", x.ticket), field("how", x.how))
 LEASEHOLD_INSPECT(run_result, field("exit", x.exit), field("number", x.number))
 LEASEHOLD_INSPECT(elect, field("name", x.name), field("wait", x.wait),

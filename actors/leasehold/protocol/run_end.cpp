@@ -73,6 +73,8 @@ void judge_held(const run_facts& x, exit_mode declared, run_verdict& out) {
                 : out.work == ec::none && !is_stopped ? exit_mode::finished
                 : out.work == ec::retire              ? exit_mode::retired
                                                       : exit_mode::abandoned;
+  if (out.release == exit_mode::retired && x.terms.never_retires)
+    out.release = exit_mode::finished;
   if (x.unstored != ec::none && !x.has_state && x.terms.owner != run_owner::host
       && is_success(out.release, out.reason)) {
     out.work = ec::work_failed;

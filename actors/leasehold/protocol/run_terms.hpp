@@ -29,8 +29,8 @@ struct state_choice {
   std::optional<bool> afresh = {};
   /// Replaces the due time, unless it is 0.
   std::int64_t due_us = 0;
-  /// That due time stands for the day of each run.
-  bool is_today = false;
+  /// `every` with the value "day" replaces all options about times.
+  bool is_daily = false;
   bool discards = false;
 };
 
@@ -56,6 +56,14 @@ struct run_terms {
   bool takes_retired = false;
   /// A pool's options have a `rerun`, so its units are jobs and no services.
   bool has_rerun = false;
+  /// The lease is refused with `not_due` if any run has succeeded.
+  bool skips_succeeded = false;
+  /// Work that retires is released as finished, which no sweep deletes.
+  bool never_retires = false;
+  /// A call's `wait` stands, although `every` or `once` would imply it.
+  bool has_chosen_wait = false;
+  /// The time that decides the period of `every`; 0 means that of the call.
+  std::int64_t called_us = 0;
   /// Writes a choice as a line for a shell. If null, it is written as code.
   std::function<std::string(const state_choice&)> spell = {};
 

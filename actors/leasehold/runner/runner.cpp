@@ -12,6 +12,7 @@
 #include "leasehold/protocol/alarms.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/protocol/run_end.hpp"
+#include "leasehold/runner/periods.hpp"
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/runner/start_plan.hpp"
 #include "leasehold/schedule/due_text.hpp"
@@ -132,6 +133,11 @@ private:
     std::uint32_t id = 0;
     run_work request;
     caf::typed_response_promise<run_result> promise;
+    /// Those of the RUNNER, with the terms that `every` or `once` implies.
+    std::shared_ptr<const slot_options> options;
+    bool waits_for_resume = false;
+    /// Whether `request.due_us` is a date that has yet to be read.
+    bool has_date = false;
     call_stage stage = call_stage::resting;
     /// The call's SLOT. Set in the stages `attempting` and `admitting`.
     slot_impl actor{};
@@ -144,8 +150,6 @@ private:
     run_report report{};
     bool awaits_holder = false;
     bool is_stopped = false;
-    /// Whether `request.due_us` is a date that has yet to be read.
-    bool has_date = false;
   };
 
   // -- accepting, stopping and tracking calls ---------------------------------
@@ -153,6 +157,21 @@ private:
   caf::result<run_result> accept(run_work request) {
     if (exit_reason_)
       return ended();
+    auto options = options_;
+    auto waits_for_resume = policy_.waits_for_resume && request.wait;
+    auto is_date = policy_.reads_dates && is_midnight(request.due_us);
+    if (request.once || !request.every.empty()) {
+      auto own = std::make_shared<slot_options>(*options_);
+      auto now_us = own->terms.called_us;
+      auto got = spell_out(std::move(request), own->terms, policy_.runs_again,
+                           now_us != 0 ? now_us : system_store_clock()());
+      if (!got)
+        return fail(ec::invalid_argument, std::move(got.error()));
+      request = std::move(got->call);
+      own->terms = std::move(got->terms);
+      is_date = got->is_date;
+      options = std::move(own);
+    }
     if (request.due_us != 0
         && (!poller_ || request.places != 0 || request.due_us < second_us
             || request.due_us > fleet::latest_alarm_us))
@@ -167,9 +186,9 @@ private:
     while (calls_.contains(last_id_));
     auto promise = make_response_promise<run_result>();
     tickets_.emplace(request.ticket, last_id_);
-    auto& x = calls_[last_id_] = {last_id_, std::move(request), promise};
-    x.has_date = policy_.reads_dates && is_midnight(x.request.due_us);
-    begin_run(x);
+    begin_run(calls_[last_id_]
+              = {last_id_, std::move(request), promise, std::move(options),
+                 waits_for_resume, is_date});
     return promise;
   }
 
@@ -370,9 +389,10 @@ private:
     request.wait = request.wait && !is_probe(x);
     request.timeout = is_probe(x) ? duration::zero() : timeout;
     x.number = 0;
-    x.actor = spawn<slot>(
-      request.work_id, x.id, slot_keeper{},
-      poller_ ? slot_admission{runner_impl{this}} : slot_admission{}, options_);
+    x.actor = spawn<slot>(request.work_id, x.id, slot_keeper{},
+                          poller_ ? slot_admission{runner_impl{this}}
+                                  : slot_admission{},
+                          x.options);
     // No timeout: work may take days, and a SLOT answers also when it fails.
     post(this, run_once{std::move(request), style})
       .request(x.actor, caf::infinite)
@@ -386,6 +406,10 @@ private:
   void on_report(call& x, run_report got) {
     x.actor = nullptr;
     auto code = got.tok.empty() ? got.code : ec::none;
+    if (code == ec::not_due && x.request.once && got.also != ec::retire)
+      got.detail = printable(x.request.work_id)
+                   + " has already succeeded; to repeat it, use run --again, "
+                     "or `again` in code";
     // Report a failure of the store. `deadline_exceeded` at the call's own
     // deadline is not such a failure, but only the end of the wait.
     if ((is_outage(code) || code == ec::store_failed) && !x.is_stopped
@@ -425,7 +449,7 @@ private:
       return false;
     if (refusal.code == ec::paused && x.awaits_holder)
       return true;
-    if (refusal.code == ec::paused && !policy_.waits_for_resume)
+    if (refusal.code == ec::paused && !x.waits_for_resume)
       return false;
     x.awaits_holder = refusal.code == ec::lease_held;
     if (policy_.on_wait)
@@ -474,7 +498,7 @@ private:
                     || own->second.actor.id() != asker)
                   return;
                 auto& whom = own->second;
-                auto plan = plan_start(whom.request, what, options_->terms,
+                auto plan = plan_start(whom.request, what, whom.options->terms,
                                        policy_, got);
                 if (plan.refusal.code == ec::none)
                   admit(whom, plan);

@@ -2,6 +2,7 @@
 #include "leasehold/slot/old_state.hpp"
 
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/schedule/period.hpp"
 
 namespace leasehold::internal {
 
@@ -31,10 +32,8 @@ std::string cause_of_refusal(const state_case& x) {
 
 std::vector<offered_choice> choices_for(const state_case& x,
                                         const run_terms& terms) {
-  constexpr std::int64_t day_us = 86'400'000'000;
   const offered_choice each_day{
-    {.afresh = true, .due_us = x.now_us - x.now_us % day_us, .is_today = true},
-    "starts anew each day, and succeeds once a day"};
+    {.is_daily = true}, "starts anew each day, and succeeds once a day"};
   const offered_choice go_on{{.afresh = false},
                              "continues from the checkpoint"};
   const offered_choice discard{{.afresh = terms.afresh, .discards = true},
@@ -47,14 +46,15 @@ std::vector<offered_choice> choices_for(const state_case& x,
     case state_kind::stale:
       return {discard, go_on};
     default:
-      if (x.due_us != 0)
-        return {{{.afresh = true},
-                 "starts anew for each due time, without that checkpoint"},
-                go_on};
-      if (x.now_us == 0)
-        return {{{.afresh = true}, "starts anew after each success"}, go_on};
-      return {
-        each_day, {{.afresh = true}, "starts anew after each success"}, go_on};
+      const offered_choice anew{
+        {.afresh = true},
+        x.due_us != 0 ? "starts anew for each due time, without that checkpoint"
+                      : "starts anew after each success"};
+      // A run for another time than today is not what `every` would do.
+      auto today = period_at("day", x.now_us).value_or(period{});
+      if (x.now_us == 0 || (x.due_us != 0 && x.due_us != today.due_us))
+        return {anew, go_on};
+      return {each_day, anew, go_on};
   }
 }
 
@@ -64,8 +64,8 @@ std::string fields_of(const state_choice& x, bool is_c) {
   if (x.afresh)
     text += !is_c ? (*x.afresh ? ", .afresh = true" : ", .afresh = false")
                   : (*x.afresh ? ", .afresh = 1" : ", .no_afresh = 1");
-  if (x.is_today)
-    text += ", .due = today";
+  if (x.is_daily)
+    text += ", .every = \"day\"";
   else if (x.due_us != 0)
     text += ", .due = \"" + due_text(x.due_us) + '"';
   if (x.discards)

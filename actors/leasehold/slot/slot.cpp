@@ -392,6 +392,8 @@ void slot::acquire() {
     request.timeout = single_->call.timeout;
     request.due.since_begin
       = std::clamp(single_->call.at_most_every, duration::zero(), max_duration);
+    // Any success has begun after the first microsecond.
+    request.due.at_us = terms.skips_succeeded ? 1 : 0;
   } else {
     request.due = due_;
     request.due_is_optional
