@@ -37,7 +37,7 @@ leasehold_shared_unit(views leasehold/config_text leasehold/http leasehold/log
   leasehold/metrics leasehold/overview leasehold/text leasehold/top
   leasehold/transfer)
 leasehold_shared_unit(service leasehold/bench leasehold/child_worker
-  leasehold/daemon leasehold/run)
+  leasehold/daemon leasehold/each leasehold/run)
 leasehold_unit_flags(leasehold_app "${LEASEHOLD_COLD_FLAGS}"
   commands service views)
 target_compile_definitions(leasehold_app PUBLIC

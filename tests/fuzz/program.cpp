@@ -4,6 +4,7 @@
 #include "leasehold/cli/words.hpp"
 #include "leasehold/codec/binary.hpp"
 #include "leasehold/command/command.hpp"
+#include "leasehold/each/lines.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/transfer/export_line.hpp"
 
@@ -35,6 +36,23 @@ void command_line(std::string_view text) {
     cli.parse(std::vector<std::string>{words.rbegin(), words.rend()});
   } catch (const CLI::ParseError& x) {
     HOLDS(!app::explain_mistake(cli, words, x).empty());
+  }
+}
+
+/// The lines serve both as the input of `each` and as its command.
+void each_lines(std::string_view text) {
+  try {
+    auto all = app::work_ids_in("b", internal::line_reader{std::string{text}});
+    for (auto& work_id : all) {
+      HOLDS(internal::identifier_problem(work_id).empty());
+      work_id.erase(0, 2);
+    }
+    if (!all.empty() && app::command_problem(all).empty())
+      HOLDS(std::ranges::any_of(app::command_for(all, "\n"), [](auto& word) {
+        return word.contains('\n');
+      }));
+  } catch (const internal::bad_text& why) {
+    HOLDS(why.line > 0);
   }
 }
 
@@ -93,6 +111,7 @@ constexpr target all[] = {
   {"export_line", export_line},
   {"command_line", command_line},
   {"wire_message", wire_message},
+  {"each_lines", each_lines},
 };
 
 } // namespace

@@ -433,6 +433,15 @@ private:
 
   // -- the result -------------------------------------------------------------
 
+  /// After a stop, exit code 0 is a success only if that has been declared.
+  bool has_succeeded() const {
+    auto is_stopped = exit_.stop_requested || overdue_ != ec::none
+                      || job_.control->stop_reason() != release_reason::none;
+    return result_.code == ec::none && result_.reason == release_reason::none
+           && (result_.exit == exit_mode::finished
+               || (result_.exit == exit_mode::none && !is_stopped));
+  }
+
   void report() {
     auto has_failed
       = result_.code == ec::work_failed || result_.code == ec::work_permanent
@@ -441,6 +450,8 @@ private:
             && result_.exit == exit_mode::none);
     if (errors_ && has_failed)
       note_.output = errors_->text();
+    if (plan_.retires_on_success && has_succeeded())
+      result_ = retired(std::move(result_.state));
     result_.note = note_;
     auto is_held = job_.window->held();
     if (plan_.on_lost && !is_held)

@@ -83,6 +83,8 @@ struct child_plan {
   bool has_tokens = true;
   /// Whether a success clears the checkpoint.
   bool is_afresh = false;
+  /// Whether a success retires the work.
+  bool retires_on_success = false;
   /// Whether a pool runs the command, and not `leasehold run`, `lead` or
   /// `lock`.
   bool is_in_pool = false;

@@ -53,6 +53,7 @@ constexpr synonym synonyms[] = {
   {"", "history", {"log", "logs", "runs", "last"}},
   {"", "show", {"cat", "info", "inspect", "describe"}},
   {"", "run", {"exec"}},
+  {"", "each", {"xargs", "parallel", "foreach"}},
   {"", "lock", {"flock"}},
   {"", "lead", {"elect", "leader"}},
   {"", "pool", {"start", "serve", "up", "daemon"}},

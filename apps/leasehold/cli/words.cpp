@@ -89,7 +89,7 @@ parsed_words read_words(CLI::App& app, const std::vector<std::string>& words) {
 
 bool takes_command(const CLI::App& command) {
   return internal::is_one_of(command.get_name(),
-                             {"run", "lead", "lock", "detach"});
+                             {"run", "each", "lead", "lock", "detach"});
 }
 
 void name_file(CLI::App& app, std::vector<std::string>& words) {

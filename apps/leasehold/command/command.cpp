@@ -13,7 +13,7 @@ void add_commands(CLI::App& app, globals& flags, chosen& run) {
         for (auto* add : commands)
           add(app, flags, run);
       };
-  add_group("Work", {add_run, add_lock, add_lead, add_pool, add_node,
+  add_group("Work", {add_run, add_each, add_lock, add_lead, add_pool, add_node,
                      add_detach, add_checkpoint});
   add_group("Look", {add_top, add_list, add_show, add_history, add_check,
                      add_where, add_members, add_status, add_watch});

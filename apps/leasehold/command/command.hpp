@@ -21,7 +21,7 @@ void add_commands_for(std::string_view first_word, CLI::App& app,
                       globals& flags, chosen& run);
 
 command_adder add_after_restore, add_bench, add_break, add_cancel, add_check,
-  add_checkpoint, add_completion, add_config, add_detach, add_export,
+  add_checkpoint, add_completion, add_config, add_detach, add_each, add_export,
   add_forget, add_handover, add_history, add_import, add_lead, add_list,
   add_lock, add_members, add_node, add_pause, add_pool, add_remove, add_reset,
   add_resume, add_run, add_schema, add_show, add_status, add_sweep, add_top,

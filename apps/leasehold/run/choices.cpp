@@ -17,7 +17,7 @@ std::string command_with(const run_settings& settings,
               + settings.other_flags;
   if (choice.afresh)
     line += *choice.afresh ? " --afresh" : " --no-afresh";
-  line += choice.is_today      ? R"x( --due "$(date -I)")x"
+  line += choice.is_daily      ? " --every day"
           : choice.due_us != 0 ? " --due " + internal::due_text(choice.due_us)
                                : settings.time_flags;
   line += choice.discards ? " --discard --" : " --";

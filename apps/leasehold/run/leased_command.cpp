@@ -41,7 +41,8 @@ child_plan leased_command::plan() {
   result.state_time = [this] { return state_out_->written(); };
   result.is_stopping = [this] { return stop_signal_ != 0; };
   result.keeps_stderr = settings_.keeps_stderr;
-  result.is_afresh = settings_.afresh.value_or(false);
+  result.is_afresh = settings_.afresh.value_or(settings_.has_period());
+  result.retires_on_success = std::ranges::contains(settings_.retired_codes, 0);
   result.is_lock = settings_.is_lock;
   return result;
 }

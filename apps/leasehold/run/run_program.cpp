@@ -2,17 +2,16 @@
 #include "leasehold/run/run_program.hpp"
 
 #include "leasehold/backend_actor.hpp"
-#include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/leader.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/log/certificate_watch.hpp"
 #include "leasehold/log/event_log.hpp"
-#include "leasehold/log/supervisor_log.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
 #include "leasehold/run/choices.hpp"
+#include "leasehold/run/command_actors.hpp"
 #include "leasehold/run/leased_command.hpp"
 #include "leasehold/run/lock_warnings.hpp"
 #include "leasehold/runner/runner.hpp"
@@ -32,7 +31,6 @@
 #include <cstring>
 #include <memory>
 #include <optional>
-#include <stdexcept>
 #include <utility>
 
 namespace leasehold::app {
@@ -42,47 +40,11 @@ namespace {
 using std::chrono::steady_clock;
 using namespace std::chrono_literals;
 
-// A second stop signal within this time is a duplicate, not a request to kill.
-constexpr auto debounce = 1s;
-
 constexpr duration hook_timeout = 10s;
 
 // The pause between two attempts to acquire a lease whose holder stays, between
 // two runs of the command under `lead`, and between two updates of the display.
 constexpr duration poll_interval = 1s;
-
-/// Divides the signals into those that we handle and those that our parent left
-/// ignored, as nohup does. The latter stay ignored, for the command too.
-struct signal_sets {
-  signal_sets() {
-    auto all = deadly_signals();
-    for (auto number : {SIGTERM, SIGINT, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2,
-                        SIGWINCH, SIGTSTP, SIGTTIN})
-      all.push_back(number);
-    for (auto number : all)
-      (is_signal_ignored(number) ? ignored : handled).push_back(number);
-  }
-
-  /// With TTOU blocked we may use the terminal from the background.
-  std::vector<int> handled{SIGTTOU};
-  std::vector<int> ignored;
-};
-
-process::supervisor_options supervisor_options_for(const run_settings& settings,
-                                                   logger& log) {
-  process::supervisor_options options;
-  options.max_state_bytes = default_max_state_bytes;
-  options.owns_all_children = true;
-  if (!settings.quiet && isatty(STDERR_FILENO) != 0)
-    options.on_rest_waits = [](const std::string& label, duration left) {
-      print_diagnostic(fmt::format(
-        "the command for {} has exited; waiting up to {} for the "
-        "processes it left behind (Ctrl-C stops them)",
-        internal::printable(label), internal::format_duration(left)));
-    };
-  log_supervisor_problems(options, log);
-  return options;
-}
 
 /// Spawns an actor that sends the request `call` to `target`, the runner or
 /// leader actor that acquires the lease and runs the work. Stop requests pass
@@ -142,16 +104,6 @@ public:
     // nop
   }
 
-  ~run_program() {
-    // The actors can be killed, because every release has already had time to
-    // complete.
-    for (; !actors_.empty(); actors_.pop_back())
-      caf::anon_send_exit(actors_.back(), caf::exit_reason::kill);
-    caller_ = nullptr;
-    lease_ = nullptr;
-    sys_.reset();
-  }
-
   int run() {
     spawn_actors();
     loop_.run();
@@ -165,13 +117,9 @@ private:
   // -- setup ------------------------------------------------------------------
 
   void spawn_actors() {
-    if (auto err = cfg_.apply(
-          {"caf.scheduler.policy=sharing", "caf.scheduler.max-threads=2"}))
-      throw std::runtime_error("cannot configure the actor system: "
-                               + render(err));
-    auto& sys = sys_.emplace(cfg_);
-    auto store = own(spawn_store(sys));
-    lease_ = own(*spawn_lease(sys, store, lease_setup()));
+    auto& all = actors_.emplace(source_, lease_setup());
+    auto& sys = all.system();
+    const auto& store = all.store();
     auto began = steady_clock::now();
     if (settings_.is_lock && settings_.places == 0
         && has_fencing_tokens(source_))
@@ -188,22 +136,21 @@ private:
       if (was_granted_)
         return end();
       // A grant may be on its way, which the LEASE gives back.
-      internal::ask_then<confirmation>(internal::releases_of(lease_),
-                                       internal::await_releases{},
-                                       [end](auto) { end(); });
+      actors_->after_releases(end);
     };
     if (settings_.is_election)
-      caller_ = own(spawn_caller<resign>(
-        sys, own(*spawn_leader(sys, setup<leader_options>(store))),
+      caller_ = all.own(spawn_caller<resign>(
+        sys, all.own(*spawn_leader(sys, setup<leader_options>(store))),
         elect{settings_.work_id, waits, poll_interval, timeout}, on_reply));
     else
-      caller_ = own(spawn_caller<stop_runs>(
-        sys, own(spawn_command_runner(sys, store)),
+      caller_ = all.own(spawn_caller<stop_runs>(
+        sys, all.own(spawn_command_runner(sys, store)),
         run_work{settings_.work_id, waits, 0s, timeout, 0,
-                 settings_.at_most_every, settings_.places, settings_.due_us},
+                 settings_.at_most_every, settings_.places, settings_.due_us,
+                 settings_.every, settings_.once},
         on_reply));
     if (waits && settings_.places == 0 && isatty(STDERR_FILENO) != 0)
-      own(sys.spawn(refresh_display, store, &settings_, &display_));
+      all.own(sys.spawn(refresh_display, store, &settings_, &display_));
   }
 
   runner_actor spawn_command_runner(caf::actor_system& sys,
@@ -212,31 +159,15 @@ private:
     auto terms = internal::terms_of(options, internal::run_owner::caller);
     terms.is_reader = settings_.is_shared;
     terms.is_lock = settings_.is_lock;
+    terms.has_chosen_wait = true;
+    terms.called_us = settings_.called_us;
     terms.spell = [own = &settings_](auto& x) { return command_with(*own, x); };
     return runner_actor{
       internal::spawn_runner_impl(sys, std::move(options), terms)};
   }
 
-  backend_actor spawn_store(caf::actor_system& sys) {
-    auto open = [this] { return source_.open(); };
-    return source_.single_writer() ? spawn_backend(sys, open())
-                                   : internal::spawn_backends(sys, open, 1);
-  }
-
-  template <class Handle>
-  Handle own(Handle actor) {
-    actors_.push_back(caf::actor_cast<caf::actor>(actor));
-    return actor;
-  }
-
   lease_options lease_setup() {
-    lease_options options;
-    options.holder_id = settings_.holder;
-    options.contact = settings_.contact;
-    options.ttl = settings_.ttl;
-    options.renew = settings_.renew;
-    options.margin = settings_.margin;
-    options.store_timeout = settings_.store_timeout;
+    auto options = lease_options_for(settings_);
     options.observer = stream_events_to({[this](auto& x) { on_event(x); }});
     options.on_name_clash = [this](auto& text) { display_.warn(text); };
     options.on_release_wait = [this](auto& text) { tell_of_wait(text); };
@@ -265,7 +196,7 @@ private:
       loop_.post([this, number] { terminal_.follow_child(number); });
     };
     Options options;
-    options.lease = lease_;
+    options.lease = actors_->lease();
     options.cleanup = internal::longest_release_wait;
     options.work = [this, plan](caf::actor_system& sys, assignment job) {
       if (settings_.places != 0)
@@ -371,9 +302,9 @@ private:
   /// Deletes the record that only locks have used. Errors are ignored, since
   /// the lock may have another holder by now.
   void forget_lock() {
-    caf::scoped_actor self{lease_->home_system()};
+    caf::scoped_actor self{actors_->system()};
     post(self, forget_request{new_lock_})
-      .request(lease_, 2 * settings_.store_timeout)
+      .request(actors_->lease(), 2 * settings_.store_timeout)
       .receive([](const confirmation&) {}, [](const caf::error&) {});
   }
 
@@ -412,7 +343,7 @@ private:
       command_.ask_to_stop(number,
                            number == SIGINT && loop_.is_from_terminal());
       post_anon(caller_, stop_mode::drain);
-    } else if (now - stopped_at_ >= debounce) {
+    } else if (now - stopped_at_ >= duplicate_signal_time) {
       killed_ = true;
       post_anon(caller_, stop_mode::now);
     }
@@ -480,11 +411,7 @@ private:
   // These members start threads that use all members above, so they are
   // declared last.
   process::supervisor children_;
-  internal::config_base<caf::id_block::leasehold, caf::id_block::leasehold_app>
-    cfg_;
-  std::optional<caf::actor_system> sys_;
-  std::vector<caf::actor> actors_;
-  lease_actor lease_;
+  std::optional<command_actors> actors_;
   caf::actor caller_;
 };
 

@@ -19,6 +19,7 @@ struct run_settings {
 
   /// For `lead`: stand by, and run the command whenever we are the leader.
   bool is_election = false;
+  /// `lead` ends after one term, and `run` succeeds only one time.
   bool once = false;
 
   /// For `lock`: leave the record of the lease as it was found, and delete
@@ -53,7 +54,10 @@ struct run_settings {
   std::int64_t due_us = 0;
   /// It was given as a date, and is that date's midnight in UTC.
   bool is_date = false;
-  /// Run even if that time has succeeded.
+  /// The value of --every, and the time that decides its period.
+  std::string every;
+  std::int64_t called_us = 0;
+  /// Run even if the work is done.
   bool runs_again = false;
   std::uint32_t places = 0;
   bool keeps_stderr = false;
@@ -83,6 +87,11 @@ struct run_settings {
   /// checkpoint are missing, and those about times are in `time_flags`.
   std::string other_flags;
   std::string time_flags;
+
+  /// Whether the work is done after a success, for good or for a period.
+  bool has_period() const {
+    return !is_election && (once || !every.empty());
+  }
 
   /// Whether the command may run more than once.
   bool repeats() const {

@@ -1,0 +1,136 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/command/run_store.hpp"
+
+#include "leasehold/config/load_part.hpp"
+#include "leasehold/session/first_session.hpp"
+#include "leasehold/store/choice.hpp"
+#include "leasehold/store/config_file.hpp"
+#include "leasehold/store/first_contact.hpp"
+#include "leasehold/store/fleet.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/output.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <utility>
+
+namespace leasehold::app {
+
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr duration max_store_timeout = 5s;
+constexpr duration min_store_timeout = 100ms;
+
+// A store that is silent must leave time for another attempt.
+duration timeout_for(const run_settings& settings) {
+  return std::clamp<duration>((settings.ttl - settings.renew) / 2,
+                              min_store_timeout, max_store_timeout);
+}
+
+/// The store, with its timeout in `settings`, and what is to be done about its
+/// table.
+backend::store_source open_for(const globals& flags, run_settings& settings,
+                               std::optional<config::schema_policy>& policy) {
+  settings.store_timeout = timeout_of(flags, timeout_for(settings));
+  if (flags.config.empty()) {
+    auto mine = flags;
+    mine.timeout = internal::format_duration(settings.store_timeout);
+    return choose_store(mine);
+  }
+  auto loaded
+    = config::load_store(flags.config, from_environment, !flags.store.empty());
+  auto file = require_valid(flags, std::move(loaded)).value;
+  policy = file.store.schema;
+  auto is_overruled = use_given_store(flags, file);
+  file.store.timeout = settings.store_timeout;
+  auto source = open_store(file);
+  if (is_overruled && !flags.quiet)
+    print_diagnostic(explain_given_store(flags, source.display()));
+  return source;
+}
+
+/// A SQLite table is created on first use, like flock's file. On a shared
+/// server, tables are created only on request.
+backend::failure prepare(const backend::store_source& source,
+                         std::optional<config::schema_policy> policy) {
+  if (policy == config::schema_policy::off || source.kind() == "memory")
+    return {};
+  auto found = source.prepare_schema(backend::schema_policy::check);
+  auto may_apply = policy ? policy == config::schema_policy::apply
+                          : source.kind() == "sqlite";
+  if (found.also == ec::schema_outdated && may_apply)
+    return source.prepare_schema(backend::schema_policy::apply);
+  return found.also == ec::schema_missing && may_apply ? source.apply_schema()
+                                                       : found;
+}
+
+/// Calls `prepare`. Waits out an outage; that time counts against `--wait`.
+backend::failure prepare_in_time(const backend::store_source& source,
+                                 std::optional<config::schema_policy> policy,
+                                 run_settings& settings, bool has_wait_option) {
+  using std::chrono::steady_clock;
+  auto begin = steady_clock::now();
+  auto limit = settings.wait.value_or(internal::max_duration);
+  auto allowance
+    = has_wait_option ? limit : restart_allowance(source, settings.ttl);
+  auto ready = prepare_within(limit, allowance, settings.quiet,
+                              [&] { return prepare(source, policy); });
+  settings.waited
+    = std::chrono::duration_cast<duration>(steady_clock::now() - begin);
+  return ready;
+}
+
+/// The option that makes the run depend on earlier ones; null if none does.
+const char* timing_option(const run_settings& settings) {
+  if (settings.has_period())
+    return settings.once ? "--once" : "--every";
+  if (settings.due_us != 0)
+    return "--due";
+  return settings.at_most_every > 0ms ? "--at-most-every" : nullptr;
+}
+
+} // namespace
+
+run_store open_run_store(const globals& flags, run_settings& settings,
+                         bool has_wait_option) {
+  std::optional<config::schema_policy> policy;
+  auto source = internal::passing_login_on(open_for(flags, settings, policy));
+  if (source.kind() == "memory" && !flags.quiet)
+    print_diagnostic(
+      "a memory: store is private to this process and does not keep "
+      "others from running the same work");
+  if (settings.places != 0)
+    require_leases(source, "--places");
+  if (settings.is_shared)
+    require_leases(source, "--shared");
+  const auto* timing = timing_option(settings);
+  auto is_timed = timing != nullptr;
+  if (is_timed || !settings.contact.empty())
+    require_leases(source, is_timed ? timing : "--contact");
+  // While an unused session exists, the check leaves a SQLite file open for the
+  // one that takes the lease.
+  auto unused = source.single_writer() ? source.open() : nullptr;
+  auto ready
+    = prepare_in_time(source, policy, settings, has_wait_option || is_timed);
+  require_ok(source, ready);
+  if (is_timed)
+    require_new_table(source, ready, timing);
+  // Cron would mail a warning about something that this run does not need.
+  if (ready.also == ec::schema_outdated
+      && (!settings.contact.empty() || flags.verbose > 0))
+    print_diagnostic(source, ready.detail);
+  return {std::move(source), std::move(unused)};
+}
+
+logger logger_for(const globals& flags) {
+  return logger{flags.verbose > 1   ? log_level::debug
+                : flags.verbose > 0 ? log_level::info
+                                    : log_level::warning,
+                flags.log_format == "json" ? log_format::json
+                                           : log_format::text};
+}
+
+} // namespace leasehold::app

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/each/lines.hpp"
+
+#include "leasehold/config/internal/plain_text.hpp"
+#include "leasehold/identifier.hpp"
+#include "leasehold/support/text.hpp"
+
+#include <algorithm>
+#include <unordered_set>
+
+namespace leasehold::app {
+
+namespace {
+
+bool names_shell(std::string_view word) {
+  return internal::is_one_of(word.substr(word.rfind('/') + 1),
+                             {"sh", "bash", "dash", "zsh", "ksh", "ash"});
+}
+
+/// Whether a word is -c, alone or among other letters as in -ec.
+bool announces_script(const std::string& word) {
+  return word.starts_with('-') && !word.starts_with("--") && word.contains('c');
+}
+
+bool has_placeholder(const std::string& word) {
+  return word.contains("{}");
+}
+
+/// The text that a shell in the command runs with -c; null if there is none.
+const std::string* script_in(const std::vector<std::string>& command) {
+  auto word = std::ranges::find_if(command, names_shell);
+  auto has_script = false;
+  while (word != command.end() && ++word != command.end()) {
+    if (!word->starts_with('-') && !word->starts_with('+'))
+      return has_script ? &*word : nullptr;
+    has_script = has_script || announces_script(*word);
+    // As in -o pipefail.
+    if (word->ends_with('o') || word->ends_with('O'))
+      ++word;
+  }
+  return nullptr;
+}
+
+} // namespace
+
+std::vector<std::string> work_ids_in(const std::string& name,
+                                     internal::line_reader lines) {
+  std::vector<std::string> result;
+  std::unordered_set<std::string> seen;
+  while (auto line = lines.next(config::internal::max_work_file_bytes)) {
+    if (line->empty())
+      continue;
+    auto work_id = name + '/' + *line;
+    if (auto problem = internal::identifier_problem(work_id); !problem.empty())
+      throw internal::bad_text{
+        lines.number(), "makes a work ID NAME/LINE that " + std::string{problem}
+                          + "; pass a shorter key for its work"};
+    if (!seen.insert(std::move(*line)).second)
+      continue;
+    if (result.size() == config::internal::max_units)
+      throw internal::bad_text{
+        lines.number(),
+        "exceeds the limit of a million lines; split the input"};
+    result.push_back(std::move(work_id));
+  }
+  return result;
+}
+
+std::string command_problem(const std::vector<std::string>& command) {
+  const auto* script = script_in(command);
+  if (script == nullptr || !has_placeholder(*script))
+    return {};
+  return "{} stands in the script of a shell, which would run a line as code; "
+         "write \"$1\" there, and pass the line behind the script, as in: "
+         "sh -c 'gzip <\"$1\" >\"$1.gz\"' sh {}";
+}
+
+std::vector<std::string> command_for(std::vector<std::string> command,
+                                     std::string_view line) {
+  if (std::ranges::none_of(command, has_placeholder)) {
+    // The first word behind a script is its $0.
+    if (script_in(command) == &command.back())
+      command.emplace_back("sh");
+    command.emplace_back("{}");
+  }
+  for (auto& word : command)
+    word = internal::replace_all(word, "{}", line);
+  return command;
+}
+
+} // namespace leasehold::app
