@@ -13,9 +13,8 @@ target_link_libraries(billing-test PRIVATE leasehold::testing)
 find_package(leasehold REQUIRED COMPONENTS network)
 target_link_libraries(billing PRIVATE leasehold::network)
 
-# The program as it is after the first page of the guide.
+# The program of the first page of the guide.
 add_executable(billing-first first/main.cpp)
-target_include_directories(billing-first PRIVATE .)
 target_link_libraries(billing-first PRIVATE leasehold::actors leasehold::sql)
 
 # The two programs of the second page.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Counts to 100 under a lease, without actors. Kill it and start it again: it
+// Sends 100 invoices once a day, without actors. Kill it and start it again: it
 // goes on where it was.
 #include "leasehold/blocking.hpp"
 
@@ -12,21 +12,21 @@ int main(int argc, char** argv) try {
   client leases{argc > 1 ? argv[1] : "sqlite:leases.db",
                 {.holder_id = "node-a",
                  .schema = leasehold::backend::schema_policy::apply}};
-  auto got = leases.run("eu", [](work_context& job) {
+  auto send_invoices = [](work_context& job) {
     auto done = std::stoi(job.found().state.value_or("0"));
     while (done < 100) {
       if (job.stop_requested())
         return stopped();
-      ++done; // one step of the work
+      ++done; // one invoice
       if (auto stored = job.checkpoint(std::to_string(done)); !stored.ok())
         return failed(render(stored.why()));
     }
-    return retired();
-  });
-  if (got.matches(leasehold::ec::lease_held))
-    std::puts("eu runs elsewhere");
-  else // value() throws if something went wrong
-    std::printf("eu is %s\n", to_string(got.value().exit).c_str());
+    return completed();
+  };
+  auto got = leases.run("invoices", send_invoices, {.every = "day"});
+  if (!got.matches(leasehold::ec::not_due))
+    got.value(); // throws if something went wrong
+  std::puts("today's invoices are sent");
 
 } catch (const std::exception& why) {
 

@@ -7,7 +7,6 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 enum { total = 5 };
@@ -26,14 +25,12 @@ static void save(leasehold_job* job, int sent) {
   check(leasehold_checkpoint(job, state, (size_t)size));
 }
 
-static void send_invoices(const char* url, const char* holder, const char* day,
-                          int stop_at) {
+static void send_invoices(const char* url, const char* holder, int stop_at) {
   leasehold_options options = {.size = sizeof options, .holder = holder};
   leasehold_client* client;
   check(leasehold_open(url, &options, &client));
 
-  leasehold_terms terms
-    = {.size = sizeof terms, .wait = 1, .afresh = 1, .due = day};
+  leasehold_terms terms = {.size = sizeof terms, .every = "day"};
   leasehold_job* job;
   const leasehold_grant* grant;
   int code = leasehold_acquire(client, "invoices", &terms, &job, &grant);
@@ -64,10 +61,7 @@ static void send_invoices(const char* url, const char* holder, const char* day,
 
 int main(int argc, char** argv) {
   const char* url = argc > 1 ? argv[1] : "sqlite:c.db";
-  char today[16];
-  time_t now = time(NULL);
-  strftime(today, sizeof today, "%Y-%m-%d", localtime(&now));
-  send_invoices(url, "a", today, 2);
-  send_invoices(url, "b", today, -1);
-  send_invoices(url, "c", today, -1);
+  send_invoices(url, "a", 2);
+  send_invoices(url, "b", -1);
+  send_invoices(url, "c", -1);
 }

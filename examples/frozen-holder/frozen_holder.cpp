@@ -37,7 +37,7 @@ void run_once(const char* url, lease_options holder, worker_factory work) {
   holder.margin = 500ms;
   lease_system sys;
   runner_options options;
-  options.afresh = true;
+  options.afresh = true; // The run after a success starts at step 1.
   options.lease = *open_lease(sys, url, holder);
   options.work = std::move(work);
   caf::scoped_actor self{sys};

@@ -98,6 +98,8 @@ class Shown(Examples):
     def test_the_quick_start_ends_on_the_store_of_another_example(self):
         folder = self.empty_folder()
         run(self.program("blocking"), cwd=folder)
+        run(self.prefix / "bin/leasehold", "run", "eu", "--retired-exit", "0",
+            "--store", "sqlite:leases.db", "--", "true", cwd=folder)
         for lines in 3, 0:
             output = run("timeout", "120", self.program("quickstart"),
                          "sqlite:leases.db", "a", cwd=folder)

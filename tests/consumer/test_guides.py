@@ -41,9 +41,13 @@ def invoices(text, region):
 
 
 def first_files():
-    names = "messages.hpp", "worker.hpp", "main.cpp"
+    names = "main.cpp", "messages.hpp", "worker.hpp"
     return {"CMakeLists.txt": blocks("cpp/first-worker", "cmake")[0],
             **dict(zip(names, blocks("cpp/first-worker"), strict=True))}
+
+
+def second_files():
+    return {**first_files(), "main.cpp": blocks("cpp/start-and-stop")[0]}
 
 
 def last_files():
@@ -125,6 +129,7 @@ class Guides(Reader):
         *parts, session, its_type = blocks("cpp/entities")
         carts = before("".join(parts), "int serve", session)
         cls.first = cls.assemble("first", first_files())
+        cls.second = cls.assemble("second", second_files())
         cls.last = cls.assemble("last", last_files())
         cls.carts = cls.assemble("carts", {
             "CMakeLists.txt": blocks("cpp/entities", "cmake")[0],
@@ -133,6 +138,7 @@ class Guides(Reader):
 
     def test_the_pages_add_up_to_the_examples(self):
         for folder, name in ((self.first, "billing/first"),
+                             (self.second, "billing/second"),
                              (self.last, "billing"), (self.carts, "carts")):
             for file in (ROOT / "examples" / name).glob("*.?pp"):
                 self.assertEqual(code_lines((folder / file.name).read_text()),
@@ -148,6 +154,19 @@ class Guides(Reader):
         again = self.shell(self.first, script)
         self.assertIn("retired", again)
         self.assertNotIn("invoice", again)
+
+    def test_the_first_actor_resumes_after_a_kill(self):
+        folder = Path(self.empty_folder())
+        (folder / "regions").write_text("eu")
+        command = self.second / "build/billing", STORE, "--leasehold.ttl=5s"
+        old = self.start(folder, *command)
+        self.await_text(old, "eu: invoice 3\n")
+        old.kill()
+        new = self.start(folder, *command)
+        self.await_text(new, r"eu: invoice \d+\n")
+        self.stop(new)
+        a, b = (invoices(x.output(), "eu") for x in (old, new))
+        self.assertIn(b[0] - a[-1], (0, 1))
 
     def test_the_tests_of_the_worker_pass(self):
         [script] = blocks("cpp/testing", "sh")
