@@ -12,8 +12,9 @@ from building import (BUILD, ROOT, BuildTest, python_takeover, run,
 def slowed(script):
     """Makes the kill wait for two checkpoints, because a start in the emulator
     may take longer than the README allows."""
-    kill = re.search(r"^timeout --foreground -s KILL \S+ (.*)", script, re.M)
-    return script.replace(kill[0], f""": >a.log; {kill[1]} >a.log &
+    kill = re.search(r"^(.*)timeout --foreground -s KILL \S+ (.*)", script,
+                     re.M)
+    return script.replace(kill[0], f""": >a.log; {kill[1]}{kill[2]} >a.log &
         until grep -q 'invoice 3' a.log; do kill -0 $! || exit; sleep 0.1; done
         kill -KILL $!; cat a.log""")
 
@@ -34,9 +35,9 @@ class Takeovers(BuildTest):
         got = self.follow(commands.replace(
             "python3", f"qemu-aarch64 {ROOT}/build/arm64-python/python3"))
         self.assert_takeover(got)
-        self.assertIn("has already succeeded", got)
+        self.assertNotIn("c: invoice", got)
 
     def test_from_a_shell(self):
         got = self.follow(shell_takeover())
-        self.assert_takeover(got)
+        self.assert_shell_takeover(got)
         self.assertRegex(got, r"(?s)succeeded.*crashed")

@@ -93,7 +93,7 @@ def python_takeover():
 
 
 def shell_takeover():
-    """The README's takeover with `leasehold run`."""
+    """The README's takeover with `leasehold each`."""
     section = (ROOT / "README.md").read_text().split("## From a shell")[1]
     return re.search(r"```sh\n(.*?)```", section, re.S)[1]
 
@@ -135,6 +135,16 @@ class BuildTest(unittest.TestCase):
                 for name in "ab")
         # How far `a` gets depends on the load. Only its last step may repeat.
         self.assertIn(list(range(1, 6)), (a + b, a[:-1] + b), got)
+
+    def assert_shell_takeover(self, got):
+        """`each` comes last to a line that the killed process still holds."""
+        a, b = ([int(x) for x in re.findall(rf"{name}: invoice (\d+)", got)]
+                for name in "ab")
+        self.assertIn(list(range(1, 6)), (a + sorted(b), a[:-1] + sorted(b)),
+                      got)
+        self.assertRegex(got, r"(?s)succeeded.*backing up")
+        if a[-1:] == [3] and 3 in b:
+            self.assertRegex(got, r"(?s)succeeded +b.*crashed +a")
 
     def empty_folder(self):
         return tempfile.mkdtemp(dir=self.work)

@@ -93,10 +93,7 @@ class Packages(BuildTest):
         sample = shell_takeover()
         self.root.run("apt-get update -q && cd /srv/packages && "
                       "apt-get install -q -y ./leasehold_*.deb")
-        got = self.root.run(sample)
-        self.assertEqual({int(x) for x in re.findall(r"invoice (\d+)", got)},
-                         set(range(1, 6)))
-        self.assertRegex(got, r"(?s)succeeded.*crashed")
+        self.assert_shell_takeover(self.root.run(sample))
         # The package must also have pulled in the libraries that the program
         # loads on demand.
         self.root.run("leasehold version && dpkg -s libmicrohttpd12")
@@ -254,7 +251,7 @@ class Packages(BuildTest):
         got = root.run(
             "cd /tmp && g++ /usr/share/leasehold/examples/blocking/*.cpp "
             "$(pkg-config --cflags --libs leasehold) && ./a.out")
-        self.assertEqual(lines_of(got), ["eu is retired"])
+        self.assertEqual(lines_of(got), ["today's invoices are sent"])
         code, output = root.attempt(
             "cmake -S /usr/share/leasehold/examples/exactly-once -B /srv/once")
         self.assertNotEqual(code, 0)

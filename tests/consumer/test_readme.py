@@ -31,5 +31,5 @@ class Readme(BuildTest):
             self.assertIn("libleasehold_c.so", got)
             python, last, shell = got.partition("b: invoice 5")
             self.assert_takeover(python + last)
-            self.assert_takeover(shell)
-            self.assertIn("has already succeeded", shell)
+            self.assert_shell_takeover(shell)
+            self.assertNotIn("c: invoice", got)

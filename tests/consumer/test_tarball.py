@@ -44,9 +44,7 @@ class Tarball(WheelCases, PortableTest):
         for system in AUTHORITIES:
             with self.subTest(system):
                 got = self.run_in(system, sample + "leasehold version")
-                self.assertEqual(set(re.findall(r"invoice (\d+)", got)),
-                                 set("12345"), got)
-                self.assertRegex(got, r"(?s)succeeded.*crashed")
+                self.assert_shell_takeover(got)
                 self.assertNotIn("unavailable", got)
 
     def test_it_reaches_servers_over_tls_with_each_systems_authorities(self):

@@ -76,9 +76,8 @@ class WheelCases:
 
     def check_program(self, system, venv):
         enter = f"PATH={venv}/bin:/bin\n"
-        got = self.run_in(system, enter + shell_takeover())
-        self.assertEqual(set(re.findall(r"invoice (\d+)", got)), set("12345"))
-        self.assertRegex(got, r"(?s)succeeded.*crashed")
+        self.assert_shell_takeover(
+            self.run_in(system, enter + shell_takeover()))
         # As cron starts it: by its path, and without a locale.
         got = self.run_in(system, f"""PATH=/bin
             {venv}/bin/leasehold run w -s sqlite:x -- sh -c '

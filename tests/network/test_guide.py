@@ -45,12 +45,13 @@ class Guide(NodeTest):
             add_host(f"{address} {name}")
         # Replace `sleep`, so that each step of the guide's job lasts until
         # the client gets a line of input, or its input ends.
-        self.world.script("read -r line || true", "sleep")
+        self.world.script("read -r line <&3 || true", "sleep")
         for end in worlds.Pool.kill, worlds.Pool.stop:
             self.certificates()
             nodes = {x: self.start_node(x) for x in HOSTS}
-            # The second round repeats the night of the first.
-            client = self.shell(CLIENT.replace("--due", "--again --due"))
+            # Each round has a batch of its own.
+            client = self.shell("exec 3<&0\n" + CLIENT.replace(
+                "each invoices", f"each invoices-{end.__name__}"))
             output = client.stdout.readline()
             for name in nodes:
                 end(nodes[name])

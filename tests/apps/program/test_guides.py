@@ -14,7 +14,7 @@ from readers import Reader, blocks_in, can_follow, text_of
 RUN_ELSEWHERE = {
     "export LEASEHOLD_STORE=sqlite:invoices.db":
         "tests/apps/program/test_readme.py",
-    "import datetime, leasehold, sys": "tests/consumer/wheel_cases.py",
+    "import leasehold, sys, time": "tests/consumer/wheel_cases.py",
     "import leasehold\n\nleases": "tests/bindings/python/test_locks.py",
     "export PATH=\"$PWD/build": "tests/consumer/test_readme.py",
     "cmake --build build/release": "tests/consumer/test_readme.py",
@@ -39,11 +39,12 @@ NOT_RUN = {
     "sudo install -D": "needs systemd; consumer.packages starts the service",
     "podman build": "pulls an image; tests/container/run has its own base",
 }
-#: The tested example from which a page takes its C++.
+#: The tested examples from which a page takes its C++.
 EXAMPLES = {
-    "README.md": "examples/frozen-holder/frozen_holder.cpp",
-    "docs/guides/exactly-once.md": "examples/exactly-once/exactly_once.cpp",
-    "docs/guides/locks.md": "examples/lock/lock.cpp",
+    "README.md": ["examples/quickstart/quickstart.cpp",
+                  "examples/frozen-holder/frozen_holder.cpp"],
+    "docs/guides/exactly-once.md": ["examples/exactly-once/exactly_once.cpp"],
+    "docs/guides/locks.md": ["examples/lock/lock.cpp"],
 }
 #: `Production` follows operations.md up to this heading, and `Repairs` the
 #: rest.
@@ -166,9 +167,12 @@ class Run(Tour, worlds.ProgramTest):
     def follow(self, reader):
         reader.open("run")
         reader.type(f"export TZ={worlds.NOON}")
-        self.assertIn(f"run number {self.round}", reader.through("counter"))
         self.assertEqual("backing up" in reader.through("nightly"),
                          self.round == 1)
+        self.assertEqual(
+            sorted(re.findall(r"billing (\w+)", reader.through("each"))),
+            ["ann", "bob", "eve"] if self.round == 1 else [])
+        self.assertIn(f"run number {self.round}", reader.through("counter"))
         reader.through("lead api")
         reader.until_succeeds("leasehold where api")
         self.assertIn("node-a:8080", reader.through("where"))
@@ -310,7 +314,8 @@ class Coverage(worlds.ProgramTest):
 
     def is_covered(self, page, block):
         if block.language == "cpp":
-            return page in EXAMPLES and is_excerpt(block.text, EXAMPLES[page])
+            return any(is_excerpt(block.text, x)
+                       for x in EXAMPLES.get(page, []))
         is_diagram = block.language == "text" and "--->" in block.text
         return (is_diagram or page in self.followed and can_follow(block)
                 or block.text.startswith((*RUN_ELSEWHERE, *NOT_RUN)))

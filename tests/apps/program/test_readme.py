@@ -17,7 +17,7 @@ def samples(page, language):
 
 
 class Readme(worlds.ProgramTest):
-    def test_the_shell_sample_resumes_from_its_checkpoint(self):
+    def test_the_shell_sample_resumes_at_the_line_that_was_cut_short(self):
         # The first line selects the store, and each test has its own.
         export, script = samples("README.md", "sh")[1].split("\n", 1)
         self.assertIn("LEASEHOLD_STORE=", export)
@@ -38,9 +38,10 @@ class Readme(worlds.ProgramTest):
         self.assertEqual(sorted(set(invoices(first))), [1, 2, 3, 4, 5])
         self.assertLessEqual(len(invoices(first)), 6)
         self.assertRegex(first, r"(?s)succeeded +b.*crashed +a")
-        self.assertFalse(self.world.show("invoices")["state_bytes"])
+        self.assertIn("backing up", first)
         self.assertEqual(invoices(again := output()), [])
         self.assertIn("has already succeeded", again)
+        self.assertNotIn("backing up", again)
 
 
 class Snippets(worlds.ProgramTest):

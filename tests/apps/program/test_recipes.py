@@ -30,11 +30,11 @@ class Recipes(worlds.ProgramTest):
 
     def start(self, *options):
         """Starts the guide's next `leasehold run`, with further options."""
-        words = shlex.split(self.reader.blocks[0].text.splitlines()[0].replace(
-            "$(date -I)", self.today))
+        words = shlex.split(self.reader.blocks[0].text.splitlines()[0])
         return self.world.spawn(
             [*words[:3], *options, *words[3:]], cwd=self.world.folder,
-            env=self.world.environment({"LEASEHOLD_STORE": self.world.url}),
+            env=self.world.environment({"LEASEHOLD_STORE": self.world.url,
+                                        "TZ": worlds.NOON}),
             stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
 
     def test_a_late_holder_spoils_no_file_and_announces_nothing(self):

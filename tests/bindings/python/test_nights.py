@@ -175,6 +175,26 @@ done
 """
 
 
+#: Does the same for the README's script, in its third call of `time.sleep`.
+BEFORE_README = """
+import os, sys, time
+def sleep(_, calls=[]):
+    calls.append(1)
+    if os.environ["FAIL"] and len(calls) == 3:
+        os.kill(os.getpid(), 9)
+time.sleep, sys.argv[1:] = sleep, ["a"]
+"""
+
+#: The job of BACKUP, with the same checkpoints.
+BACKUP_IN_PYTHON = """
+def backup(job):
+    for n in range(job.state or 0, 5):
+        print("invoice", n + 1)
+        job.checkpoint(n + 1)
+leasehold.open("sqlite:leases.db", ttl=3).run("nightly", backup, every="day")
+"""
+
+
 def sample(page, language, words):
     text, = (x for x in samples(page, language) if words in x)
     return text
@@ -217,6 +237,15 @@ class InNewYork(HolderTest):
         self.assertEqual(self.steps(2, job), list(steps))
         self.assertRegex(self.on(2, job), r"^.* has already succeeded .*\n$")
 
+    def play_items(self, job, items, after_failure):
+        """Only a retry in the same night skips the items that are done."""
+        self.assertEqual(self.steps(1, job, fails=True)[:3], [1, 2, 3])
+        self.assertEqual(self.steps(2, job), list(items))
+        self.assertEqual(self.on(2, job), "")
+        self.world.write("sleeps", "")
+        self.on(3, job, fails=True)
+        self.assertEqual(self.steps(3, job), after_failure)
+
     def script(self, code):
         path = self.world.write("job.py", BEFORE_SCRIPT + code)
         return f"{sys.executable} -u {path}"
@@ -228,11 +257,14 @@ class InNewYork(HolderTest):
         return command.replace("\\%", "%").replace("/usr/local/bin/", "")
 
     def test_the_python_job_of_the_readme(self):
-        self.play(self.script(sample("README.md", "python", "")), range(1, 6))
+        path = self.world.write(
+            "job.py", BEFORE_README + sample("README.md", "python", ""))
+        self.play_items(f"{sys.executable} {path}", range(1, 6), [3, 4, 5])
 
     def test_the_shell_job_of_the_readme(self):
-        lines = sample("README.md", "sh", "job=").splitlines()
-        self.play("\n".join([*lines[1:-3], lines[-2]]), range(1, 6))
+        _, send, _, job, *_ = sample("README.md", "sh", "send=").splitlines()
+        # The line that fails does not hold up the others.
+        self.play_items(f"{send}\n{job}", range(1, 6), [3])
 
     def test_the_first_job_of_the_python_guide(self):
         code = sample("docs/guides/python.md", "python", "tonight")
@@ -243,7 +275,9 @@ class InNewYork(HolderTest):
 
     def test_the_job_of_the_guide_to_nodes(self):
         text = sample("docs/guides/nodes.md", "sh", "invoices")
-        self.play(text.partition("\n")[2], range(1, 61))
+        # Each third line fails.
+        self.play_items(text.partition("\n")[2], range(1, 61),
+                        list(range(3, 61, 3)))
 
     def test_the_first_recipe_keeps_a_whole_report_for_its_readers(self):
         page = "docs/guides/recipes.md"
@@ -267,9 +301,7 @@ class InNewYork(HolderTest):
 
     def test_cron_and_python_take_turns_with_one_unit(self):
         cron = self.crontab_line()
-        python = self.script(
-            sample("README.md", "python", "").replace("invoices.", "leases.")
-            .replace('"invoices"', '"nightly", late_after=26 * 3600'))
+        python = self.script(BACKUP_IN_PYTHON)
         whole = [1, 2, 3, 4, 5]
         # A failure is resumed in its own night, by either, and in no other.
         self.assertEqual(self.steps(1, cron, fails=True), [1, 2, 3])
