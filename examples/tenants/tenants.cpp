@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // A migration that each tenant needs once. One tenant fails in the first pass.
-// The second pass resumes it at the failed step, and skips the retired ones.
+// The second pass resumes it at the failed step, and skips the others.
 #include "leasehold/blocking.hpp"
 
 #include <array>
@@ -24,7 +24,7 @@ work_result migrate(work_context& job, bool disk_is_full) {
     if (auto stored = job.checkpoint(std::to_string(next)); !stored.ok())
       return failed(render(stored.why()));
   }
-  return retired();
+  return completed();
 }
 
 } // namespace
@@ -38,11 +38,14 @@ int main(int argc, char** argv) try {
     for (std::string tenant : {"acme", "globex", "initech"}) {
       std::cout << "  " << tenant << ':';
       // The version is part of the work ID, so the next migration starts anew.
-      auto got = leases.run("migrate-v2/" + tenant, [&](work_context& job) {
+      auto work = [&](work_context& job) {
         return migrate(job, pass == 1 && tenant == "globex");
-      });
+      };
+      auto got = leases.run("migrate-v2/" + tenant, work, {.once = true});
       if (got.matches(leasehold::ec::work_failed))
         std::cout << " failed: " << got.why().detail << '\n';
+      else if (got.matches(leasehold::ec::not_due))
+        std::cout << " done already\n";
       else
         std::cout << ' ' << to_string(got.value().exit) << '\n';
     }
