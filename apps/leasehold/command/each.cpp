@@ -20,6 +20,11 @@ namespace {
 
 constexpr std::uint32_t most_jobs = 1000;
 
+struct each_words {
+  std::uint32_t jobs = 1;
+  bool allows_empty = false;
+};
+
 std::vector<std::string> read_standard_input(const std::string& name) {
   // Under cron, a forgotten pipe would be a batch that succeeds each night.
   if (struct stat input{};
@@ -37,7 +42,8 @@ std::vector<std::string> read_standard_input(const std::string& name) {
   }
 }
 
-int run_each(const globals& flags, const run_words& words, std::uint32_t jobs) {
+int run_each(const globals& flags, const run_words& words,
+             const each_words& own) {
   auto passed = process::take_inherited();
   auto settings = check(flags, words);
   if (!settings.has_period())
@@ -47,9 +53,13 @@ int run_each(const globals& flags, const run_words& words, std::uint32_t jobs) {
   if (auto problem = command_problem(settings.argv); !problem.empty())
     fail(exit_code::usage, problem);
   auto work_ids = read_standard_input(settings.work_id);
+  if (work_ids.empty() && !own.allows_empty)
+    fail(exit_code::bad_data,
+         "standard input has no lines, as after a command that has failed; if "
+         "that means that there is no work, add --allow-empty");
   auto store = open_run_store(flags, settings, false);
   auto log = logger_for(flags);
-  return run_lines({std::move(settings), std::move(work_ids), jobs},
+  return run_lines({std::move(settings), std::move(work_ids), own.jobs},
                    store.source, log, std::move(passed));
 }
 
@@ -71,17 +81,19 @@ A line that fails is listed, and the next start tries it again. Exits with 0 if
 all lines are done, with 1 if some are not, and with 126 or 127 if the command
 cannot be started. TERM and INT stop the running commands.
 
-With --once, a line stays done until: leasehold sweep --prefix NAME/ --all
-With --every, the unit NAME/ is late if no batch completes in a period.)");
-  auto jobs = std::make_shared<std::uint32_t>(1);
+With --every, the unit NAME/ is late if no batch completes in a period. To start
+a batch over: leasehold sweep --prefix NAME/ --all --older 1s)");
+  auto own = std::make_shared<each_words>();
   auto& words = add_shared_options(
     cmd, flags, run,
-    [jobs](auto& given, auto& all) { return run_each(given, all, *jobs); },
+    [own](auto& given, auto& all) { return run_each(given, all, *own); },
     "name", "The name of the batch");
   add_period_options(cmd, words);
-  cmd.add_option("-j,--jobs", *jobs, "How many commands run at once")
+  cmd.add_option("-j,--jobs", own->jobs, "How many commands run at once")
     ->check(CLI::Range(1u, most_jobs))
     ->capture_default_str();
+  cmd.add_flag("--allow-empty", own->allows_empty,
+               "Succeed if the input has no lines");
   cmd.add_option("--time-limit", words.time_limit,
                  "Stop a line's command after this long, as a failure");
   cmd.add_option("--grace", words.grace, "Time from a stop to KILL")

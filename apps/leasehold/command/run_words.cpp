@@ -153,7 +153,7 @@ std::string explain_usage(const globals& flags, const run_words& words) {
                        words.verb, work, fmt::join(words.stray, " "));
   if (work.empty())
     return fmt::format("missing {1}; usage: leasehold {0} {1} -- COMMAND...",
-                       words.verb, words.settings.is_lock ? "NAME" : "WORK");
+                       words.verb, words.verb == "run" ? "WORK" : "NAME");
   if (flags.command.empty())
     return fmt::format("missing command; usage: leasehold {} {} -- COMMAND...",
                        words.verb, work);

@@ -109,8 +109,10 @@ class OnOneStore(EachTest):
     # contract 535
     def test_mistakes_are_refused_before_any_work(self):
         for data, words in ((b"a\n" + b"x" * 600, "line 2 makes a work ID"),
-                            (b"a\nb\0c\0", "line 2"), (b"a\n\xff\n", "UTF-8")):
+                            (b"a\nb\0c\0", "line 2"), (b"a\n\xff\n", "UTF-8"),
+                            (b"\n", "--allow-empty")):
             self.assertIn(words, self.each(data, code=65).err)
+        self.each(b"", "--every", "day", "--allow-empty")
         self.assertIn("--once", self.each(["a"], "-j", "2", code=64).err)
         for shell in ["sh", "-c"], ["env", "bash", "-eo", "pipefail", "-c"]:
             got = self.each(["a"], command=[*shell, "echo {}"], code=64)
