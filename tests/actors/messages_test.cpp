@@ -290,8 +290,8 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
     check_wire<6>(
       work_result{ec::work_failed, "x", "", release_reason::stop, note, exit});
   check_wire<1>(internal::slot_stop{stop_mode::now});
-  check_wire<8>(
-    run_work{"w", true, duration{1}, duration{2}, 3, duration{4}, 5, 6});
+  check_wire<10>(run_work{"w", true, duration{1}, duration{2}, 3, duration{4},
+                          5, 6, "day", true});
   check_wire<2>(stop_runs{4, stop_mode::now});
   check_wire<2>(run_result{exit_mode::retired, 5});
   check_wire<5>(elect{"w", true, duration{1}, duration{2}, 3});

@@ -192,6 +192,9 @@ veto refuse_if_done(const backend::row& record, const unit_past& past,
                     std::int64_t due_us, std::int64_t now_us) {
   auto title = internal::printable(record.work_id);
   auto time = internal::due_text(due_us);
+  // Midnight in UTC stands for a date, in whichever zone.
+  if (internal::is_midnight(due_us))
+    time.resize(time.find('T'));
   const auto* again = "use run --again, or `again` in code";
   if (!past.ledger)
     return {
