@@ -70,10 +70,9 @@ spec:
               args:
                 - run
                 - export
-                # After a kill, the next pod waits for the lease to expire.
-                - --wait=2m
-                # A success clears the checkpoint, so each night starts at step 1.
-                - --afresh
+                # Each night starts at step 1. After a kill, the next pod waits
+                # for the lease to expire, and resumes.
+                - --every=day
                 - --
                 - sh
                 - -ec
