@@ -1,12 +1,18 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Leases that hand progress over. Begin with `open` or `current_job`."""
+"""Leases that hand progress over. Begin with `open` or `current_job`.
+
+    def invoices(job):
+        job.each(customers(), send, key=lambda c: c.id, workers=8)
+
+    leasehold.open().run("invoices", invoices, every="day")
+"""
 
 from importlib import import_module
 from typing import TYPE_CHECKING
 
 from . import _library
-from ._errors import (Error, LeaseHeld, LeaseLost, NotDue, NotGranted, Paused,
-                      Stopped, TimedOut, Unavailable)
+from ._errors import (Error, Interrupted, LeaseHeld, LeaseLost, NotDue,
+                      NotGranted, Paused, Stopped, TimedOut, Unavailable)
 from ._hold import Hold
 from ._job import Job
 from ._leases import Holder, Leases
@@ -30,7 +36,7 @@ __version__ = _library.VERSION
 
 open = Leases
 
-__all__ = ["AsyncJob", "Error", "Hold", "Holder", "Job", "LeaseHeld",
-           "LeaseLost", "Leases", "Lock", "NotDue", "NotGranted", "Paused",
-           "Prior", "Stopped", "TimedOut", "Unavailable", "current_job",
-           "open"]
+__all__ = ["AsyncJob", "Error", "Hold", "Holder", "Interrupted", "Job",
+           "LeaseHeld", "LeaseLost", "Leases", "Lock", "NotDue", "NotGranted",
+           "Paused", "Prior", "Stopped", "TimedOut", "Unavailable",
+           "current_job", "open"]

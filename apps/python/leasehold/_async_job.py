@@ -2,6 +2,7 @@
 """A job under asyncio. Imported late, since asyncio takes long to load."""
 
 import asyncio
+import inspect
 import os
 import queue
 import sys
@@ -10,13 +11,14 @@ import weakref
 from contextlib import (ExitStack, asynccontextmanager, contextmanager,
                         nullcontext)
 from datetime import timedelta
-from typing import TYPE_CHECKING, Any, AsyncIterator, Iterator
+from typing import (TYPE_CHECKING, Any, AsyncIterable, AsyncIterator, Callable,
+                    Coroutine, Iterable, Iterator, Literal)
 
 from ._awaiting import (Done, Pending, await_event, is_on_event_loop,
                         is_unstarted, mark_as_coroutine, on_own_thread,
                         shield_from_anyio, watching)
 from ._errors import LeaseLost, error
-from ._job import ENDED, BaseJob, encode
+from ._job import ENDED, BaseJob, T, encode
 from ._library import in_seconds
 from ._log import WARNING, log
 from ._run import (ON_ANSWER, ON_LOSS, ON_STOP, ON_TIME_LIMIT, Grant, Patience,
@@ -25,6 +27,7 @@ from ._term import holds
 
 if TYPE_CHECKING:
     from ._drivers import Driver
+    from ._ledger import Ledger
 
 #: A task is cancelled this long before its window ends, since a timer may fire
 #: late.
@@ -57,9 +60,29 @@ class AsyncJob(BaseJob):
         # The last checkpoint call, which the user has yet to await.
         self._last_call: Pending | None = None
         self._has_warned_of_await = False
+        # The calls of `each` and `step` that may not have ended.
+        self._works: list[Coroutine[Any, Any, Any]] = []
         threading.Thread(target=self._serve, daemon=True).start()
 
+    def each(self, items: Iterable[T] | AsyncIterable[T],
+             fn: Callable[[Any], object], *,
+             key: Callable[[T], object] | None = None, workers: int = 1,
+             batch: int | None = None, transaction: Any = None,
+             name: str = "", changed: Literal["skip", "repeat", None] = None,
+             table: str | None = None) -> Pending:
+        """Like `Job.each`, but awaits what `fn` returns, and its workers are
+        tasks. A cancellation, as by a loss, cancels them too."""
+        from ._each import Options, each
+        return self._expect_end(each(self._own_ledger(), items, fn, Options(
+            key, workers, batch, transaction, name, changed, table)))
+
+    def step(self, name: str,
+             fn: Callable[[], object]) -> Coroutine[Any, Any, Any]:
+        """Like `Job.step`, but awaits what `fn` returns."""
+        return self._expect_end(self._own_ledger().step(name, fn))
+
     def checkpoint(self, state: object) -> Pending:
+        self._refuse_beside_ledger()
         return self._expect_await(self._checkpoint(state))
 
     def checkpoint_in(self, connection: Any, state: object, *,
@@ -67,6 +90,7 @@ class AsyncJob(BaseJob):
         """Like `Job.checkpoint_in`. On a blocking connection the call is
         complete when it returns, so it needs no `await`."""
         from ._frameworks import driver_of
+        self._refuse_beside_ledger()
         driver = driver_of(connection)
         if driver.is_async:
             return self._expect_await(
@@ -83,15 +107,14 @@ class AsyncJob(BaseJob):
             self._store_in(driver, encode(state), table)
         return Done()
 
+    mark_as_coroutine(each)
+    mark_as_coroutine(step)
     mark_as_coroutine(checkpoint)
     mark_as_coroutine(checkpoint_in)
 
     async def read_state(self) -> Any:
         """As `state`, but asks the store, and lets the loop run meanwhile."""
-        if self._state.is_pretended:
-            return self.state
-        async with self._cancelling_first():
-            return self._decode(await self._ask(self._state.read))
+        return self._decode(await self._read())
 
     async def sleep(self, seconds: float | timedelta = float("inf")) -> bool:
         async with self._cancelling_first():
@@ -99,6 +122,28 @@ class AsyncJob(BaseJob):
             await await_event(self._run, ON_STOP, in_seconds(seconds))
             self.check()
         return not self.stop_requested
+
+    def _own_ledger(self) -> "Ledger":
+        from ._ledger import Ledger
+        from ._tasks import Tasks
+        return self._ledger or self._keep(
+            Ledger(self, True, asyncio.Lock(), Tasks))
+
+    def _expect_end(self, work: Coroutine[Any, Any, T]
+                    ) -> Coroutine[Any, Any, T]:
+        self._works = [*self._unended_works(), work]
+        return work
+
+    def _unended_works(self) -> list[Coroutine[Any, Any, Any]]:
+        return [x for x in self._works
+                if inspect.getcoroutinestate(x) != inspect.CORO_CLOSED]
+
+    async def _read(self) -> bytes:
+        if self._state.is_pretended:
+            return self.raw_state
+        async with self._cancelling_first():
+            state: bytes = await self._ask(self._state.read)
+            return state
 
     async def _checkpoint(self, state: object) -> None:
         data = encode(state)
@@ -158,6 +203,10 @@ class AsyncJob(BaseJob):
             self._warn_of_await()
         elif last and is_unstarted(last):
             self._failure = NOT_AWAITED % self.work_id
+        if self._unended_works():
+            self._failure = (f"the block of {self.work_id!r} has ended before "
+                             "its job.each or job.step; write `await` before "
+                             "the call")
 
     @contextmanager
     def _cancelling_at_once(self) -> Iterator[None]:

@@ -16,6 +16,18 @@ class TimedOut(LeaseLost):
     """The block has passed its `time_limit`, and its run has failed."""
 
 
+class Interrupted(Error):
+    """A stop has come before the work was done. The run counts as stopped, and
+    the next attempt resumes it."""
+
+    code = "cancelled"
+
+
+def interrupted(work_id: str, reason: str) -> Interrupted:
+    return Interrupted(f"{work_id!r} was stopped before its end ({reason}); "
+                       "start it again to resume")
+
+
 class Unavailable(Error):
     """The store did not answer. A write may or may not have been stored."""
 
@@ -33,8 +45,8 @@ class Paused(NotGranted):
 
 
 class NotDue(NotGranted):
-    """The run for `due` has succeeded already, the last success is more
-    recent than `at_most_every`, or the work is retired."""
+    """The run for `every`, `once` or `due` has succeeded already, the last
+    success is more recent than `at_most_every`, or the work is retired."""
 
 
 class Stopped(NotGranted):
@@ -48,7 +60,7 @@ CLASSES = dict(
     deadline_exceeded=Unavailable, work_failed=TimedOut)
 
 # Make tracebacks show the public names, such as leasehold.LeaseLost.
-for kind in Error, *CLASSES.values():
+for kind in Error, Interrupted, *CLASSES.values():
     kind.__module__ = "leasehold"
 
 

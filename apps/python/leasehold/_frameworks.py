@@ -179,6 +179,11 @@ class SqliteOfPeewee(Sqlite):
             raise
 
 
+def is_peewee(given: Any) -> bool:
+    return hasattr(given, "atomic") and any(
+        x.__module__ == "peewee" for x in given.__class__.__mro__)
+
+
 def below_peewee(database: Any) -> Driver | None:
     if not database.in_transaction():
         raise autocommit_refusal("call this inside `with database.atomic()`")

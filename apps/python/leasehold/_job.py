@@ -5,10 +5,12 @@ import json
 import os
 from contextlib import contextmanager, suppress
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Iterator
+from typing import (TYPE_CHECKING, Any, Callable, Iterable, Iterator, Literal,
+                    TypeVar)
 
 from . import _hooks as hooks
-from ._errors import Error, LeaseLost, Stopped, error
+from ._calls import to_end
+from ._errors import Error, Interrupted, LeaseLost, Stopped, error
 from ._last_commit import LastCommit
 from ._library import in_seconds
 from ._log import DEBUG, WARNING, log
@@ -21,7 +23,10 @@ if TYPE_CHECKING:
     from datetime import datetime, timedelta
 
     from ._drivers import Driver
+    from ._ledger import Ledger
     from ._transaction import Call
+
+T = TypeVar("T")
 
 ENDED = "lease_expired", "the block of this job has ended; stop working"
 
@@ -37,8 +42,17 @@ def encode(state: object) -> bytes:
     return b"" if state is None else to_json(state).encode()
 
 
+def is_interruption(cause: BaseException) -> bool:
+    if isinstance(cause, ExceptionGroup):  # As from a task group.
+        return all(map(is_interruption, cause.exceptions))
+    return isinstance(cause, Interrupted)
+
+
 class BaseJob:
     """What Job and AsyncJob share."""
+
+    #: What `each` and `step` share, from the first call of either.
+    _ledger: "Ledger | None" = None
 
     def __init__(self, request: Request, run: Run, grant: Grant) -> None:
         self.work_id = grant.work_id
@@ -53,7 +67,9 @@ class BaseJob:
         self._failure: str | None = None
         self._loss: tuple[str, str] | None = None
         # What the block has said of its work.
-        self._mode, self._has_read_stop = RETURNED, False
+        self._mode = RETURNED
+        # The reason of the stop, once the block has read it.
+        self._read_stop: str | None = None
         if request.is_dry_run and request.is_afresh and (
                 self.prior.completed or not grant.state):
             self._state.pretend(b"")
@@ -100,7 +116,7 @@ class BaseJob:
         run then counts as stopped, unless the block calls `complete` or
         `retire`."""
         reason = self._status()[1]
-        self._has_read_stop |= reason is not None
+        self._read_stop = self._read_stop or reason
         return reason
 
     @property
@@ -133,6 +149,18 @@ class BaseJob:
             raise error("state_unreadable",
                         f"the checkpoint of {self.work_id!r} is not JSON; "
                         "read its bytes from job.raw_state") from None
+
+    def _keep(self, ledger: "Ledger") -> "Ledger":
+        """Of the ledgers that threads make at once, all get the first."""
+        first: Ledger = vars(self).setdefault("_ledger", ledger)
+        return first
+
+    def _refuse_beside_ledger(self) -> None:
+        if self._ledger:
+            raise error("invalid_argument",
+                        "job.each and job.step keep the checkpoint of "
+                        f"{self.work_id!r}, and another would overwrite it; "
+                        "store your value as the result of a job.step")
 
     def _may_call_routine(self) -> bool:
         """Whether the user has read the token, and so may store a state with
@@ -241,7 +269,7 @@ class BaseJob:
         self._loss = ENDED
         log(DEBUG, "the block of %r has ended", self.work_id)
         mode = self._mode if cause is None and not self._failure else RETURNED
-        if mode == RETURNED and (self._has_read_stop or (
+        if mode == RETURNED and (self._read_stop or (
                 cause is not None and not self._failure)):
             mode = ABANDONED
         self.was_stopped = mode == ABANDONED
@@ -276,7 +304,9 @@ class BaseJob:
         # The history gets only the exception's type, because its message may
         # be private. gevent's Timeout is no Exception.
         name = type(cause).__name__
-        if isinstance(cause, Exception) or name == "Timeout" or (
+        if is_interruption(cause):
+            self._failure = None
+        elif isinstance(cause, Exception) or name == "Timeout" or (
                 isinstance(cause, SystemExit) and cause.code):
             self._failure = f"its block raised {name}"
         # The user's transaction may have noticed the loss first, so give the
@@ -289,9 +319,44 @@ class BaseJob:
 class Job(BaseJob):
     """The lease of a `with` block. After a loss, its calls raise LeaseLost."""
 
+    def each(self, items: Iterable[T], fn: Callable[[Any], object], *,
+             key: Callable[[T], object] | None = None, workers: int = 1,
+             batch: int | None = None, transaction: Any = None,
+             name: str = "", changed: Literal["skip", "repeat", None] = None,
+             table: str | None = None) -> None:
+        """Calls `fn(item)` for each item that no earlier attempt has done.
+
+        The items are read whole, and run in the order of their keys. A key is
+        an integer, string, UUID, path or date, or a tuple of those; without
+        `key` it is the item. So many `workers` run as threads, and a crash
+        repeats at most one call for each. With `batch`, `fn` gets lists.
+
+        `transaction` is the connection to which `fn` writes without a commit.
+        Each call is committed with its checkpoint, or rolled back, and so
+        takes effect exactly once. `table` is as in `checkpoint_in`.
+
+        This returns only if all items are done. After a failed call the others
+        go on, until 100 have failed, and an ExceptionGroup is raised. At a
+        stop, the running calls finish, and Interrupted is raised.
+
+        If the items have changed too much to tell which are done, this raises
+        Error, unless `changed` says to "skip" the doubtful ones or to "repeat"
+        all. Several calls in one block each need their own `name`.
+        """
+        from ._each import Options, each
+        to_end(each(self._own_ledger(), items, fn, Options(
+            key, workers, batch, transaction, name, changed, table)))
+
+    def step(self, name: str, fn: Callable[[], object]) -> Any:
+        """Calls `fn()`, unless an earlier attempt has stored this step, and
+        returns its result as read back from JSON. At a stop, this raises
+        Interrupted instead of the call."""
+        return to_end(self._own_ledger().step(name, fn))
+
     def checkpoint(self, state: object) -> None:
         """Stores progress as JSON, or bytes as they are, and extends the
         lease. None clears it. Waits out an outage while the lease lasts."""
+        self._refuse_beside_ledger()
         holds.watch()
         self._store(encode(state), None)
 
@@ -301,6 +366,7 @@ class Job(BaseJob):
         connection, of Django, or of a SQLAlchemy session. Call it last, and
         then commit."""
         from ._frameworks import driver_of
+        self._refuse_beside_ledger()
         holds.watch()
         self._store_in(driver_of(connection), encode(state), table)
 
@@ -310,6 +376,24 @@ class Job(BaseJob):
         self._run.wait(ON_STOP, in_seconds(seconds))
         self.check()
         return not self.stop_requested
+
+    def _own_ledger(self) -> "Ledger":
+        from ._crews import BlockingLock, Threads
+        from ._ledger import Ledger
+        return self._ledger or self._keep(
+            Ledger(self, False, BlockingLock(), Threads))
+
+    # The ledger awaits these three, which block instead of suspending.
+
+    async def _checkpoint(self, state: object) -> None:
+        self._store(encode(state), None)
+
+    async def _checkpoint_in(self, driver: "Driver", state: object,
+                             table: str | None) -> None:
+        self._store_in(driver, encode(state), table)
+
+    async def _read(self) -> bytes:
+        return self.raw_state
 
 
 @contextmanager

@@ -2,22 +2,28 @@
 """Leases that this process holds itself, through the C library."""
 
 import os
-from contextlib import suppress
+from contextlib import AsyncExitStack, ExitStack, suppress
 from ctypes import byref, sizeof
 from functools import partial
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Any, Callable, NamedTuple
 
 from . import _green as green
 from . import _hooks as hooks
 from . import _library as c
+from ._calls import call, refuse_async, to_end
 from ._client import Clients
+from ._errors import NotDue, interrupted
 from ._hold import Hold
+from ._job import BaseJob, Job
 from ._lock import Lock
+from ._log import INFO, log
 from ._request import OwnRequest
 from ._signals import Handler, signal
 
 if TYPE_CHECKING:
     from datetime import date, timedelta
+
+    from ._async_job import AsyncJob
 
 
 class Holder(NamedTuple):
@@ -25,6 +31,12 @@ class Holder(NamedTuple):
     contact: str
     token: int
     left: float  #: seconds, unless the lease is renewed or released
+
+
+def has_succeeded(job: BaseJob) -> bool:
+    if job.was_stopped:
+        raise interrupted(job.work_id, job._read_stop or "stop")
+    return True
 
 
 class Leases:
@@ -56,7 +68,40 @@ class Leases:
         clients: Clients = hooks.active.clients_for(self._own_clients)
         return clients
 
-    def hold(self, work_id: str, *, wait: bool = False,
+    def run(self, work_id: str, fn: Callable[[Job], object],
+            **options: Any) -> bool:
+        """Calls `fn(job)` in a block of `hold`, which gets the options:
+
+            leases.run("invoices", invoices, every="day")
+
+        Returns True if that has succeeded, and False without a call if the
+        work is done already. A run that was stopped raises Interrupted.
+        """
+        refuse_async(fn)
+        with ExitStack() as block:
+            try:
+                job = block.enter_context(self.hold(work_id, **options))
+            except NotDue as done:
+                log(INFO, "%s", done)
+                return False
+            to_end(call("leases.run", False, fn, job))
+        return has_succeeded(job)
+
+    async def run_async(self, work_id: str, fn: "Callable[[AsyncJob], object]",
+                        **options: Any) -> bool:
+        """Like `run`, but with `async with`, and awaits what `fn` returns."""
+        async with AsyncExitStack() as block:
+            try:
+                job = await block.enter_async_context(
+                    self.hold(work_id, **options))
+            except NotDue as done:
+                log(INFO, "%s", done)
+                return False
+            await call("leases.run_async", True, fn, job)
+        return has_succeeded(job)
+
+    def hold(self, work_id: str, *, every: str | None = None,
+             once: bool = False, wait: bool = False,
              timeout: "float | timedelta | None" = None,
              places: int | None = None,
              at_most_every: "float | timedelta | None" = None,
@@ -68,6 +113,11 @@ class Leases:
              late_after: "float | timedelta | None" = None,
              discard: bool = False) -> Hold:
         """Holds a lease for a `with` or `async with` block.
+
+        With `every`, the work succeeds once in each "hour", "day" or period of
+        a cron expression such as "CRON_TZ=UTC 0 2 * * mon", and is late if one
+        is missed. With `once`, it succeeds one time. Both imply `wait` and
+        `afresh`, and raise NotDue if the work is done, unless `again` is true.
 
         Entering the block raises NotGranted unless the lease is free. With
         `wait` it waits for the lease for ever, and with `timeout` for that
@@ -94,6 +144,9 @@ class Leases:
         """
         if afresh not in (None, True, False):
             raise TypeError(f"afresh={afresh!r} is not True, False or None")
+        if (every or once) and c.in_seconds(timeout) == 0:
+            raise ValueError("timeout=0 does not suit every= and once=, which "
+                             "always wait; pass a short one, such as 1")
         terms = c.Terms(
             sizeof(c.Terms), bool(wait if timeout is None else timeout),
             c.positive("places", places, "places"),
@@ -103,7 +156,8 @@ class Leases:
             c.positive("grace", 1e-6 if c.in_seconds(grace) == 0 else grace),
             bool(dry_run), c.due_text(due), bool(again),
             c.positive("late_after", late_after), discard=bool(discard),
-            no_afresh=afresh is not None and not afresh)
+            no_afresh=afresh is not None and not afresh,
+            every=c.text("every", every), once=bool(once))
         return Hold(OwnRequest(self._clients, work_id, terms))
 
     def lock(self, name: str, *, timeout: "float | timedelta | None" = None,

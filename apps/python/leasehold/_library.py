@@ -38,7 +38,8 @@ class Terms(Structure):
                 ("dry_run", c_int64), ("due", c_char_p), ("again", c_int64),
                 ("late_after", c_double), ("lock", c_int64),
                 ("shared", c_int64), ("stop_delay", c_double),
-                ("no_afresh", c_int64), ("discard", c_int64)]
+                ("no_afresh", c_int64), ("discard", c_int64),
+                ("every", c_char_p), ("once", c_int64)]
 
 
 class Grant(Structure):

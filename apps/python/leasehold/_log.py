@@ -14,7 +14,7 @@ from typing import Callable
 from . import _green as green
 from . import _library as c
 
-DEBUG, WARNING = 10, 30
+DEBUG, INFO, WARNING = 10, 20, 30
 LONGEST_LINE = 4096
 LAST_LINES_SECONDS = 1
 

@@ -203,6 +203,9 @@ class Redirect(hooks.Hooks):
             self.stop(job.work_id)
 
     def on_checkpoint(self, job: BaseJob) -> None:
+        # So `after` counts the items of an `each`.
+        if job._ledger and job._ledger.is_announcing:
+            return
         if not job._loss and self._take_due("lose", job):
             # The lease is revoked only when the block ends, because the user's
             # transaction may lock the store until then.

@@ -31,7 +31,10 @@ class OwnRequest(Request):
         self._clients, self.name, self._terms = clients, work_id, terms
         self._work = c.text("work_id", work_id)
         self.address, self.has_time_limit = clients.url, bool(terms.time_limit)
-        self.is_afresh = bool(terms.afresh)
+        # The library derives both from `every` and `once`. The wait for the
+        # store to open and a dry run are in this package, and must follow.
+        self.is_afresh = bool(terms.afresh or terms.every or terms.once)
+        self._waits = bool(terms.wait or terms.every or terms.once)
         self.is_dry_run, self.is_place = bool(terms.dry_run), terms.places > 0
         self._is_spared = bool(self._step())
 
@@ -46,7 +49,7 @@ class OwnRequest(Request):
         """Opens the store. A hold that waits also waits out an outage."""
         terms, clients = self._terms, self._clients
         next_try = next_warning = began = time.monotonic()
-        end = began + (terms.timeout or float("inf")) if terms.wait else began
+        end = began + (terms.timeout or float("inf")) if self._waits else began
 
         def is_stopped() -> bool:
             if next_try > began and (clients.is_stopped or clients.is_closed):
@@ -93,7 +96,7 @@ class OwnRequest(Request):
         own = others.setdefault(task, set())
         step = Step(terms.grace)
         try:
-            if terms.wait:
+            if self._waits:
                 self._warn_if_blocked_by(others, task)
             own.add(run)
             client.runs[run] = _thread.get_ident()

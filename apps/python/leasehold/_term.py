@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 """What TERM and INT do while the main thread is in `hold`."""
 
+import _thread
 import atexit
 import os
 import sys
-from contextlib import suppress
+import time
+from contextlib import contextmanager, suppress
 from ctypes import c_double, c_void_p
-from typing import Any, Callable
+from typing import Any, Callable, Iterator
 
+from . import _green as green
 from . import _library as c
 from ._own_run import OwnRun
 from ._run import ABANDONED, Patience, Step
@@ -15,6 +18,10 @@ from ._signals import Handler, action_of, libc, restore, signal
 
 SIGNALS = signal.SIGTERM, signal.SIGINT
 handler_of: Callable[[int], object] = signal.getsignal
+
+#: The share of `grace` for which TERM spares the calls of `each` and `step`.
+#: The rest is for the release.
+SPARED_SHARE = 0.8
 
 
 class Terminated(KeyboardInterrupt):
@@ -44,6 +51,11 @@ class Holds:
         self._runs: dict[OwnRun, tuple[Callable[[bool], None], Any]] = {}
         self._handlers: list[HoldHandler] = []
         self._grace, self.is_dying = 0.0, False
+        # The tasks that are inside `sparing`, and those among them that TERM
+        # has yet to end. None stands for the thread outside of a task.
+        self._spared: list[Any] = []
+        self._reprieved: set[Any] = set()
+        self._is_overdue = False
 
     def add(self, run: OwnRun, note: Callable[[bool], None], task: object,
             grace: float) -> None:
@@ -84,12 +96,42 @@ class Holds:
         """Ends the blocks as Ctrl-C does. The last release ends the process.
         """
         if self.is_dying:
-            return
+            return self._end_tasks(self._reprieved if self._is_overdue
+                                   else set())
         self.is_dying = True
         if not self._runs:
             die()
         atexit.register(self._die_at_exit)
         tasks = {x[1] for run, x in self._runs.items() if not run.is_released}
+        self._reprieved = tasks.intersection(self._spared)
+        if self._reprieved:
+            _thread.start_new_thread(self._remind, ())
+        self._end_tasks(tasks - self._reprieved)
+
+    @contextmanager
+    def sparing(self, run: object) -> Iterator[None]:
+        """Puts off the end of this run's block at TERM, for code that obeys
+        the stop by itself."""
+        tasks = [x[1] for own, x in list(self._runs.items())
+                 if own is run and green.is_main_thread()]
+        self._spared += tasks
+        try:
+            yield
+        finally:
+            for task in tasks:
+                with suppress(ValueError):  # A fork has emptied the list.
+                    self._spared.remove(task)
+            self._end_tasks(self._reprieved.intersection(tasks)
+                            .difference(self._spared))
+
+    def _remind(self) -> None:
+        time.sleep(self._grace * SPARED_SHARE)
+        self._is_overdue = True
+        if self._reprieved:
+            os.kill(os.getpid(), signal.SIGTERM)
+
+    def _end_tasks(self, tasks: set[Any]) -> None:
+        self._reprieved = self._reprieved - tasks
         for task in tasks - {None}:
             task.get_loop().call_soon_threadsafe(task.cancel)
         if None in tasks:

@@ -82,7 +82,8 @@ class Store:
 
         With `after`, that happens later: so many further checkpoints of the
         work succeed, and the next one is refused. For a lock, so many further
-        blocks succeed, and the next one has lost it from its start.
+        blocks succeed, and the next one has lost it from its start. A step is
+        one checkpoint, and so is an item of `each` with one worker.
         """
         if after is None:
             return self._redirect.lose(work_id)
@@ -101,24 +102,26 @@ class Store:
         self._redirect.restart()
 
     @contextmanager
-    def run(self, work_id: str, *, afresh: bool | None = None,
+    def run(self, work_id: str, *, every: str | None = None,
+            once: bool = False, afresh: bool | None = None,
             retired_exit: int | None = None, due: date | str | None = None,
             again: bool = False) -> Iterator[None]:
         """Holds a lease for `current_job()`, as `leasehold run` does.
 
         Call your script's code in the block. An exit with 0 or `retired_exit`
         ends the block quietly, and any other is passed on as SystemExit. If
-        the run for `due` has succeeded already, entering raises NotDue.
+        the work is done for `every`, `once` or `due`, entering raises NotDue.
         """
         with (Leases(self.url) as leases,
-              leases.hold(work_id, afresh=afresh, due=due, again=again) as job,
+              leases.hold(work_id, every=every, once=once, afresh=afresh,
+                          due=due, again=again) as job,
               variables(SOCKET=NO_SOCKET, WORK_ID=work_id,
                         HOLDER_ID=job.holder, TOKEN=str(job._grant.token),
                         PRIOR_EXIT=job.prior.exit,
                         PRIOR_REASON=job.prior.reason,
                         PRIOR_HOLDER=job.prior.holder,
                         DUE=f"{job.due:%Y-%m-%dT%H:%M:%SZ}" if job.due else "",
-                        AFRESH="1" * bool(afresh)),
+                        AFRESH="1" * job._request.is_afresh),
               self._redirect.as_pool(job) as pool):
             try:
                 yield
@@ -133,7 +136,7 @@ class Store:
             if pool.last_word == "complete" and not pool.endings:
                 return job.complete()
             if job.stop_requested or "stop" in pool.endings:
-                job._has_read_stop = True
+                job._read_stop = job.stop_reason or "stop"
 
 
 def restore_handler(handler: Any) -> None:

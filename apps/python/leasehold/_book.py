@@ -1,0 +1,67 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The one checkpoint that all calls of `each` and `step` in a run share."""
+
+import json
+from typing import NamedTuple
+
+from ._errors import error
+from ._keys import to_json
+from ._progress import Progress, Stored
+
+FORMAT = 1
+
+
+def members(texts: dict[str, str]) -> str:
+    return ",".join(f"{to_json(name)}:{x}" for name, x in texts.items())
+
+
+class Book(NamedTuple):
+    """Its entries are JSON already, so a checkpoint encodes only its news."""
+
+    done: int
+    total: int
+    each: dict[str, str]
+    steps: dict[str, str]
+
+    def with_each(self, name: str, progress: Progress) -> "Book":
+        return Book(progress.done, len(progress.keys),
+                    self.each | {name: progress.encode()}, self.steps)
+
+    def with_step(self, name: str, result: str) -> "Book":
+        return self._replace(steps=self.steps | {name: result})
+
+    def stored(self, name: str) -> Stored | None:
+        text = self.each.get(name)
+        return None if text is None else Stored.decode(json.loads(text))
+
+    def encode(self) -> bytes:
+        counts = f'"done":{self.done},"total":{self.total},' * bool(self.each)
+        return (f'{{{counts}"leasehold":{FORMAT},'
+                f'"each":{{{members(self.each)}}},'
+                f'"steps":{{{members(self.steps)}}}}}').encode()
+
+
+def read_book(work_id: str, state: bytes) -> Book:
+    if not state:
+        return Book(0, 0, {}, {})
+    why = "is not one of job.each and job.step; let its code finish the run"
+    try:
+        match found := json.loads(state):
+            case {"leasehold": int(number)} if number > FORMAT:
+                why = "is of a later version of leasehold; upgrade"
+            case {"leasehold": number}:
+                why = "is damaged; restore it"
+                each, steps = found["each"], found["steps"]
+                done, total = found.get("done", 0), found.get("total", 0)
+                for entry in each.values():
+                    Stored.decode(entry)
+                if number == FORMAT and type(done) is type(total) is int:
+                    return Book(done, total, *(
+                        {name: to_json(x) for name, x in part.items()}
+                        for part in (each, steps)))
+    # These errors are not passed on, because they may quote the state.
+    except (ValueError, TypeError, KeyError, AttributeError, RecursionError):
+        pass
+    raise error("state_unreadable",
+                f"the checkpoint of {work_id!r} {why}, or delete it with "
+                "`leasehold checkpoint put WORK --empty --expect-token N`")
