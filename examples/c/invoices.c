@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-enum { total = 5 };
+constexpr int total = 5;
 
 // Exits on an error. A lease that is still held then lapses after its ttl.
 static void check(int code) {
@@ -55,7 +55,7 @@ static void send_invoices(const char* url, const char* holder, int stop_at) {
   close(stop.fd);
 
   int exit_mode = sent < total ? LEASEHOLD_ABANDONED : LEASEHOLD_FINISHED;
-  check(leasehold_release(job, exit_mode, NULL));
+  check(leasehold_release(job, exit_mode, nullptr));
   check(leasehold_close(client));
 }
 

@@ -5,7 +5,6 @@
 // return a promise.
 #include <leasehold.h>
 #include <node_api.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -31,8 +30,8 @@ typedef struct call {
 
 static void* allocate(size_t size) {
   void* result = calloc(1, size);
-  if (result == NULL)
-    napi_fatal_error(NULL, 0, "out of memory", NAPI_AUTO_LENGTH);
+  if (result == nullptr)
+    napi_fatal_error(nullptr, 0, "out of memory", NAPI_AUTO_LENGTH);
   return result;
 }
 
@@ -42,7 +41,7 @@ static void forget(call* c) {
   free(c);
 }
 
-// -- arguments: one that is missing is zero or NULL, a wrong one throws -------
+// -- arguments: one that is missing is zero or null, a wrong one throws -------
 
 static void refuse(call* c, const char* name, const char* expected) {
   snprintf(c->message, sizeof c->message, "%s must be %s", name, expected);
@@ -56,11 +55,11 @@ static bool has_thrown(call* c) {
 }
 
 static napi_value argument(call* c, const char* name) {
-  napi_value value = NULL;
+  napi_value value = nullptr;
   napi_valuetype type = napi_undefined;
   napi_get_named_property(c->env, c->arguments, name, &value);
   napi_typeof(c->env, value, &type);
-  return type == napi_undefined ? NULL : value;
+  return type == napi_undefined ? nullptr : value;
 }
 
 static double number(call* c, const char* name) {
@@ -82,11 +81,12 @@ static int whole_number(call* c, const char* name) {
 static const char* text(call* c, const char* name) {
   size_t size = 0;
   napi_value value = argument(c, name);
-  if (value == NULL)
-    return NULL;
-  napi_get_value_string_utf8(c->env, value, NULL, 0, &size);
+  if (value == nullptr)
+    return nullptr;
+  napi_get_value_string_utf8(c->env, value, nullptr, 0, &size);
   char* copy = c->copies[c->copy_count++] = allocate(size + 1);
-  if (napi_get_value_string_utf8(c->env, value, copy, size + 1, NULL) != napi_ok
+  if (napi_get_value_string_utf8(c->env, value, copy, size + 1, nullptr)
+        != napi_ok
       || strlen(copy) != size)
     refuse(c, name, "a string without NUL");
   return copy;
@@ -95,34 +95,34 @@ static const char* text(call* c, const char* name) {
 // -- results ------------------------------------------------------------------
 
 static napi_value js_text(call* c, const char* value) {
-  napi_value result = NULL;
+  napi_value result = nullptr;
   napi_create_string_utf8(c->env, value ? value : "", NAPI_AUTO_LENGTH,
                           &result);
   return result;
 }
 
 static napi_value js_number(call* c, double value) {
-  napi_value result = NULL;
+  napi_value result = nullptr;
   napi_create_double(c->env, value, &result);
   return result;
 }
 
 static napi_value js_handle(call* c, void* value) {
-  napi_value result = NULL;
-  napi_create_external(c->env, value, NULL, NULL, &result);
+  napi_value result = nullptr;
+  napi_create_external(c->env, value, nullptr, nullptr, &result);
   return result;
 }
 
 static napi_value js_error(call* c, int code, const char* message) {
-  napi_value result = NULL;
+  napi_value result = nullptr;
   napi_create_error(c->env, js_text(c, leasehold_code_name(code)),
                     js_text(c, message), &result);
   return result;
 }
 
-/// Adds a property to `*object`, which it creates if that is NULL.
+/// Adds a property to `*object`, which it creates if that is nullptr.
 static void put(call* c, napi_value* object, const char* name, napi_value x) {
-  if (*object == NULL)
+  if (*object == nullptr)
     napi_create_object(c->env, object);
   napi_set_named_property(c->env, *object, name, x);
 }
@@ -138,7 +138,7 @@ static bool fails(call* c, int code) {
 
 static napi_value stop(call* c) {
   fails(c, leasehold_stop(c->handle));
-  return NULL;
+  return nullptr;
 }
 
 static napi_value request(call* c) {
@@ -154,7 +154,7 @@ static napi_value request(call* c) {
   leasehold_job* job;
   if (has_thrown(c)
       || fails(c, leasehold_request(c->handle, name, &terms, &job)))
-    return NULL;
+    return nullptr;
   return js_handle(c, job);
 }
 
@@ -162,7 +162,7 @@ static napi_value watch(call* c) {
   int event = whole_number(c, "event");
   int descriptor;
   if (has_thrown(c) || fails(c, leasehold_watch(c->handle, event, &descriptor)))
-    return NULL;
+    return nullptr;
   return js_number(c, descriptor);
 }
 
@@ -170,14 +170,14 @@ static napi_value watch(call* c) {
 static napi_value grant(call* c) {
   const leasehold_grant* got;
   if (fails(c, leasehold_await(c->handle, &got)))
-    return NULL;
-  napi_value prior = NULL, result = NULL, state = NULL;
+    return nullptr;
+  napi_value prior = nullptr, result = nullptr, state = nullptr;
   napi_create_string_utf8(c->env, got->state ? got->state : "", got->state_size,
                           &state);
   put(c, &prior, "exit", js_text(c, got->prior_exit));
   put(c, &prior, "reason", js_text(c, got->prior_reason));
   put(c, &prior, "holder", js_text(c, got->prior_holder));
-  napi_value token = NULL;
+  napi_value token = nullptr;
   napi_create_bigint_int64(c->env, got->token, &token);
   put(c, &result, "workId", js_text(c, got->work_id));
   put(c, &result, "token", token);
@@ -190,22 +190,20 @@ static napi_value stop_reason(call* c) {
   double left;
   const char* reason;
   if (fails(c, leasehold_window(c->handle, &left, &reason)))
-    return NULL;
+    return nullptr;
   return js_text(c, reason);
 }
 
 // -- calls that take up to the store's timeout --------------------------------
 
-static void execute(napi_env env, void* data) {
-  (void)env;
+static void execute(napi_env, void* data) {
   call* c = data;
   c->code = c->body(c);
   // The error message is thread-local, so copy it for the main thread.
   snprintf(c->message, sizeof c->message, "%s", leasehold_message());
 }
 
-static void settle(napi_env env, napi_status status, void* data) {
-  (void)status;
+static void settle(napi_env env, napi_status, void* data) {
   call* c = data;
   if (c->code == LEASEHOLD_OK)
     napi_resolve_deferred(env, c->promise, js_handle(c, c->handle));
@@ -220,10 +218,10 @@ static napi_value on_pool(call* c, int (*body)(call*)) {
   napi_value promise;
   if (has_thrown(c)
       || napi_create_promise(c->env, &c->promise, &promise) != napi_ok)
-    return NULL;
+    return nullptr;
   c->body = body;
-  napi_create_async_work(c->env, NULL, js_text(c, "leasehold"), execute, settle,
-                         c, &c->work);
+  napi_create_async_work(c->env, nullptr, js_text(c, "leasehold"), execute,
+                         settle, c, &c->work);
   napi_queue_async_work(c->env, c->work);
   return promise;
 }
@@ -296,11 +294,11 @@ static napi_value dispatch(napi_env env, napi_callback_info info) {
   size_t count = 1;
   void* function;
   c->env = env;
-  napi_get_cb_info(env, info, &count, &c->arguments, NULL, &function);
+  napi_get_cb_info(env, info, &count, &c->arguments, nullptr, &function);
   // The library refuses whatever is not one of its handles.
   napi_get_value_external(env, argument(c, "handle"), &c->handle);
   napi_value result = ((struct function*)function)->body(c);
-  if (c->work == NULL)
+  if (c->work == nullptr)
     forget(c);
   return result;
 }

@@ -81,11 +81,11 @@ class Bindings(BuildTest):
         self.assertEqual(run(*user, "/usr/bin/python3", "-B", "-c", USE_PYTHON,
                              cwd=self.empty_folder()), "kept\n")
 
-    def test_strict_c99_builds_with_pkg_config(self):
+    def test_strict_c23_builds_with_pkg_config(self):
         flags = pkg_config(self.prefix, "--cflags", "--libs", "leasehold-c")
         program = self.work / "invoices"
-        for compiler in "gcc", "clang":
-            run(compiler, "-std=c99", "-Wall", "-Wextra", "-Wpedantic",
+        for compiler in "gcc", "clang-22":
+            run(compiler, "-std=c23", "-Wall", "-Wextra", "-Wpedantic",
                 "-Werror", C_EXAMPLE / "invoices.c", *flags, "-o", program)
             self.assertEqual(run(program, cwd=self.empty_folder()), C_OUTPUT)
 
