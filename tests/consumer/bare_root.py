@@ -4,6 +4,7 @@
 import contextlib
 import os
 import platform
+import shutil
 import signal
 import subprocess
 import time
@@ -35,6 +36,7 @@ class BareRoot:
     def __init__(self, path):
         self.path = path
         self.init = None
+        self.search = "/usr/sbin:/usr/bin"
         run(ROOT / "packaging/bare-debian", SYSTEM["VERSION_CODENAME"], path)
         self.spawn = ["env", "SYSTEMD_LOG_LEVEL=crit", "systemd-nspawn", "-q",
                       "--register=no", "--keep-unit", "--link-journal=no",
@@ -43,7 +45,7 @@ class BareRoot:
     def command(self, script):
         enter = (["nsenter", "-a", "-t", self.init] if self.init
                  else [*self.spawn, "--pipe", "--as-pid2"])
-        return [*enter, "env", "-i", "PATH=/usr/sbin:/usr/bin",
+        return [*enter, "env", "-i", f"PATH={self.search}",
                 "DEBIAN_FRONTEND=noninteractive", "sh", "-c", script]
 
     def attempt(self, script):
@@ -55,6 +57,16 @@ class BareRoot:
     def install(self, packages):
         return self.run("apt-get install -q -y --no-install-recommends "
                         + packages)
+
+    def add_tools(self):
+        """Puts GCC 16 and CMake 4.4 on PATH. Programs still get the libstdc++
+        of Debian."""
+        if not shutil.which("micromamba"):
+            raise unittest.SkipTest("needs micromamba")
+        self.install("binutils libc6-dev make pkgconf")
+        for name in "gcc", "cmake":
+            run(ROOT / "packaging/fetch-tools", self.path / "opt", name)
+        self.search = "/opt/gcc/bin:/opt/cmake/bin:/usr/sbin:/usr/bin"
 
     @contextlib.contextmanager
     def restored(self):

@@ -228,8 +228,8 @@ class Packages(BuildTest):
 
     def test_5_c_needs_nothing_of_the_cpp_library(self):
         root = self.root
-        root.install("cmake gcc libc6-dev make pkgconf "
-                     "/srv/packages/libleasehold-c*.deb")
+        root.add_tools()
+        root.install("/srv/packages/libleasehold-c*.deb")
         self.assertFalse((root.path / "usr/include/caf").exists())
         source = "/usr/share/leasehold/examples/c"
         flags = "$(pkg-config --cflags --libs leasehold-c)"
@@ -246,7 +246,10 @@ class Packages(BuildTest):
     def test_5_each_way_to_link_works_or_names_its_packages(self):
         root = self.root
         copy_sources(root.path / "srv/source")
-        root.install("cmake g++ make pkgconf /srv/packages/lib*.deb")
+        root.add_tools()
+        root.install("/srv/packages/lib*.deb")
+        # Programs in C++ need the libstdc++ of their compiler.
+        root.run("echo /opt/gcc/lib >/etc/ld.so.conf.d/00-gcc.conf; ldconfig")
         self.check_with_actors("shared")
         got = root.run(
             "cd /tmp && g++ /usr/share/leasehold/examples/blocking/*.cpp "

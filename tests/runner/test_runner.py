@@ -139,7 +139,7 @@ class Building(InFolder):
     def test_cmake_gets_the_real_path_of_a_clone_behind_a_link(self):
         (self.folder / "link").symlink_to(ROOT)
         (cmake := self.folder / "cmake").write_text(
-            '#!/bin/sh\necho "in $PWD"; exit 1\n')
+            '#!/bin/sh\necho "cmake version 4.4.0"; echo "in $PWD"; exit 1\n')
         cmake.chmod(0o755)
         got = subprocess.run(
             [self.folder / "link/tests/run", "--list"], text=True,
