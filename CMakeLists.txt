@@ -24,6 +24,7 @@ set(LEASEHOLD_SANITIZE "" CACHE STRING
   "Sanitizers to build with, for example address,undefined")
 option(LEASEHOLD_FUZZ "Build fuzzers; needs clang" OFF)
 
+include(cmake/LeaseholdCompiler.cmake)
 include(cmake/LeaseholdComponent.cmake)
 include(cmake/LeaseholdDependencies.cmake)
 include(cmake/LeaseholdRequirements.cmake)
@@ -38,6 +39,7 @@ if(PROJECT_IS_TOP_LEVEL)
   include(cmake/LeaseholdCache.cmake)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
   include(cmake/LeaseholdJobs.cmake)
+  include(cmake/LeaseholdRuntime.cmake)
 endif()
 set(CMAKE_CXX_EXTENSIONS OFF)
 # We have no modules, and the search for them would preprocess each unit twice.
@@ -45,18 +47,19 @@ set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 # Warnings are ours alone; they do not reach those who link against us.
 add_library(leasehold_warnings INTERFACE)
+# g++ warns of a conversion inside of each BOOST_TEST that has a message.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND TARGET Boost::unit_test_framework)
+  set_target_properties(Boost::unit_test_framework PROPERTIES
+    TRANSITIVE_COMPILE_PROPERTIES LEASEHOLD_CONVERTS INTERFACE_LEASEHOLD_CONVERTS ON)
+endif()
 target_compile_options(leasehold_warnings INTERFACE
-  -Wall -Wextra -Wpedantic -Wconversion -Wshadow
-  # g++ 12 sees overlaps in std::string that cannot be.
-  $<$<AND:$<CXX_COMPILER_ID:GNU>,$<VERSION_LESS:$<CXX_COMPILER_VERSION>,13>>:-Wno-restrict>
+  -Wall -Wextra -Wpedantic
+  $<$<NOT:$<BOOL:$<TARGET_PROPERTY:LEASEHOLD_CONVERTS>>>:-Wconversion> -Wshadow
+  # The macros of CAF and Boost.Test use __COUNTER__.
+  $<$<CXX_COMPILER_ID:Clang>:-Wno-c2y-extensions>
   # g++ takes the sources of a unity build for headers.
   $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>
   $<$<BOOL:${LEASEHOLD_WERROR}>:-Werror>)
-# With -Og, as in the preset smoke, g++ 12 takes each local std::stop_source for
-# uninitialized.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_FLAGS_RELEASE MATCHES -Og)
-  target_compile_options(leasehold_warnings INTERFACE -Wno-maybe-uninitialized)
-endif()
 # Only our own targets link it, so it also marks them for protocol/type_ids.hpp.
 target_compile_definitions(leasehold_warnings INTERFACE LEASEHOLD_IN_SAME_BUILD)
 if(LEASEHOLD_SANITIZE)

@@ -9,6 +9,14 @@ include("${CMAKE_CURRENT_LIST_DIR}/LeaseholdPkgConfig.cmake")
 
 set(package_dir "${CMAKE_INSTALL_LIBDIR}/cmake/leasehold")
 
+# Installs the libstdc++ of LeaseholdRuntime.cmake, if there is one.
+function(leasehold_install_runtime component folder)
+  if(leasehold_runtime)
+    install(FILES "${leasehold_runtime}" RENAME libstdc++.so.6
+      DESTINATION "${CMAKE_INSTALL_LIBDIR}/${folder}" COMPONENT ${component})
+  endif()
+endfunction()
+
 # Adds the shared form of a static component, from the same object files.
 function(leasehold_add_shared name)
   set(static leasehold_${name})
@@ -121,8 +129,9 @@ install(FILES
   "${PROJECT_BINARY_DIR}/leaseholdConfigVersion.cmake"
   cmake/FindCAF.cmake cmake/FindCctz.cmake cmake/FindHiredis.cmake
   cmake/FindNghttp2.cmake cmake/FindProtozero.cmake cmake/FindSOCI.cmake
-  cmake/LeaseholdDebian.cmake cmake/LeaseholdDependencies.cmake
-  cmake/LeaseholdFindLibrary.cmake packaging/debian-packages.txt
+  cmake/LeaseholdCompiler.cmake cmake/LeaseholdDebian.cmake
+  cmake/LeaseholdDependencies.cmake cmake/LeaseholdFindLibrary.cmake
+  packaging/debian-packages.txt
   DESTINATION "${package_dir}" COMPONENT development)
 foreach(package CAF SOCI)
   install(FILES cmake/fallback.cmake RENAME ${package}Config.cmake

@@ -22,10 +22,11 @@ if(NOT BUILD_SHARED_LIBS)
     BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH_USE_LINK_PATH ON)
 endif()
 # A static program has no search path that could be set.
-set_target_properties(lease-guard PROPERTIES INSTALL_RPATH "")
+set_target_properties(lease-guard PROPERTIES BUILD_RPATH "" INSTALL_RPATH "")
 
 leasehold_install_if_built(leasehold)
 install(TARGETS leasehold COMPONENT program)
+leasehold_install_runtime(program leasehold)
 install(TARGETS lease-guard DESTINATION "${CMAKE_INSTALL_LIBEXECDIR}"
   COMPONENT program)
 
@@ -75,6 +76,7 @@ leasehold_end_install_if()
 if(PROJECT_IS_TOP_LEVEL)
   add_executable(wheel-launcher python/launcher.cpp)
   target_compile_features(wheel-launcher PRIVATE cxx_std_23)
+  set_target_properties(wheel-launcher PROPERTIES BUILD_RPATH "")
   target_compile_definitions(wheel-launcher PRIVATE
     LEASEHOLD_VERSION="${PROJECT_VERSION}")
   target_compile_options(wheel-launcher PRIVATE -fno-exceptions)

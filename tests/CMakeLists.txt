@@ -1,6 +1,7 @@
 separate_arguments(test_flags UNIX_COMMAND "${LEASEHOLD_TEST_FLAGS}")
 add_compile_options(${test_flags})
 include(../cmake/LeaseholdTest.cmake)
+find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # Other builds only know its flags, for clang-tidy.
 if(CAF_VERSION VERSION_LESS 1)

@@ -57,7 +57,7 @@ def check_glibc(files: list[Path]) -> None:
         if (minor := elf.glibc_needed(file)) > OLDEST_GLIBC:
             raise SystemExit(f"{file.name} needs glibc 2.{minor}, but the "
                              f"tarball is for 2.{OLDEST_GLIBC}; build with "
-                             "the compiler and the libraries of Debian 12")
+                             "the libraries of Debian 12")
 
 
 def main() -> None:

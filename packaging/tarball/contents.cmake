@@ -11,11 +11,11 @@ endforeach()
 set(CPACK_PRE_BUILD_SCRIPTS "${CMAKE_CURRENT_LIST_DIR}/finish.cmake")
 
 # patchelf and the C++ runtime come from conda-forge. Debian 12's patchelf
-# cannot rename symbols, and Debian 12's C++ runtime is the only one of its
-# libraries that needs more than glibc 2.34.
+# cannot rename symbols, and the C++ runtime of the compiler may need more than
+# glibc 2.34.
 set(tools "${CPACK_LEASEHOLD_BUILD}/tarball-tools")
 execute_process(COMMAND "${CMAKE_CURRENT_LIST_DIR}/../fetch-conda" "${tools}"
-  patchelf=0.19 libstdcxx=15 RESULT_VARIABLE lacks_tools)
+  patchelf=0.19 libstdcxx=16 RESULT_VARIABLE lacks_tools)
 set(system "linux-${CPACK_LEASEHOLD_PROCESSOR}")
 set(CPACK_LEASEHOLD_BUNDLING "--compiler=${CPACK_LEASEHOLD_COMPILER}")
 if(NOT lacks_tools)

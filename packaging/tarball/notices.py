@@ -57,8 +57,9 @@ def from_debian(folder: Path, package: str) -> str:
 
 def from_conda(folder: Path, file: Path) -> str:
     """Like `from_debian`, for a library of GCC in a prefix of conda-forge."""
-    prefix = file.parents[1]
-    for record in prefix.glob("conda-meta/*.json"):
+    for record in (x for above in file.resolve().parents
+                   for x in above.glob("conda-meta/*.json")):
+        prefix = record.parents[1]
         about = json.loads(record.read_text())
         texts = [x for x in about["files"] if x.endswith("LIBRARY.EXCEPTION")]
         if texts and f"lib/{file.name}" in about["files"]:

@@ -41,7 +41,6 @@ leasehold_add_test(worker_state
 target_include_directories(worker_state_test PRIVATE "${PROJECT_SOURCE_DIR}/apps")
 
 # The program as its users run it: in Python, on each store.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(run_program_tests
   "${Python3_EXECUTABLE}" "${CMAKE_CURRENT_SOURCE_DIR}/program/run.py"
   $<TARGET_FILE:leasehold>)

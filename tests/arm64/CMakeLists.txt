@@ -1,4 +1,3 @@
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 leasehold_test(arm64.takeovers
   COMMAND "${Python3_EXECUTABLE}" -B -m unittest -v test_takeovers
   NEEDS leasehold leasehold_c WORKING_DIRECTORY "${CMAKE_CURRENT_SOURCE_DIR}")

@@ -229,7 +229,6 @@ function(leasehold_test_busy name class)
 endfunction()
 
 if(TARGET leasehold)
-  find_package(Python3 REQUIRED COMPONENTS Interpreter)
   set(support "${PROJECT_SOURCE_DIR}/tests/support")
   set(group "${support}/redis_group" run --steady)
   leasehold_test_busy(sqlite Sqlite)

@@ -1,4 +1,3 @@
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 foreach(store postgres mariadb sqlite redis etcd firebird)
   set(server "${PROJECT_SOURCE_DIR}/tests/support/${store}_server" run)
   if(store STREQUAL "sqlite")

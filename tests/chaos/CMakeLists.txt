@@ -8,7 +8,6 @@ target_link_libraries(chaos_process PRIVATE
   leasehold::actors leasehold::sql Threads::Threads leasehold_warnings)
 
 # All stores side by side.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(support "${PROJECT_SOURCE_DIR}/tests/support")
 set(run_chaos "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/run.py"
   --program $<TARGET_FILE:chaos_process>

@@ -1,5 +1,4 @@
 # leasehold as its users get it: installed, as a subproject, and in packages.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # The other arguments are the targets that it needs.
 function(leasehold_add_consumer name module labels)

@@ -31,6 +31,12 @@ def run(*command, **options):
     return output
 
 
+#: clang with the standard library of g++, as a command and as a setting.
+CLANG = "clang++-22", "--gcc-install-dir=" + os.path.dirname(
+    run("g++", "-print-libgcc-file-name"))
+WITH_CLANG = {"CMAKE_TOOLCHAIN_FILE": ROOT / "cmake/clang.cmake"}
+
+
 def cached(name):
     """A setting of the build that is tested."""
     found = re.search(rf"^{name}:\w+=(.*)$",

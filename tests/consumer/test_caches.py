@@ -59,7 +59,7 @@ class Caches(BuildTest):
 
     def test_a_released_program(self):
         script = "tests/released/build_program"
-        arguments = "-DCMAKE_CXX_COMPILER=clang++",
+        arguments = "-DCMAKE_CXX_COMPILER=clang++-22",
         copy_sources(self.work / "second")
         self.call(ROOT / script, "d0deb3f", self.work / "first", *arguments)
         shutil.rmtree(self.work / "first")

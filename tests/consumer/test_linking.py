@@ -2,8 +2,9 @@
 """Each way to link leasehold works, and brings only the chosen components."""
 
 from building import (BUILD, C_EXAMPLE, PROJECT, QUICKSTART_LINES, ROOT,
-                      SOVERSION, VERSION, BuildTest, attempt, cached,
-                      commit_sources, files_below, lines_of, pkg_config, run)
+                      SOVERSION, VERSION, WITH_CLANG, BuildTest, attempt,
+                      cached, commit_sources, files_below, lines_of,
+                      pkg_config, run)
 
 QUICKSTART = ROOT / "examples/quickstart/quickstart.cpp"
 SOURCES = PROJECT / "main.cpp", PROJECT / "try_store.cpp"
@@ -41,21 +42,21 @@ class Installed(Linking):
     def test_find_package_with_each_compiler_and_kind_of_library(self):
         for compiler, shared, store in (
                 ("g++", False, "sqlite"), ("g++", True, "sql"),
-                ("clang++", True, "sqlite"), ("clang++", False, "sql")):
+                ("clang", True, "sqlite"), ("clang", False, "sql")):
             with self.subTest(compiler=compiler, shared=shared):
                 folder = self.build(
-                    f"{compiler}-{shared}", CMAKE_CXX_COMPILER=compiler,
-                    leasehold_SHARED_LIBS=shared, STORE=store)
+                    f"{compiler}-{shared}", leasehold_SHARED_LIBS=shared,
+                    STORE=store, **WITH_CLANG if compiler == "clang" else {})
                 self.check_project(folder, shared=shared,
                                    servers=store == "sql")
 
     def test_actors_with_clang(self):
-        folder = self.build("actors", CMAKE_CXX_COMPILER="clang++",
+        folder = self.build("actors", **WITH_CLANG,
                             QUICKSTART=QUICKSTART, targets=["quickstart"])
         self.check_quickstart(folder / "quickstart")
 
     def test_a_pool_brings_no_entities_and_no_blocking_calls(self):
-        folder = self.build("actors", CMAKE_CXX_COMPILER="clang++",
+        folder = self.build("actors", **WITH_CLANG,
                             QUICKSTART=QUICKSTART, targets=["quickstart"])
         library = run("nm", "-C", self.prefix / "lib/libleasehold_actors.a")
         programs = run("nm", "-C", folder / "quickstart",
@@ -123,7 +124,7 @@ class Sources(Linking):
         clone = self.work / "clone"
         commit_sources(clone)
         folder = self.build("fetch", GIT_URL=f"file://{clone}",
-                            CMAKE_CXX_COMPILER="clang++",
+                            **WITH_CLANG,
                             BUILD_SHARED_LIBS=True)
         self.check_project(folder, shared=True)
         self.assertEqual(

@@ -10,7 +10,6 @@ leasehold_use_precompiled(ending_holder)
 add_executable(ending_job job.cpp)
 target_link_libraries(ending_job PRIVATE leasehold::c leasehold_warnings)
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 leasehold_test(endings.table
   COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/run.py"
           "${PROJECT_BINARY_DIR}"

@@ -1,9 +1,9 @@
 # All that reads the bytes of others, with files that it met before. With clang
-# (libclang-rt-dev) the same code is a fuzzer:
+# (libclang-rt-22-dev) the same code is a fuzzer:
 #
-#   CXX=clang++ cmake -S . -B build/fuzz -G Ninja -DCMAKE_BUILD_TYPE=Debug \
-#     -DCMAKE_CXX_FLAGS_DEBUG="-O1 -g1" -DLEASEHOLD_FUZZ=ON \
-#     -DLEASEHOLD_SANITIZE=address,undefined
+#   cmake -S . -B build/fuzz -G Ninja --toolchain cmake/clang.cmake \
+#     -DCMAKE_BUILD_TYPE=Debug -DCMAKE_CXX_FLAGS_DEBUG="-O1 -g1" \
+#     -DLEASEHOLD_FUZZ=ON -DLEASEHOLD_SANITIZE=address,undefined
 #   ninja -C build/fuzz fuzz_text fuzz_program
 #   FUZZ_TARGET=store_url build/fuzz/tests/fuzz/fuzz_text corpus-of-yours \
 #     tests/fuzz/corpus/store_url

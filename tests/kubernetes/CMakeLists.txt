@@ -8,7 +8,6 @@ if(NOT TARGET leasehold_c)
 endif()
 
 # The others need a real API server.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(tests "${PROJECT_SOURCE_DIR}/tests")
 function(add_cluster_test name script)
   leasehold_test(cluster.${name}

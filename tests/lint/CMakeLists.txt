@@ -1,5 +1,3 @@
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
-
 function(leasehold_add_lint name)
   leasehold_test(lint.${name}
     COMMAND Python3::Interpreter -B "${CMAKE_CURRENT_SOURCE_DIR}/${name}.py"
@@ -14,15 +12,17 @@ foreach(name architecture commits contract debian_packages error_codes layering
 endforeach()
 
 # A plugin needs the headers of the very clang-tidy that loads it.
-find_program(CLANG_TIDY clang-tidy)
-file(REAL_PATH "${CLANG_TIDY}" tidy)
+find_program(tidy clang-tidy-22 NO_CACHE)
+if(tidy)
+  file(REAL_PATH "${tidy}" tidy)
+endif()
 cmake_path(SET llvm NORMALIZE "${tidy}/../../include")
 if(EXISTS "${llvm}/clang-tidy" AND EXISTS "${llvm}/llvm" AND NOT LEASEHOLD_SANITIZE)
   set(plugins skip_libraries skip_library_bodies)
   foreach(plugin IN LISTS plugins)
     add_library(${plugin} MODULE ${plugin}.cpp)
     target_include_directories(${plugin} SYSTEM PRIVATE "${llvm}")
-    target_compile_features(${plugin} PRIVATE cxx_std_17)
+    target_compile_features(${plugin} PRIVATE cxx_std_23)
   endforeach()
 endif()
 leasehold_add_lint(new_files "${PROJECT_BINARY_DIR}" NEEDS ${plugins})

@@ -80,8 +80,8 @@ def main():
             return 77
     for plugin in tidy.PLUGINS:
         if not (build / plugin).exists():
-            print(f"{build / plugin} is not built; install libclang-dev "
-                  "and llvm-dev, and build again without sanitizers")
+            print(f"{build / plugin} is not built; install libclang-22-dev "
+                  "and llvm-22-dev, and build again without sanitizers")
             return 1
     os.nice(19)
     # Huge pages make clang faster.

@@ -4,7 +4,6 @@
 // would spend most of their time there, on findings that are never shown.
 #include <clang-tidy/ClangTidyCheck.h>
 #include <clang-tidy/ClangTidyModule.h>
-#include <clang-tidy/ClangTidyModuleRegistry.h>
 
 #include <vector>
 

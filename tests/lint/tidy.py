@@ -19,6 +19,8 @@ from pathlib import Path
 
 TESTS = Path(__file__).resolve().parents[1]
 
+CLANG, TIDY = "clang++-22", "clang-tidy-22"
+
 #: Has an empty file for each unit that has passed.
 PASSED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache",
               "leasehold/tidy")
@@ -63,8 +65,9 @@ def compiled(build):
             sources = [Path(x).resolve() for x in
                        re.findall(r'#include "(.*)"', path.read_text())]
         words = shlex.split(BUILDS_HEADERS.sub("", entry["command"]))
-        # The flags may be those of g++, with warnings that clang lacks.
-        flags = [*words[1:words.index("-o")], "-Wno-unknown-warning-option"]
+        # The flags may be those of g++, whose warnings differ from clang's.
+        flags = [*words[1:words.index("-o")], "-Wno-unknown-warning-option",
+                 "-Wno-c2y-extensions"]
         # Drop -O and -fPIC. They change no finding, but each variant would
         # need precompiled headers of its own.
         yield sources, [x for x in flags if not x.startswith(("-O", "-fPI"))]
@@ -126,7 +129,7 @@ def precompile(build, expanded, flags):
             header = build / "tidy" / f"libraries-{len(precompiled)}.hpp"
             header.write_text(text)
             subprocess.run(
-                ["clang++", *(x for x in flags if not x.startswith("-D")),
+                [CLANG, *(x for x in flags if not x.startswith("-D")),
                  f"-fplugin={build / SKIP_BODIES}", header,
                  "-fpch-instantiate-templates", "-o", f"{header}.pch"],
                 check=True)
@@ -135,15 +138,23 @@ def precompile(build, expanded, flags):
 
 
 @functools.cache
+def library_of_gcc():
+    """The flag that gives clang the standard library of the g++ on PATH."""
+    libgcc = subprocess.check_output(["g++", "-print-libgcc-file-name"])
+    return f"--gcc-install-dir={Path(os.fsdecode(libgcc)).parent}"
+
+
+@functools.cache
 def checker(root):
     """All that decides the findings, besides the unit and the command."""
     files = root / ".clang-tidy", *sorted(TESTS.glob("lint/*.cpp"))
-    return (subprocess.check_output(["clang-tidy", "--version"])
+    return (subprocess.check_output([TIDY, "--version"])
             + b"".join(x.read_bytes() for x in files))
 
 
 def check(root, build, unit, flags, files):
     """Returns what clang-tidy finds in `files`; empty if it is nothing."""
+    flags = [*flags, library_of_gcc()]
     text = "".join(f'#include "{x}" // NOLINT(bugprone-suspicious-include)\n'
                    for x in unit)
     # The analyzer follows included sources only from a file with this name.
@@ -151,12 +162,12 @@ def check(root, build, unit, flags, files):
     source = build / "tidy" / f"{name}.cpp"
     source.parent.mkdir(exist_ok=True)
     source.write_text(text)
-    expanded = subprocess.run(["clang++", *flags, "-E", "-C", source],
+    expanded = subprocess.run([CLANG, *flags, "-E", "-C", source],
                               capture_output=True).stdout
     own = reached(unit, flags)
     seen = [x for x in files if x in own]
     config = root / ".clang-tidy"
-    command = ["clang-tidy", "--quiet", "--warnings-as-errors=*",
+    command = [TIDY, "--quiet", "--warnings-as-errors=*",
                *(f"--load={build / x}" for x in PLUGINS),
                "--checks=leasehold-*", f"--config-file={config}",
                str(source), "--", *flags, *ANALYZER_BUDGET]

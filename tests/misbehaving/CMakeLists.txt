@@ -7,7 +7,6 @@ target_link_libraries(misbehaving_service PRIVATE
   leasehold::actors leasehold::sql leasehold_warnings)
 leasehold_use_precompiled(misbehaving_service)
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 leasehold_test(misbehaving.table
   COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/run.py"
           "${PROJECT_BINARY_DIR}"

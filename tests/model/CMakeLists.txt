@@ -1,5 +1,4 @@
 # Models of protocols, which Spin checks.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 leasehold_test(shares.model
   COMMAND "${Python3_EXECUTABLE}" "${CMAKE_CURRENT_SOURCE_DIR}/check.py")
 set_tests_properties(shares.model PROPERTIES

@@ -46,7 +46,6 @@ function(add_node_test name script)
     LABELS "network;realtime" COST 100 TIMEOUT 900 SKIP_RETURN_CODE 77)
 endfunction()
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 if(TARGET leasehold)
   add_node_test(main test_nodes.py CLASSES Serving)
   # It bounds a node's memory, and the address sanitizer would keep 256 MiB of

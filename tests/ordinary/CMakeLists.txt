@@ -8,7 +8,6 @@ target_link_libraries(ordinary_holder PRIVATE
   leasehold::network leasehold::c leasehold_warnings)
 leasehold_use_precompiled(ordinary_holder)
 
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 function(add_ordinary_test name)
   leasehold_test(ordinary.${name}
     COMMAND "${Python3_EXECUTABLE}" -B "${CMAKE_CURRENT_SOURCE_DIR}/run.py"

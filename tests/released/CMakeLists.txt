@@ -1,8 +1,7 @@
 # What earlier versions stored, and programs that follow the last release.
 set(here "${CMAKE_CURRENT_SOURCE_DIR}")
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 # clang needs a third less time than g++.
-find_program(quick_compiler NAMES clang++ c++ NO_CACHE)
+find_program(quick_compiler NAMES clang++-22 c++ NO_CACHE)
 
 function(leasehold_stores_of result commit)
   file(GLOB stores RELATIVE "${here}/${commit}/data" "${commit}/data/*")

@@ -36,7 +36,6 @@ target_link_libraries(simulate
 
 # The same with planted bugs. It compiles copies of all actors as two units, so
 # the linker takes only the message types from the library.
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(planted "${CMAKE_CURRENT_BINARY_DIR}/planted_1.cpp"
   "${CMAKE_CURRENT_BINARY_DIR}/planted_2.cpp")
 file(GLOB_RECURSE originals CONFIGURE_DEPENDS

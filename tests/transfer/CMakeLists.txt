@@ -1,4 +1,3 @@
-find_package(Python3 REQUIRED COMPONENTS Interpreter)
 set(servers)
 foreach(server postgres mariadb redis firebird etcd)
   list(APPEND servers "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run)
