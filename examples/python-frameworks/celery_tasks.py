@@ -4,7 +4,6 @@
 import multiprocessing
 import time
 from contextlib import suppress
-from datetime import date
 
 import leasehold
 from celery import Celery, signals
@@ -20,15 +19,15 @@ def tell_the_pool(**_: object) -> None:
     is_stopping.value = True  # Only Celery's main process gets this signal.
 
 
+def write(page: int) -> None:
+    print(f"page {page}")
+    time.sleep(1)
+    if is_stopping.value:
+        leases.stop()
+
+
 @app.task(name="export", expires=60)
 def export() -> None:
-    daily = leases.hold("export", due=date.today(), afresh=True)
-    with suppress(leasehold.NotGranted), daily as job:
-        for page in range(job.state or 0, 3600):
-            if is_stopping.value:
-                leases.stop()
-            if job.stop_requested:
-                break
-            print(f"page {page + 1}")
-            time.sleep(1)
-            job.checkpoint(page + 1)
+    with suppress(leasehold.NotGranted, leasehold.Interrupted):
+        leases.run("export", lambda job: job.each(range(1, 3601), write),
+                   every="day", timeout=1)

@@ -3,33 +3,39 @@
 
 import asyncio
 import logging
-from contextlib import asynccontextmanager
+from contextlib import asynccontextmanager, suppress
 from typing import AsyncIterator
 
 import leasehold
 from fastapi import FastAPI
 
 
-async def send_reminders(leases: leasehold.Leases) -> None:
+async def send(number: int) -> None:
+    print(f"reminder {number}", flush=True)
+    await asyncio.sleep(1)
+
+
+async def reminders(job: leasehold.AsyncJob) -> None:
+    await job.each(range(1, 3601), send)
+
+
+async def serve(leases: leasehold.Leases) -> None:
     while True:
         try:
-            async with leases.lead("reminders") as job:
-                while await job.sleep(1):
-                    number = (await job.read_state() or 0) + 1
-                    print(f"reminder {number}", flush=True)
-                    await job.checkpoint(number)
+            with suppress(leasehold.Interrupted):
+                await leases.run_async("reminders", reminders, every="day")
         except leasehold.Stopped:
             return
         except Exception:  # The lease is lost, or the work has failed.
             logging.exception("the reminders have stopped")
-            await asyncio.sleep(1)
+        await asyncio.sleep(1)
 
 
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[None]:
     leases = leasehold.open(schema="apply", lazy=True)
     leases.stop_on_signal()
-    task = asyncio.create_task(send_reminders(leases))
+    task = asyncio.create_task(serve(leases))
     yield
     await asyncio.to_thread(leases.shutdown, timeout=None)
     await task

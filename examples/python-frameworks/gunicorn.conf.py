@@ -4,30 +4,37 @@
 import logging
 import threading
 import time
+from contextlib import suppress
 from typing import Any
 
 import leasehold
 
 
-def send_reports(leases: leasehold.Leases) -> None:
+def send(number: int) -> None:
+    print(f"report {number}", flush=True)
+    time.sleep(1)
+
+
+def reports(job: leasehold.Job) -> None:
+    job.each(range(1, 3601), send)
+
+
+def serve(leases: leasehold.Leases) -> None:
     while True:
         try:
-            with leases.lead("reports") as job:
-                while job.sleep(1):
-                    number = (job.state or 0) + 1
-                    print(f"report {number}", flush=True)
-                    job.checkpoint(number)
+            with suppress(leasehold.Interrupted):
+                leases.run("reports", reports, every="day")
         except leasehold.Stopped:
             return
         except Exception:  # The lease is lost, or the work has failed.
             logging.exception("the reports have stopped")
-            time.sleep(1)
+        time.sleep(1)
 
 
 def post_worker_init(worker: Any) -> None:
     worker.leases = leasehold.open(schema="apply", lazy=True)
     worker.leases.stop_on_signal()
-    threading.Thread(target=send_reports, args=[worker.leases]).start()
+    threading.Thread(target=serve, args=[worker.leases]).start()
 
 
 def worker_exit(server: Any, worker: Any) -> None:

@@ -24,6 +24,8 @@ leasehold_test_python(main sqlite test_arguments test_blocks test_pool
   test_package test_turns)
 leasehold_test_python(sqlite sqlite test_asyncio test_forks test_guide
   test_transactions test_db_clients test_unstored test_testing test_endings)
+leasehold_test_python(each sqlite test_run test_each test_each_checkpoints
+  test_each_processes test_each_transactions)
 leasehold_test_python(outages sqlite test_outages test_time_limits)
 leasehold_test_python(locks sqlite test_locks test_term)
 leasehold_test_python(nights sqlite test_nights test_killed_nights)
@@ -35,7 +37,7 @@ foreach(server postgres mariadb mysql)
   leasehold_test_python(${server} ${server} test_blocks test_forks test_transactions
     test_locks.Locks
     test_db_clients test_testing.Django test_testing.OwnStore test_endings.DryRuns
-    test_nights.Nights test_killed_nights)
+    test_nights.Nights test_killed_nights test_each_transactions)
 endforeach()
 foreach(server redis etcd kubernetes)
   leasehold_test_python(${server} ${server} test_blocks test_forks

@@ -267,8 +267,12 @@ class InNewYork(HolderTest):
         self.play_items(f"{send}\n{job}", range(1, 6), [3])
 
     def test_the_first_job_of_the_python_guide(self):
-        code = sample("docs/guides/python.md", "python", "tonight")
-        self.play(self.script(code.replace('.db"', '.db", ttl=3')), range(3))
+        code = (sample("docs/guides/python.md", "python", '"fetch"')
+                .replace('.db"', '.db", ttl=3')
+                .replace("range(3)", "range(1, 6)")
+                .replace('["id"])\n\ndef', '["id"]); time.sleep(1)\n\ndef'))
+        path = self.world.write("job.py", BEFORE_README + code)
+        self.play_items(f"{sys.executable} -u {path}", range(1, 6), [3, 4, 5])
 
     def test_the_crontab_line(self):
         self.play(self.crontab_line(), range(1, 6))

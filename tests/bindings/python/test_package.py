@@ -33,7 +33,7 @@ class Package(unittest.TestCase):
 
     def test_a_mock_of_an_asynchronous_job_can_be_awaited(self):
         job = mock.create_autospec(leasehold.AsyncJob, instance=True)
-        for call in job.checkpoint, job.checkpoint_in:
+        for call in job.checkpoint, job.checkpoint_in, job.each, job.step:
             self.assertIsInstance(call, mock.AsyncMock)
 
     def test_a_relative_url_of_sqlalchemy_gets_a_warning(self):

@@ -27,15 +27,19 @@ COMMANDS = {
 WORK = {"report": "reports", "reminder": "reminders", "page": "export",
         "invoice": "invoices"}
 
-#: Delays each checkpoint for longer than `shutdown` waits by default.
+#: Delays each item's checkpoint for longer than `shutdown` waits by default.
 SLOW_STEP = """if True:
     import asyncio, leasehold, time
-    blocking, awaited = leasehold.Job.checkpoint, leasehold.AsyncJob.checkpoint
-    async def later(*arguments):
-        await asyncio.sleep(7)
-        await awaited(*arguments)
-    leasehold.Job.checkpoint = lambda *x: time.sleep(7) or blocking(*x)
-    leasehold.AsyncJob.checkpoint = later
+    def delay(kind, sleep):
+        async def later(job, state, store=kind._checkpoint):
+            if not job._ledger.is_announcing:
+                await sleep(7)
+            await store(job, state)
+        kind._checkpoint = later
+    async def block(seconds):
+        time.sleep(seconds)
+    delay(leasehold.Job, block)
+    delay(leasehold.AsyncJob, asyncio.sleep)
     """
 
 
@@ -170,7 +174,7 @@ class Recipes(HolderTest):
 class Deploys(HolderTest):
     def test_a_long_step_ends_within_the_grace_of_its_server(self):
         self.world.write("sitecustomize.py", SLOW_STEP)
-        self.variables = self.environment(PYTHONPATH=(
+        self.variables = self.environment(TZ=worlds.NOON, PYTHONPATH=(
             f"{self.world.folder}:{RECIPES}:{os.environ['PYTHONPATH']}"))
         both = [Instance(self, word) for word in ("report", "reminder")]
         for x in both:
@@ -180,7 +184,8 @@ class Deploys(HolderTest):
             x.process.wait(LONG)
             self.assertEqual(self.last_run(WORK[x.word])["ending"], "stopped",
                              x.log())
-            self.assertEqual(self.successor(WORK[x.word]).state, x.steps()[-1])
+            self.assertEqual(self.successor(WORK[x.word]).state["done"],
+                             x.steps()[-1])
 
     def test_the_first_signal_stops_and_each_reaches_the_servers_handler(self):
         self.assertEqual(self.output_of("""

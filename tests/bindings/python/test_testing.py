@@ -197,11 +197,12 @@ class PytestTest(HolderTest):
 
 class Pytest(PytestTest):
     def test_the_guides_tests_pass_and_an_import_opens_no_real_store(self):
-        self.assertIn("5 passed", self.pytest(TESTS + OUTSIDE_OF_TESTS))
+        self.assertIn("4 passed", self.pytest(TESTS + OUTSIDE_OF_TESTS))
 
-    def test_the_guides_test_of_a_deploy_needs_a_job_that_stops(self):
-        with self.assertRaisesRegex(AssertionError, "1 failed, 4 passed"):
-            self.pytest(TESTS.replace("job.stop_requested", "False"))
+    def test_the_guides_tests_need_a_job_that_resumes(self):
+        with self.assertRaisesRegex(AssertionError, "2 failed, 2 passed"):
+            self.pytest(TESTS.replace("job.each(range(4), sent.append)",
+                                      "sent.extend(range(4))"))
 
     def test_each_kind_of_child_reaches_the_store_of_the_current_test(self):
         self.assertIn("10 passed", self.pytest(

@@ -7,19 +7,18 @@ import time
 import leasehold
 from django import db
 from django.core.management.base import BaseCommand
-from django.db import transaction
 
 from shop.models import Invoice
 
 
-def write_invoices(job: leasehold.Job) -> None:
-    number = job.state or 0
-    while job.sleep(1):
-        number += 1
-        with transaction.atomic():
-            Invoice.objects.create(number=number)
-            job.checkpoint_in(db.connection, number)
-        print(f"invoice {number}", flush=True)
+def write(number: int) -> None:
+    time.sleep(1)
+    Invoice.objects.create(number=number)
+    print(f"invoice {number}", flush=True)
+
+
+def invoices(job: leasehold.Job) -> None:
+    job.each(range(1, 3601), write, transaction=db.connection)
 
 
 class Command(BaseCommand):
@@ -28,11 +27,11 @@ class Command(BaseCommand):
         leases.stop_on_signal()
         while True:
             try:
-                with leases.lead("invoices") as job:
-                    write_invoices(job)
+                leases.run("invoices", invoices, once=True)
+                return
             except leasehold.Stopped:
                 return
-            except (leasehold.LeaseLost, leasehold.Unavailable, db.Error):
+            except (leasehold.Error, db.Error):
                 logging.exception("the invoices have stopped")
                 db.connection.close()  # The next query connects again.
                 time.sleep(1)
