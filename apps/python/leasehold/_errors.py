@@ -69,7 +69,6 @@ def in_python(line: str) -> str:
     if not line.startswith("  ."):
         return line
     for old, new in ((".no_afresh = 1", "afresh=False"), (" = 1", "=True"),
-                     ("= today", "= datetime.date.today()"),
                      (" = ", "="), (" .", " "), ("//", "#")):
         line = line.replace(old, new)
     return line

@@ -41,7 +41,7 @@ class Nights(HolderTest):
             self.enterContext(self.leases.hold("w"))
         self.assertEqual(caught.exception.code, "invalid_argument")
         self.assertRegex(str(caught.exception),
-                         r"(?s)\n  afresh=True, due=.*\n  afresh=False  # ")
+                         r"(?s)\n  afresh=True  # .*\n  afresh=False  # ")
         for hold in self.leases.lead("w"), self.leases.hold("w", afresh=False):
             with hold as job:
                 self.assertEqual(job.state, 5)

@@ -34,6 +34,15 @@ class Runs(HolderTest):
                 with self.assertRaises(leasehold.NotDue):
                     self.enterContext(self.leases.hold(work, **options))
 
+    def test_a_dry_run_finds_what_a_real_one_would(self):
+        states = []
+        self.leases.run("w", lambda job: job.checkpoint(1), once=True,
+                        afresh=False)
+        for afresh in None, False:
+            self.leases.run("w", lambda job: states.append(job.state),
+                            once=True, again=True, dry_run=True, afresh=afresh)
+        self.assertEqual(states, [None, 1])
+
     def test_a_day_is_the_date_of_the_machine(self):
         self.assertEqual(self.output_of("""
             import datetime
