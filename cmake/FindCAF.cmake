@@ -89,6 +89,13 @@ if(CAF_FOUND)
   endforeach()
   set_property(TARGET CAF::core APPEND PROPERTY
                INTERFACE_LINK_LIBRARIES Threads::Threads)
+  # Without optimisation, libstdc++ checks its preconditions. CAF 0.17 breaks
+  # one whenever it spawns a function without arguments: it dereferences a null
+  # pointer to an empty tuple.
+  if(CAF_VERSION VERSION_LESS 1)
+    set_property(TARGET CAF::core PROPERTY
+                 INTERFACE_COMPILE_DEFINITIONS _GLIBCXX_NO_ASSERTIONS)
+  endif()
   if(TARGET CAF::io)
     set_property(TARGET CAF::io APPEND PROPERTY
                  INTERFACE_LINK_LIBRARIES CAF::core)
