@@ -104,6 +104,7 @@ BOOST_AUTO_TEST_CASE(a_read_that_hangs_holds_up_no_other_session) {
   login.forget();
   BOOST_TEST(log_in() == "");
   may_end.count_down();
+  slow.wait();
 }
 
 BOOST_AUTO_TEST_CASE(a_password_loses_its_line_ends_and_nothing_else) {

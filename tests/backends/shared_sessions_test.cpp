@@ -118,6 +118,7 @@ struct fixture {
     BOOST_TEST(run(renewals, operation::renew(tok, 1h)).code == ec::none);
     acquire(second, "other");
     set(first, ec::none);
+    call.wait();
     return tok;
   }
 

@@ -141,7 +141,7 @@ struct entity_world : test::fleet_world {
     for (int i = 0; i < 6000 && x.count == 0; ++i)
       advance(10ms);
     BOOST_TEST_REQUIRE(x.count == 1);
-    return x;
+    return x; // NOLINT(bugprone-return-const-ref-from-parameter)
   }
 
   template <class... Ts>

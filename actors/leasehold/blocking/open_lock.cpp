@@ -97,6 +97,7 @@ public:
     return !got.ok() && owner_->closed() ? client_is_gone() : got.why();
   }
 
+  // NOLINTNEXTLINE(bugprone-exception-escape): called only after the grant
   const leasehold::token& token() const noexcept override {
     return view().tok();
   }
@@ -109,6 +110,7 @@ public:
     return 0;
   }
 
+  // NOLINTNEXTLINE(bugprone-exception-escape): called only after the grant
   duration window_left() const noexcept override {
     return view().left();
   }

@@ -79,6 +79,7 @@ public:
     if (!open_.empty())
       steps_.withdraw_after(wish_, [this] { await(); });
     std::vector<triggered_unit> result;
+    result.reserve(reports_.size());
     for (auto& [name, x] : reports_)
       result.push_back(std::move(x));
     return result;

@@ -101,6 +101,7 @@ lease::behavior_type lease::make_behavior() {
     },
     [this](const await_releases& x) -> caf::result<confirmation> {
       auto promise = make_promise(nullptr);
+      // NOLINTNEXTLINE(performance-unnecessary-copy-*): deliver() changes it
       auto result = *promise;
       await(x, [promise] { promise->deliver(confirmation{}); });
       return result;

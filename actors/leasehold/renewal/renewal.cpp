@@ -26,6 +26,7 @@ duration quantum_of(duration renew) {
 
 const backend::outcome& worse_of(const backend::outcome& x,
                                  const backend::outcome& y) {
+  // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): no temporaries
   return x.ok() ? y : x;
 }
 

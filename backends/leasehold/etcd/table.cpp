@@ -62,6 +62,7 @@ page table_session::read_page(const key_range& range) {
   for (auto& x : found)
     result.records.push_back(see(x.key.substr(skipped), x));
   std::vector<observed_entry*> all;
+  all.reserve(result.records.size());
   for (auto& x : result.records)
     all.push_back(&x);
   check_timers(all);
