@@ -150,7 +150,9 @@ static napi_value request(call* c) {
                            .poll = number(c, "poll"),
                            .at_most_every = number(c, "atMostEvery"),
                            .afresh = whole_number(c, "afresh"),
-                           .no_afresh = whole_number(c, "noAfresh")};
+                           .no_afresh = whole_number(c, "noAfresh"),
+                           .every = text(c, "every"),
+                           .once = whole_number(c, "once")};
   leasehold_job* job;
   if (has_thrown(c)
       || fails(c, leasehold_request(c->handle, name, &terms, &job)))

@@ -56,9 +56,9 @@ export async function open(url, settings = {}) {
       if (typeof work !== 'function') {
         throw failure('invalid_argument', 'no callback; call hold(name, {}, async job => ...)');
       }
-      allow(['wait', 'timeout', 'poll', 'places', 'atMostEvery', 'afresh'], options);
+      allow(['wait', 'timeout', 'poll', 'places', 'atMostEvery', 'afresh', 'every', 'once'], options);
       const flags = { wait: options.wait ? 1 : 0, afresh: options.afresh ? 1 : 0,
-        noAfresh: options.afresh === false ? 1 : 0 };
+        noAfresh: options.afresh === false ? 1 : 0, once: options.once ? 1 : 0 };
       const job = addon.request({ ...options, ...flags, handle, name });
       return Job.perform(runOf(job), work);
     },

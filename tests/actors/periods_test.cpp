@@ -52,8 +52,8 @@ struct fixture : test::failure_world {
       internal::spawn_runner_impl(sys, std::move(options), terms)});
     what.work_id = "w";
     ending = "silent";
-    sys.spawn([this, runner, what](caf::event_based_actor* self) {
-      post(self, what)
+    sys.spawn([this, runner, what](caf::event_based_actor* caller) {
+      post(caller, what)
         .request(runner, caf::infinite)
         .then([this](const run_result&) { ending = "none"; },
               [this](const caf::error& x) { ending = to_string(code_of(x)); });

@@ -19,6 +19,15 @@ test('checkpoints are stored in order, and before the release', async t => {
   assert.deepEqual(await found(leases, 'order'), ['finished', 'none', { n: 20, text: 'ü\0' }]);
 });
 
+test('every and once succeed one time', async t => {
+  const leases = await client(t);
+  for (const [name, options] of Object.entries(
+    { leap: { every: 'CRON_TZ=UTC 0 0 29 2 *' }, migration: { once: true } })) {
+    assert.equal(await leases.hold(name, options, () => 7), 7);
+    await assert.rejects(leases.hold(name, options, assert.fail), { code: 'not_due' });
+  }
+});
+
 test('an exception abandons, and its message stays out of the history', async t => {
   const leases = await client(t);
   await assert.rejects(leases.hold('throws', {}, async job => {

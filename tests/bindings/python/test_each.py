@@ -127,6 +127,7 @@ class BothWays:
         fn = mock.Mock(side_effect=[leasehold.LeaseLost("other"), None])
         self.assertRaisesRegex(ExceptionGroup, "1 of 2", self.each, [1, 2], fn)
 
+    # contract 539
     def test_a_few_changed_items_resume_exactly(self):
         self.stopped_after(200, range(0, 600, 2))
         self.did = []
@@ -139,6 +140,7 @@ class BothWays:
         self.each(range(500))
         self.assertEqual(self.did, list(range(500)))
 
+    # contract 539
     def test_a_large_change_is_refused_until_the_caller_decides(self):
         for changed, rest in ("skip", range(399, 600)), ("repeat", range(600)):
             self.stopped_after(200, range(0, 600, 2))
@@ -175,6 +177,7 @@ class BothWays:
                                        range(5), fn, workers=workers)
         self.assertEqual((self.did, self.found().state["done"]), ([], 0))
 
+    # contract 540
     def test_a_step_has_one_result_in_all_attempts(self):
         def attempt(result):
             with self.assertRaises(leasehold.Interrupted):

@@ -81,6 +81,7 @@ class Processes(HolderTest):
         self.said = process.communicate(timeout=LONG)[0]
         return process.returncode, list(map(int, self.world.lines("effects")))
 
+    # contract 538
     def test_no_item_is_lost_and_only_those_in_flight_are_repeated(self):
         chance = random.Random(7)
         items, absent = set(range(0, 1600, 2)), set(range(1, 1600, 80))

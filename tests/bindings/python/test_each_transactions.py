@@ -127,6 +127,7 @@ class Transactions(HolderTest):
                 else:
                     bad = next(attempts)
 
+    # contract 538
     def test_each_row_is_inserted_once_with_a_blocking_connection(self):
         def run(bad):
             def insert(n):
@@ -140,6 +141,7 @@ class Transactions(HolderTest):
             with self.subTest(type(db)), contextlib.closing(db):
                 self.play(run)
 
+    # contract 538
     def test_each_row_is_inserted_once_under_asyncio(self):
         def run(bad):
             async def insert(n):
