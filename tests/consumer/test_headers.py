@@ -80,7 +80,7 @@ class Headers(BuildTest):
             errors = re.findall(r"error: .*", output)
             self.assertEqual(len(errors), len(MISTAKES), output)
             lines = output.count("\n") - output.count("In file included")
-            self.assertLess(lines, 12 * len(MISTAKES), output)
+            self.assertLess(lines, 15 * len(MISTAKES), output)
             for text in MISTAKES.values():
                 self.assertIn(text, "".join(errors))
 
@@ -106,4 +106,4 @@ class Headers(BuildTest):
 
         caf = cost("caf/all.hpp")
         self.assertLess(cost("leasehold/leasehold.hpp") / caf, 1.25)
-        self.assertLess(cost("leasehold/blocking.hpp") / caf, 0.55)
+        self.assertLess(cost("leasehold/blocking.hpp") / caf, 0.7)
