@@ -51,6 +51,10 @@ async def call(caller: str, is_async: bool, function: Callable[..., Any],
             "that nothing awaits; " + (
                 "write `await` before the call in it" if is_async else
                 "write `await leases.run_async(...)`, or `async with`"))
+    # Those of threads are not awaitable, and their module is slow to import.
+    if hasattr(type(result), "set_running_or_notify_cancel"):
+        raise NotRun(f"the function of {caller} has returned a future that "
+                     "nothing waits for; return its .result()")
     if isinstance(result, (Generator, AsyncGenerator)):
         raise NotRun(f"the function of {caller} has returned a generator, "
                      "whose code has not run; remove its `yield`")

@@ -13,6 +13,7 @@ from ._errors import Error, Interrupted, LeaseLost, Stopped, error
 from ._keys import in_order
 from ._ledger import Ledger
 from ._progress import NOTHING, Changed, Progress, resume
+from ._scopes import Scope
 
 #: After so many calls have failed, no further one begins.
 MOST_FAILURES = 100
@@ -54,8 +55,8 @@ async def each(ledger: Ledger, items: Any, function: Callable[[Any], object],
     has_transaction = options.transaction is not None
     walk = (WalkInTransactions if has_transaction else Walk)(
         ledger, items, function, options)
-    with ledger.entered("each", options.name, has_transaction):
-        await walk.run(keys)
+    with ledger.entered("each", options.name, has_transaction) as entry:
+        await walk.run(keys, entry)
 
 
 class Walk:
@@ -63,6 +64,8 @@ class Walk:
     except that the workers run `_work`."""
 
     _progress: Progress
+    #: Its name in the book.
+    _entry: str
 
     def __init__(self, ledger: Ledger, items: list[Any],
                  function: Callable[[Any], object], options: Options) -> None:
@@ -74,11 +77,16 @@ class Walk:
         # What keeps further calls from beginning, and is raised at the end.
         self._halt: BaseException | None = None
         self._can_store, self._seconds_to_store = True, 0.0
+        # By the first position of a part, the prefix of the calls that its
+        # function has made; and the prefixes of the parts that are done.
+        self._prefixes: dict[int, str] = {}
+        self._spent: tuple[str, ...] = ()
 
-    async def run(self, keys: list[Any]) -> None:
+    async def run(self, keys: list[Any], entry: str) -> None:
+        self._entry = entry
         left, size = self._resume(keys), self._options.batch or 1
         if not left:
-            return
+            return await self._ledger.note_calls()
         # This shows the total, and finds a store or a connection that cannot
         # take the checkpoint before any work is done.
         self._ledger.is_announcing = True
@@ -104,7 +112,7 @@ class Walk:
             raise self._group()
 
     def _resume(self, keys: list[Any]) -> Sequence[int]:
-        stored = self._ledger.book.stored(self._options.name) or NOTHING
+        stored = self._ledger.book.stored(self._entry) or NOTHING
         try:
             self._progress, left = resume(keys, stored, self._options.changed)
         except Changed:
@@ -158,16 +166,24 @@ class Walk:
         return outcomes
 
     async def _work(self, part: Part) -> None:
-        await call("job.each", self._ledger.is_async, self._function,
-                   [self._items[i] for i in part] if self._options.batch
-                   else self._items[part[0]])
+        scope = Scope(self._ledger, lambda: (
+            "each", self._options.name,
+            [self._progress.keys[i] for i in part]))
+        with scope:
+            await call("job.each", self._ledger.is_async, self._function,
+                       [self._items[i] for i in part] if self._options.batch
+                       else self._items[part[0]])
+        if scope.prefix:
+            self._ledger.check_end_of(scope)
+            self._prefixes[part[0]] = scope.prefix
 
     async def _announce(self) -> None:
         await self._store()
 
     async def _store(self) -> None:
-        began, name = time.monotonic(), self._options.name
-        await self._ledger.store(lambda x: x.with_each(name, self._progress))
+        began, spent, self._spent = time.monotonic(), self._spent, ()
+        await self._ledger.store(
+            lambda x: x.without(spent).with_each(self._entry, self._progress))
         self._seconds_to_store = time.monotonic() - began
 
     async def _record(self, outcomes: list[Outcome]) -> None:
@@ -176,6 +192,8 @@ class Walk:
         for part, problem in outcomes:
             if problem is not None:
                 self._note(part, problem)
+            elif prefix := self._prefixes.pop(part[0], None):
+                self._spent += (prefix,)
         if done and self._can_store:
             try:
                 await self._store()
@@ -233,7 +251,7 @@ class WalkInTransactions(Walk):
     async def _transact(self, part: Part) -> None:
         ledger, db = self._ledger, self._db
         progress = self._progress.plus(part)
-        book = ledger.book.with_each(self._options.name, progress)
+        book = ledger.take_book().with_each(self._entry, progress)
         state, self._has_undone_checkpoint = book.encode(), False
         try:
             await db.begin()

@@ -249,6 +249,12 @@ class BaseJob:
         # A script that its pool is stopping must not wait for the store.
         if reason and self._request.is_pooled and self._mode == RETURNED:
             return
+        if (self._ledger and self._ledger.has_work_left()
+                and self._mode == RETURNED and not self._read_stop):
+            self._failure = (
+                f"the block of {self.work_id!r} has ended although its "
+                "job.each or job.step has not returned; let its error pass, "
+                "or call job.complete() to give up the items that are left")
         if self._last_commit.is_missing(patience, self._may_call_routine()):
             self._failure = (
                 f"the last checkpoint_in of {self.work_id!r} was never "
@@ -341,7 +347,7 @@ class Job(BaseJob):
 
         If the items have changed too much to tell which are done, this raises
         Error, unless `changed` says to "skip" the doubtful ones or to "repeat"
-        all. Several calls in one block each need their own `name`.
+        all. Several calls in one run each need their own `name`.
         """
         from ._each import Options, each
         to_end(each(self._own_ledger(), items, fn, Options(

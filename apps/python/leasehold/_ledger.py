@@ -12,7 +12,8 @@ from ._calls import call
 from ._crews import Crew, Work
 from ._errors import error, interrupted
 from ._keys import to_json
-from ._run import Request, Run
+from ._run import Grant, Request, Run
+from ._scopes import Scope
 from ._term import holds
 
 if TYPE_CHECKING:
@@ -23,6 +24,7 @@ class Host(Protocol):
     """What `each` and `step` need of a job, blocking or not."""
 
     work_id: str
+    _grant: Grant
     _request: Request
     _run: Run
 
@@ -49,34 +51,74 @@ class Ledger:
         #: The checkpoint in flight only announces the total of an `each`.
         self.is_announcing = False
         self._storing, self._entering = lock, threading.Lock()
-        self._names: set[tuple[str, str]] = set()
+        # A command's run may have earlier blocks, also in other processes.
+        if self.book.token != job._grant.token:
+            self.book = self.book._replace(token=job._grant.token, calls=())
+        self._names = set(self.book.calls)
+        # The names of the calls of `each` that have begun, and not returned.
+        self._unfinished: set[str] = set()
+        # The calls that the book is still to get.
+        self._unnoted: list[str] = []
         # For each call in progress, whether it has a transaction.
         self._calls: list[bool] = []
 
     @contextmanager
     def entered(self, kind: str, name: str,
-                has_transaction: bool = False) -> Iterator[None]:
-        """Surrounds a call of `each` or `step`."""
+                has_transaction: bool = False) -> Iterator[str]:
+        """Surrounds a call of `each` or `step`, and yields the name of its
+        entry."""
         if not isinstance(name, str):
             raise TypeError(f"the name of job.{kind} must be a str, not "
                             f"{type(name).__name__}")
+        entry = Scope.prefix_for(self) + name
         with self._entering:
-            self._admit(kind, name, has_transaction)
-            self._names.add((kind, name))
+            if f"{kind} {entry}" in self._names:
+                raise error("invalid_argument",
+                            f"this run of {self.job.work_id!r} has called "
+                            f"job.{kind} with name={name!r} before, and one "
+                            "call would skip the other's work; give each "
+                            "call its own name")
+            self._admit(kind, has_transaction)
+            self._names.add(f"{kind} {entry}")
             self._calls.append(has_transaction)
+            if kind == "each":
+                self._unfinished.add(entry)
+            if self.job._request.is_pooled and entry == name:
+                self._unnoted.append(f"{kind} {name}")
         try:
             with holds.sparing(self.job._run):
-                yield
+                yield entry
+            if kind == "each":
+                self._unfinished.remove(entry)
         finally:
             self._calls.remove(has_transaction)
 
-    def _admit(self, kind: str, name: str, has_transaction: bool) -> None:
-        work = self.job.work_id
-        if (kind, name) in self._names:
+    def has_work_left(self) -> bool:
+        return bool(self._calls or self._unfinished)
+
+    def check_end_of(self, scope: Scope) -> None:
+        """Raises if the function in `scope` has left work undone."""
+        if scope.prefix and any(x.startswith(scope.prefix)
+                                for x in self._unfinished.copy()):
             raise error("invalid_argument",
-                        f"{work!r} has called job.{kind} with name={name!r} "
-                        "before, and one call would skip the other's work; "
-                        "give each call its own name")
+                        f"a function in {self.job.work_id!r} has returned "
+                        "although its job.each has not; let its error pass")
+
+    def take_book(self) -> Book:
+        """The book for the next checkpoint, with the calls that have come."""
+        while self._unnoted:
+            self.book = self.book._replace(
+                calls=(*self.book.calls, self._unnoted.pop()))
+        return self.book
+
+    async def note_calls(self) -> None:
+        """For a call that has nothing to do. A later block of this run must
+        learn of it all the same."""
+        if self._unnoted:
+            await self.store(lambda x: x)
+
+    def _admit(self, kind: str, has_transaction: bool) -> None:
+        work = self.job.work_id
         if self._calls and (has_transaction or any(self._calls)):
             raise error("invalid_argument",
                         f"{work!r} calls job.{kind} during another call, but "
@@ -104,17 +146,24 @@ class Ledger:
         async with self._storing:
             # The work is done even if this checkpoint fails, so a later one
             # should have it.
-            self.book = change(self.book)
+            self.book = change(self.take_book())
             await self.job._checkpoint(self.book.encode())
 
     async def step(self, name: str, function: Callable[[], object]) -> Any:
-        with self.entered("step", name):
-            if name not in self.book.steps:
-                self.obey()
+        with self.entered("step", name) as entry:
+            if text := self.book.steps.get(entry):
+                await self.note_calls()
+                return json.loads(text)
+            self.obey()
+            scope = Scope(self, lambda: ("step", name))
+            with scope:
                 result = await call("job.step", self.is_async, function)
-                text = self._encode(name, result)
-                await self.store(lambda x: x.with_step(name, text))
-            return json.loads(self.book.steps[name])
+            self.check_end_of(scope)
+            stored = self._encode(name, result)
+            inner = (scope.prefix,) if scope.prefix else ()
+            await self.store(
+                lambda x: x.without(inner).with_step(entry, stored))
+            return json.loads(stored)
 
     @staticmethod
     def _encode(name: str, result: object) -> str:

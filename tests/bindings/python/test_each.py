@@ -2,6 +2,8 @@
 """job.each and job.step, blocking and under asyncio."""
 
 import asyncio
+import concurrent.futures
+import contextlib
 import datetime
 import enum
 import pathlib
@@ -260,11 +262,70 @@ class Blocking(BothWays, StoreTest):
             self.each(range(9), mock.Mock(side_effect=SystemExit(3)),
                       workers=2)
 
-    def test_steps_inside_of_workers_lose_no_entry(self):
-        self.attempt(lambda job: (job.each(range(40), lambda n: job.step(
-            str(n), lambda: n), workers=4), self.did.append(job.state)))
-        state, = self.did
-        self.assertEqual((state["done"], len(state["steps"])), (40, 40))
+    # contract 540
+    def test_each_item_has_its_own_steps_until_it_is_done(self):
+        def work(job):
+            def fn(item):
+                got = job.step("charge", lambda: self.did.append(item) or item)
+                self.assertEqual(got, item)
+                job.step("mail", lambda: 1 / (item not in bad))
+            job.each(range(40), fn, workers=4)
+            self.assertEqual(job.state["steps"], {})
+
+        bad = {7, 8}
+        self.assertRaises(ExceptionGroup, self.attempt, work)
+        self.assertEqual(sorted(self.found().state["steps"].values()), [7, 8])
+        bad = ()
+        self.attempt(work)
+        self.assertEqual(sorted(self.did), list(range(40)))
+
+    def test_a_list_in_a_skipped_call_is_not_that_of_the_next(self):
+        def work(job):
+            for name in "ab":
+                job.step(name, lambda: job.each("xy", lambda x: job.each(
+                    [1, 2], lambda n: self.did.append(f"{name}{x}{n}"))))
+
+        for _ in range(3):
+            self.store.stop("w", after=4)
+            self.assertRaises(leasehold.Interrupted, self.attempt, work)
+            self.store.restart()
+        self.attempt(work)
+        self.assertEqual(" ".join(self.did), "ax1 ax2 ay1 ay2 bx1 bx2 by1 by2")
+
+    def test_a_caught_failure_is_no_success_unless_the_job_says_so(self):
+        def careless(job):
+            with contextlib.suppress(ExceptionGroup):
+                job.each([1, 2], self.failing(1))
+
+        for work in careless, lambda x: x.step("s", lambda: careless(x)):
+            self.assertRaisesRegex(leasehold.Error, "let its error pass",
+                                   self.attempt, work)
+        self.assertTrue(self.attempt(lambda x: (careless(x), x.complete())))
+
+    def test_work_that_is_left_to_a_thread_is_no_success(self):
+        def work(job):
+            threads.submit(job.step, "s", lambda: (begun.set(), go.wait(LONG)))
+            begun.wait(LONG)
+
+        begun, go = threading.Event(), threading.Event()
+        with concurrent.futures.ThreadPoolExecutor() as threads:
+            self.assertRaisesRegex(leasehold.Error, "has not returned",
+                                   self.attempt, work)
+            go.set()
+            self.assertRaisesRegex(TypeError, "future", self.each, [1],
+                                   lambda x: threads.submit(abs, x))
+
+    def test_the_blocks_of_one_command_cannot_share_a_name(self):
+        def script(call):
+            with self.store.run("w", once=True):
+                for _ in "ab":
+                    with leasehold.current_job() as job:
+                        call(job)
+
+        for call in (lambda x: x.each([1], self.did.append),
+                     lambda x: x.step("s", lambda: self.did.append(2))) * 2:
+            self.assertRaisesRegex(leasehold.Error, "own name", script, call)
+        self.assertEqual(self.did, [1, 2])
 
     def test_a_time_limit_ends_it_between_two_items(self):
         with self.assertRaises(leasehold.TimedOut):
@@ -348,7 +409,9 @@ class Asyncio(BothWays, StoreTest):
         self.assertRaises(ExceptionGroup, self.attempt, work)
         self.store.restart()
         self.attempt(work)
-        self.assertEqual(len(self.did), 18)
+        self.assertEqual(len(set(self.did)), 18)
+        # The group cancels the other call, perhaps before it has stored.
+        self.assertLessEqual(len(self.did), 19)
 
     def test_a_call_without_await_fails_the_run(self):
         async def work(job):

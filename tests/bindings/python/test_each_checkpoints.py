@@ -23,7 +23,7 @@ class Checkpoints(unittest.TestCase):
             try:
                 job.each(items, fn, **options)
             except ExceptionGroup:
-                pass
+                job.complete()
         return job.raw_state
 
     def test_its_form_never_changes(self):

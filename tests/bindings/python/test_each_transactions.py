@@ -191,8 +191,8 @@ class Transactions(HolderTest):
         self.assertEqual(self.rows(), [])
 
     def test_a_step_inside_of_a_transaction_is_refused(self):
-        with self.leases.hold("w") as job:
-            with self.assertRaises(ExceptionGroup) as caught:
+        with self.assertRaises(ExceptionGroup) as caught:
+            with self.leases.hold("w") as job:
                 job.each([1], lambda _: job.step("s", self.fail),
                          transaction=self.plain())
         self.assertIn("one after the", str(caught.exception.exceptions[0]))
