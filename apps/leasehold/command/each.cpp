@@ -79,7 +79,8 @@ lines run once. Several machines share the lines if they use the same store.
 
 A line that fails is listed, and the next start tries it again. Exits with 0 if
 all lines are done, with 1 if some are not, and with 126 or 127 if the command
-cannot be started. TERM and INT stop the running commands.
+cannot be started. After TERM, running commands have --grace to finish, and are
+then stopped. Ctrl-C stops them at once. A line that was stopped runs again.
 
 With --every, the unit NAME/ is late if no batch completes in a period. To start
 a batch over: leasehold sweep --prefix NAME/ --all --older 1s)");
@@ -96,7 +97,9 @@ a batch over: leasehold sweep --prefix NAME/ --all --older 1s)");
                "Succeed if the input has no lines");
   cmd.add_option("--time-limit", words.time_limit,
                  "Stop a line's command after this long, as a failure");
-  cmd.add_option("--grace", words.grace, "Time from a stop to KILL")
+  cmd
+    .add_option("--grace", words.grace,
+                "Time to finish after TERM, and then from the stop to KILL")
     ->capture_default_str();
 }
 

@@ -192,7 +192,17 @@ private:
     if (stop_signal_ == 0) {
       stop_signal_ = number;
       stopped_at_ = now;
-      post_anon(runner_, stop_runs{});
+      // A line that is stopped runs again, so a deploy lets it finish.
+      post_anon(runner_, stop_runs{0, stop_mode::drain});
+      auto time = number == SIGINT ? duration::zero() : settings_.grace;
+      if (time > duration::zero() && calls_ != 0 && !settings_.quiet)
+        print_diagnostic(fmt::format(
+          "waiting up to {} for the running lines; a second signal kills them",
+          internal::format_duration(time)));
+      actors_->system().spawn(
+        [time, runner = runner_](caf::event_based_actor* self) {
+          post(self, stop_runs{}).delay(time).send(runner);
+        });
     } else if (now - stopped_at_ >= duplicate_signal_time) {
       post_anon(runner_, stop_runs{0, stop_mode::now});
     }
@@ -204,9 +214,11 @@ private:
       print_diagnostic(text);
     auto is_complete = counts_.done == counts_.total;
     if (!is_complete || bar_.is_wanted())
-      print_diagnostic(
-        fmt::format("{} of {} lines are done{}", counts_.done, counts_.total,
-                    is_complete ? "" : "; the same command runs the others"));
+      print_diagnostic(fmt::format(
+        "{} of {} lines are done{}", counts_.done, counts_.total,
+        is_complete      ? ""
+        : settings_.once ? "; the next start runs the others"
+                         : "; another start in this period runs the others"));
     if (const auto& why = store_failure_)
       return report(source_, why->code, why->also, why->detail);
     if (is_complete)

@@ -18,6 +18,7 @@ std::vector<std::string> work_ids_in(const std::string& name,
                                      internal::line_reader lines);
 
 /// Why a line cannot be put into this command; empty if it can.
+/// @pre It has a word.
 std::string command_problem(const std::vector<std::string>& command);
 
 /// The command with the line in place of each {}, or else at its end.

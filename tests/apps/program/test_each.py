@@ -117,6 +117,9 @@ class OnOneStore(EachTest):
         for shell in ["sh", "-c"], ["env", "bash", "-eo", "pipefail", "-c"]:
             got = self.each(["a"], command=[*shell, "echo {}"], code=64)
             self.assertIn('"$1"', got.err)
+        got = self.each(["a"], command=["sh", "-c", "echo $1", "{}"], code=64)
+        self.assertIn("$0", got.err)
+        self.assertIn("quotes", self.each("a", command=["ls {}"], code=64).err)
         got = self.world.run("each", "b", "--once", "--", self.convert,
                              prefix=["sh", "-c", '"$@" </dev/null', "sh"])
         self.assertEqual(got.code, 64)
@@ -143,7 +146,7 @@ class OnOneStore(EachTest):
     def test_a_stopped_line_is_not_done_even_if_it_exits_with_0(self):
         self.convert = self.world.script("trap 'exit 0' TERM\n" + CONVERT)
         self.world.write("slow-b", "")
-        process = self.start_each("one", "abc", "--ttl", "1h")
+        process = self.start_each("one", "abc", "--ttl", "1h", "--grace", "2s")
         self.await_lines("waiting", 1)
         process.terminate()
         self.assertEqual(process.wait(100), -signal.SIGTERM)
@@ -151,6 +154,19 @@ class OnOneStore(EachTest):
         os.remove(self.world.path("slow-b"))
         self.each("abc")
         self.assertEqual(self.take_done(), ["a", "b", "c"])
+
+    def test_term_lets_a_running_line_finish_and_begins_no_other(self):
+        self.world.write("slow-a", "")
+        process = self.start_each("one", "ab", "--grace", "1h")
+        self.await_lines("waiting", 1)
+        process.terminate()
+        wait_for(lambda: b"waiting up to" in self.world.read("one"), 10,
+                 self.told)
+        os.remove(self.world.path("slow-a"))
+        self.assertEqual(process.wait(100), -signal.SIGTERM)
+        self.assertEqual(self.take_done(), ["a"])
+        self.each("ab")
+        self.assertEqual(self.take_done(), ["b"])
 
     def test_a_paused_line_is_not_done(self):
         self.call("pause", "--prefix", "b/x")
