@@ -189,7 +189,10 @@ BOOST_AUTO_TEST_CASE(other_messages_and_other_receivers_close_the_connection) {
 }
 
 BOOST_AUTO_TEST_CASE(damaged_requests_never_touch_the_lease_of_another_group) {
-  auto tok = take("b/job", "b-1");
+  // A reply has clock readings, whose bytes can spell a short name.
+  const std::string secret = "the progress of group b";
+  auto tok = take("b/job", "b-holder");
+  BOOST_REQUIRE(run(root, operation::checkpoint(tok, 1h, secret)).ok());
   auto before = root.list({}).rows;
   auto server = serve(group);
   std::mt19937 dice{1};
@@ -207,7 +210,8 @@ BOOST_AUTO_TEST_CASE(damaged_requests_never_touch_the_lease_of_another_group) {
     peer.write(bytes);
     ::shutdown(peer.fd.get(), SHUT_WR);
     while (peer.receive())
-      BOOST_REQUIRE(peer.input.find("b-1") == std::string::npos);
+      BOOST_REQUIRE(!peer.input.contains(secret)
+                    && !peer.input.contains(tok.holder_id()));
   }
   backend::list_query query;
   query.prefix = "b/";

@@ -40,7 +40,7 @@ struct numbered_steps : std::enable_shared_from_this<numbered_steps> {
   void run(caf::event_based_actor* self, const assignment& job,
            std::size_t done) const {
     if (done < total && job.control->stop_requested())
-      return self->quit(caf::exit_reason::user_shutdown);
+      return finish(self, job, {ec::cancelled, "it stopped between steps", {}});
     // An exception that left the worker would keep the lease until it lapses.
     try {
       if (done < total)
