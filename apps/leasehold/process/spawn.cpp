@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <cerrno>
 #include <cstring>
 #include <filesystem>
@@ -58,12 +59,29 @@ std::string& guard_program() {
 
 /// Asked for each start, as another version may be installed at any time.
 bool takes_our_orders(const std::string& program) {
-  descriptor file{::open(program.c_str(), O_RDONLY | O_CLOEXEC)};
-  std::array<char, protocol_signature_reach> bytes{};
-  protocol_signature signature;
-  return file && ::read(file.get(), bytes.data(), bytes.size()) > 0
-         && ::memmem(bytes.data(), bytes.size(), &signature, sizeof(signature))
-              != nullptr;
+  // Where a linker puts the signature differs, so the last find is tried first.
+  static std::atomic<off_t> found_at{0};
+  const descriptor file{::open(program.c_str(), O_RDONLY | O_CLOEXEC)};
+  const protocol_signature signature;
+  const std::string_view wanted{signature.text, sizeof(signature.text)};
+  std::array<char, 16384> bytes{};
+  auto read = [&](off_t at, std::size_t size) {
+    auto got = ::pread(file.get(), bytes.data(), size, at);
+    return std::string_view{
+      bytes.data(), static_cast<std::size_t>(std::max(got, ssize_t{0}))};
+  };
+  if (read(found_at, wanted.size()) == wanted)
+    return true;
+  for (off_t at = 0;; at += static_cast<off_t>(bytes.size() - wanted.size())) {
+    auto part = read(at, bytes.size());
+    if (const auto* pos = static_cast<const char*>(
+          ::memmem(part.data(), part.size(), wanted.data(), wanted.size()))) {
+      found_at = at + (pos - part.data());
+      return true;
+    }
+    if (part.size() < bytes.size())
+      return false;
+  }
 }
 
 std::string describe(const std::optional<identity>& user) {

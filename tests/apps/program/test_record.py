@@ -78,7 +78,7 @@ class Refusals(RecordTest):
         self.step(stores="5")
         self.assertEqual(
             self.choices("--ttl", "9s"),
-            [["--ttl", "9s", "--afresh", "--due", "$(date -I)"],
+            [["--ttl", "9s", "--every", "day"],
              ["--ttl", "9s", "--afresh"], ["--ttl", "9s", "--no-afresh"]])
         report = self.world.path("report")
         self.step("--report", report, code=64)

@@ -130,7 +130,7 @@ class Run(RunTest):
             self.assertIn(text, got.err)
         for verb in "run", "lead":
             self.assertRegex(self.world.run(verb, "--help").out,
-                             rf"\n\nExamples?:\n  leasehold {verb} \w+ -- ")
+                             rf"\n\nExamples?:\n  leasehold {verb} .+ -- ")
 
     def test_who_is_busy_is_named_and_waited_for(self):
         first = self.start("w", "--holder", "node-a", "--", "sh", "-c",

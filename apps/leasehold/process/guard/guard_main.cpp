@@ -23,8 +23,7 @@ using namespace leasehold::process;
 namespace {
 
 /// An ELF note with the protocol's signature, by which leasehold recognizes a
-/// compatible guard program. Linkers put notes at the start of the file, and
-/// `strip` leaves them there.
+/// compatible guard program. `strip` leaves notes in the file.
 struct protocol_note {
   Elf32_Nhdr header{sizeof(protocol_signature), 0, NT_VERSION};
   protocol_signature name;

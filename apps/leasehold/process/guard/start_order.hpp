@@ -12,13 +12,10 @@
 namespace leasehold::process {
 
 /// Identifies the format of start orders and messages, and must change when
-/// that does. The guard's program contains this text within its first
-/// `protocol_signature_reach` bytes.
+/// that does. The guard's program contains this text.
 struct protocol_signature {
   char text[20] = "lease-guard order 1";
 };
-
-inline constexpr std::size_t protocol_signature_reach = 4096;
 
 /// The position of each word in a start order; `launch_plan` and `guard_task`
 /// say what they mean. Several numbers in one word are separated by colons.
