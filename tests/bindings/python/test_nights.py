@@ -100,7 +100,7 @@ class OnOneStore(HolderTest):
         self.assert_refused("is not a time", due="tonight")
         self.assert_refused("is not a time", due=date(1960, 1, 1))
         self.assert_refused("is empty", due="")
-        self.assert_refused("also give due", again=True)
+        self.assert_refused("also give every, once or due", again=True)
         self.assert_refused("semaphore", due=FIRST, places=2)
         with self.assertRaisesRegex(ValueError, "no time zone"):
             self.leases.hold("w", due=datetime(2026, 3, 1, 2))
