@@ -200,11 +200,11 @@ class Transactions(HolderTest):
     @unittest.skipUnless(worlds.STORE == "postgres", "another store")
     def test_a_deferred_constraint_fails_only_its_item(self):
         self.sql(f"alter table {self.table} add unique (n) initially deferred")
-        for db in self.plain(), self.django():
+        for name, db in ("w", self.plain()), ("v", self.django()):
             self.sql(f"delete from {self.table}")
             self.sql(f"insert into {self.table} values (0), (2)")
-            with self.leases.hold("w", afresh=True) as job:
-                with self.assertRaisesRegex(ExceptionGroup, "for 0, 2 have"):
+            with self.assertRaisesRegex(ExceptionGroup, "for 0, 2 have"):
+                with self.leases.hold(name, afresh=True) as job:
                     job.each(range(3), lambda n: db.cursor().execute(
                         f"insert into {self.table} values ({n})"),
                         transaction=db)
