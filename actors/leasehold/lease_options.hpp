@@ -79,11 +79,6 @@ struct lease_options {
   /// second for releases. It must not block. If it is null, the waits of a stop
   /// or an exit are written to standard error.
   std::function<void(const std::string&)> on_release_wait{};
-
-  /// Gets one sentence when an acquire of a place finds a plain lease of the
-  /// semaphore's name held, or when an acquire waits for a lease that a parent
-  /// of this process holds. It must not block. Null means standard error.
-  std::function<void(const std::string&)> on_name_clash{};
 };
 
 /// config_invalid with its own code (ttl_invalid, holder_invalid), or no error.

@@ -69,14 +69,12 @@ struct lock_options {
 /// locked to the last is released, as the end of a blocking::client does.
 class lock_manager {
 public:
-  /// Keeps locks in this process only. Two such managers share nothing.
-  explicit lock_manager(lock_options defaults = {});
-
-  /// Opens what a URL names; see backend::store_source, also for
-  /// `layout=locks`, a table that other programs may share. `check` throws
-  /// unless the table is there, `apply` creates it. All constructors throw
-  /// blocking::error with config_invalid if an option is wrong. Programs that
-  /// use this one, or the next, link leasehold::sql or a single store.
+  /// Opens what a URL names, or "memory:" for locks within this manager. See
+  /// backend::store_source, also for `layout=locks`, a table that other
+  /// programs may share. `check` throws unless the table is there, `apply`
+  /// creates it. All constructors throw blocking::error with config_invalid if
+  /// an option is wrong. Programs that use this one, or the next, link
+  /// leasehold::sql or a single store.
   explicit lock_manager(std::string_view url, lock_options defaults = {},
                         backend::schema_policy schema
                         = backend::schema_policy::off);
@@ -106,12 +104,12 @@ private:
   std::shared_ptr<impl> impl_;
 };
 
-/// The manager of locks that are built without one: made at the first use, in
-/// memory, unless `set_default_lock_manager` was called before. Never closed.
+/// The manager of locks that are built without one: the one given to
+/// `set_default_lock_manager`. Throws blocking::error before that call.
 lock_manager default_lock_manager();
 
-/// Replaces the default, once, before its first use. Fails with config_invalid
-/// and changes nothing if it was set or used before. The end of the process
+/// Sets the default, once. Fails with config_invalid and changes nothing if it
+/// was set before. The end of the process
 /// waits for releases as the end of a manager does.
 blocking::result<void> set_default_lock_manager(lock_manager manager);
 
@@ -126,13 +124,13 @@ blocking::result<void> set_default_lock_manager(lock_manager manager);
 /// `release` ends it.
 ///
 /// Also a standard mutex: for std::unique_lock and std::scoped_lock, and
-/// `lock`, `try_lock`, `try_lock_for`. Not recursive. With std::shared_lock it
-/// has many readers or one writer.
+/// `lock`, `try_lock`, `try_lock_for`. With std::shared_lock it has many
+/// readers or one writer. A thread that reads may read again. Any other wait
+/// for a name that the thread holds through the same manager fails at once.
 class named_lock {
 public:
-  /// A lock of the default manager: *within this process only*, as a std::mutex
-  /// with a name, unless set_default_lock_manager gave that a store. Otherwise
-  /// as the next one.
+  /// A lock of the default manager: throws blocking::error unless
+  /// set_default_lock_manager was called. Otherwise as the next one.
   explicit named_lock(std::string name, lock_options options = {});
 
   /// Takes nothing, asks no store. Throws blocking::error: config_invalid for
@@ -197,12 +195,12 @@ public:
   /// As `acquire`, but makes the calling thread one of the lock's readers. Any
   /// number of threads and processes may read together, but none beside a
   /// holder that is no reader. A new reader waits behind a writer that waits.
-  /// A thread that holds this object in either way gets already_locked, from
-  /// `acquire` too, so a reader cannot become the writer. Only `stop` and the
+  /// A reader cannot become the writer, nor the reverse: through one object,
+  /// that fails with already_locked. Only `stop` and the
   /// manager's `close` end the wait.
   blocking::result<void> acquire_shared(std::stop_token stop = {});
 
-  /// Ends the calling thread's share. Succeeds if it has none.
+  /// Ends the calling thread's latest share. Succeeds if it has none.
   blocking::result<void> release_shared();
 
   /// As `acquire_shared`; throws blocking::error.

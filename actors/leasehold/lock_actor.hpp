@@ -5,6 +5,7 @@
 #include "leasehold/random.hpp"
 
 #include <chrono>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -13,8 +14,9 @@ namespace leasehold {
 /// The options of a LOCK.
 struct lock_settings {
   /// How long a crash may go unnoticed. At least 10 ms, at most 100 years. Does
-  /// not limit how long the lock is held while renewals succeed.
-  duration expiration = std::chrono::minutes{1};
+  /// not limit how long the lock is held while renewals succeed. Absent means
+  /// the ttl of the LEASE.
+  std::optional<duration> expiration{};
 
   /// Interval between renewals, below the expiration. Zero means a third of it.
   duration renew{0};
@@ -37,6 +39,10 @@ struct lock_settings {
 
   /// The interval grows from 50 ms to `poll` behind each holder.
   bool polls_sooner_at_first = false;
+
+  /// The lock is released when the actor that has asked for it ends. Blocking
+  /// calls turn this off, since their actor serves only for one call.
+  bool ends_with_caller = true;
 };
 
 /// config_invalid, or no error.
@@ -46,8 +52,8 @@ caf::error check(std::string_view name, const lock_settings& settings);
 /// name contend, also those of one LEASE, which serves them in order. Fails
 /// with config_invalid.
 ///
-/// Ends on an exit message. A held lock is then no longer renewed, but its
-/// record stays until it expires, so release it first.
+/// Ends on an exit message. A held lock is then no longer renewed. Its record
+/// stays until it expires, or the actor that has asked for it ends.
 spawned<lock_actor> spawn_lock(caf::actor_system& sys, lease_actor lease,
                                std::string name, lock_settings settings = {});
 

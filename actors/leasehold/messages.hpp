@@ -109,7 +109,8 @@ struct acquire_request {
   std::string work_id;
 
   /// Wait until the lease is free instead of failing with lease_held. Waiters
-  /// of one LEASE for one work ID are served in order.
+  /// of one LEASE for one work ID are served in order. One that another process
+  /// has overtaken joins the line of the work ID, and so gets its turn.
   bool wait = false;
 
   /// The poll interval while waiting. Zero or less means 2 s. If the lease
@@ -146,7 +147,8 @@ struct acquire_request {
   bool due_is_optional = false;
   /// Makes the work ID a semaphore with this many places, up to 1000, and takes
   /// one of them: the lease "NAME#1", "NAME#2" or so on. Waiters of all
-  /// processes are served in order. A place is held like a lock: it has no
+  /// processes are served in order. Places exclude the readers and the plain
+  /// holder of the name. A place is held like a lock: it has no
   /// checkpoint and no history, and takes no `due`. 0 = a plain lease.
   std::uint32_t places = 0;
 
@@ -166,6 +168,10 @@ struct acquire_request {
 
   /// Set by a LEASE for the place that it takes: how many there are.
   std::uint32_t of_places = 0;
+
+  /// The caller holds this name already. It then passes the line, and fails
+  /// with lease_held and already_locked instead of waiting for itself.
+  bool is_nested = false;
 };
 
 namespace internal {
@@ -332,6 +338,9 @@ struct keep {
   lease_window_ptr window;
   lease_terms_ptr terms;
   bool managed = true;
+  /// It is the share that places have of their name. Their own leases report
+  /// what happens to it.
+  bool is_for_places = false;
 };
 
 /// LEASE to RENEWAL: stops both for one lease. A renewal in flight is ignored.
@@ -626,7 +635,7 @@ using vacuum_actor = actor_with<
 
 // -- LOCK ---------------------------------------------------------------------
 
-/// Takes the lock, and keeps it until it is released.
+/// Takes the lock, and keeps it until it is released or the sender has ended.
 struct lock_request {
   /// How long to wait while somebody else has it: zero or less = not at all.
   /// Absent = as the options of the LOCK say.
@@ -634,6 +643,9 @@ struct lock_request {
 
   /// Chosen by the caller to name this call in cancel_lock; 0 = not named.
   std::uint64_t ticket = 0;
+
+  /// As in acquire_request.
+  bool is_nested = false;
 };
 
 /// The reply. While `hold` lives the lock is held: after a loss it ends with

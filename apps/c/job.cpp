@@ -47,15 +47,16 @@ open_job_of(client_state& owner, const std::string& work_id,
     refuse("only a lock can be shared; set lock too");
   if (terms.lock == 0)
     return std::make_unique<blocking::open_run>(
-      owner.leases, work_id, x, log_waits(owner.log), terms.dry_run != 0);
+      owner.leases, work_id, x, log_waits(owner.log), terms.dry_run != 0,
+      terms.nested != 0);
   if (x.places != 0 || x.afresh || x.discard || x.again || !x.due.empty()
       || !x.every.empty() || x.once || terms.dry_run != 0
       || x.at_most_every + x.time_limit + x.late_after > duration::zero())
     refuse("a lock takes only the terms wait, timeout, poll and shared; leave "
            "out the others, or lock");
-  return blocking::open_lock(
-    blocking::open_run::host_of(owner.leases), work_id,
-    {owner.ttl, x.wait, x.poll, x.timeout, x.stop, terms.shared != 0});
+  return blocking::open_lock(blocking::open_run::host_of(owner.leases), work_id,
+                             {owner.ttl, x.wait, x.poll, x.timeout, x.stop,
+                              terms.shared != 0, terms.nested != 0});
 }
 
 leasehold_terms lock_terms(double timeout) {
@@ -159,6 +160,8 @@ struct job_state {
   bool tells_token;
   std::once_flag described;
   leasehold_grant grant{};
+  /// Set for a job that a thread has waited for in one call.
+  blocking::thread_holds::entry own_hold;
 };
 
 using jobs = handles<leasehold_job, job_state>;
@@ -223,6 +226,7 @@ call_state begin_release(leasehold_job* job, int mode, const char* failure) {
   using clock = std::chrono::steady_clock;
   auto outcome = outcome_of(mode, text("failure", failure));
   auto x = jobs::take(job);
+  x->own_hold = nullptr;
   auto call = x->run.finish(std::move(outcome), mode != LEASEHOLD_RETURNED);
   auto give_up = [call, from = clock::now() + open_call::signal_echo] {
     if (clock::now() > from)
@@ -265,9 +269,27 @@ int leasehold_acquire(leasehold_client* client, const char* work_id,
                       const leasehold_grant** grant) {
   if (auto code = guarded([&] { output("job", job), output("grant", grant); }))
     return code;
-  if (auto code = leasehold_request(client, work_id, terms, job))
+  std::shared_ptr<blocking::thread_holds> holds;
+  leasehold_terms own{};
+  if (auto code = guarded([&] {
+        holds = blocking::open_run::holds_of(clients::get(client)->leases)
+                  .shared_from_this();
+        own = sized("terms", terms, offsetof(leasehold_terms, afresh));
+        own.size = sizeof own;
+        own.nested
+          = own.nested != 0 || holds->has(text("work_id", work_id)) ? 1 : 0;
+      }))
+    return code;
+  if (auto code = leasehold_request(client, work_id, &own, job))
     return code;
   auto code = leasehold_await(*job, grant);
+  if (code == LEASEHOLD_OK)
+    code = guarded([&] {
+      auto x = jobs::get(*job);
+      x->own_hold = holds->add(work_id, [run = &x->run] {
+        return run->window_left() > duration::zero();
+      });
+    });
   if (code != LEASEHOLD_OK)
     leasehold_release(std::exchange(*job, {}), LEASEHOLD_ABANDONED, nullptr);
   return code;

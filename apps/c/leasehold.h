@@ -155,6 +155,10 @@ typedef struct leasehold_terms {
    * machine) or a cron expression with its zone: "CRON_TZ=UTC 0 2 * * mon". */
   const char* every; /* succeed once in each period; late if one is missed */
   int64_t once;      /* succeed one time, also across sweeps */
+  /* The caller holds this name already. It may read again or take a free place;
+   * a wait for itself fails with LEASE_HELD. leasehold_acquire and the calls
+   * built on it set this for a thread that has got the name from one of them. */
+  int64_t nested;
 } leasehold_terms;
 
 /** A granted lease. The job owns it. Later versions may append fields. */

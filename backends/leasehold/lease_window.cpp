@@ -6,8 +6,13 @@
 
 namespace leasehold {
 
+ec lease_window::mark() const noexcept {
+  auto own = lost_.load(std::memory_order_acquire);
+  return own == ec::none && outer_ ? outer_->mark() : own;
+}
+
 ec lease_window::why_lost() const noexcept {
-  if (auto why = lost_.load(std::memory_order_acquire); why != ec::none)
+  if (auto why = mark(); why != ec::none)
     return why;
   return clock_->now() < end() ? ec::none : ec::lease_window_exhausted;
 }
@@ -23,14 +28,14 @@ bool lease_window::held_cheaply(std::int64_t& safe_tick) const noexcept {
   clock_gettime(CLOCK_REALTIME_COARSE, &coarse);
   auto tick = std::int64_t{coarse.tv_sec} * 1'000'000'000 + coarse.tv_nsec;
   if (tick == safe_tick && tick != 0)
-    return lost_.load(std::memory_order_acquire) == ec::none;
+    return mark() == ec::none;
   auto rest = left();
   safe_tick = rest > reserve ? tick : 0;
   return rest > rest.zero();
 }
 
 std::chrono::nanoseconds lease_window::left() const noexcept {
-  if (lost_.load(std::memory_order_acquire) != ec::none)
+  if (mark() != ec::none)
     return std::chrono::nanoseconds::zero();
   return std::max(until_end(), std::chrono::nanoseconds::zero());
 }

@@ -4,6 +4,7 @@
 #include "leasehold/clock.hpp"
 #include "leasehold/error.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -25,8 +26,11 @@ namespace leasehold {
 /// All members are lock-free and may be called from any thread.
 class lease_window {
 public:
-  lease_window(const window_clock& clock, window_time end) noexcept
-    : clock_(&clock), end_(end.count()) {
+  /// With `outer`, the window also ends when that one does. That is how a place
+  /// depends on the share of its name.
+  lease_window(const window_clock& clock, window_time end,
+               std::shared_ptr<const lease_window> outer = nullptr) noexcept
+    : clock_(&clock), end_(end.count()), outer_(std::move(outer)) {
     // nop
   }
 
@@ -50,7 +54,8 @@ public:
   /// Where the window ends on the window clock. Stays readable after a loss:
   /// whoever still has to stop something has until then.
   window_time end() const noexcept {
-    return window_time{end_.load(std::memory_order_acquire)};
+    window_time own{end_.load(std::memory_order_acquire)};
+    return outer_ ? std::min(own, outer_->end()) : own;
   }
 
   /// Time to `end`, lost or not; negative when it has passed.
@@ -67,9 +72,13 @@ public:
   void lose(ec why) noexcept;
 
 private:
+  /// The reason with which this window or the outer one was marked lost.
+  ec mark() const noexcept;
+
   const window_clock* clock_;
   std::atomic<window_time::rep> end_;
   std::atomic<ec> lost_{ec::none};
+  std::shared_ptr<const lease_window> outer_;
 };
 
 using lease_window_ptr = std::shared_ptr<lease_window>;

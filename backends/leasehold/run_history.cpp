@@ -46,7 +46,7 @@ run_record to_record(const run_line& x, bool is_held) {
   result.number = x.number;
   result.note = internal::decode_note(x.note);
   // A node passes no notes on, and readers may crash before they write one.
-  result.note.is_lock |= internal::is_shared_holder(x.holder_id);
+  result.note.is_lock |= internal::is_joint_holder(x.holder_id);
   result.ending = ending_of(x, result.note, is_held);
   if (auto grant = internal::operator_in(x.holder_id)) {
     result.holder_id = grant->name;

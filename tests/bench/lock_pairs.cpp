@@ -19,7 +19,7 @@ using namespace leasehold;
 int main(int argc, char** argv) {
   auto threads = argc > 1 ? std::atoi(argv[1]) : 1;
   auto pairs = argc > 2 ? std::atoll(argv[2]) : 100'000;
-  auto locks = argc > 3 ? lock_manager{argv[3]} : lock_manager{};
+  auto locks = lock_manager{argc > 3 ? argv[3] : "memory:"};
   std::atomic<long long> left{pairs};
   std::atomic<int> inside{0};
   std::atomic<long long> overlaps{0};

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/router.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
+
 #include <algorithm>
 #include <functional>
 #include <map>
@@ -48,8 +50,10 @@ router::behavior_type router::make_behavior() {
     [this](list_request& request) -> caf::result<backend::listing> {
       // A listing of the library's own records includes operators' requests,
       // such as pauses, and no work starts until those are read. So it must not
-      // queue behind a slow cleanup of old records in `bulk_`.
+      // queue behind a slow cleanup of old records in `bulk_`. Nor must the
+      // line of a name, which is a step of an acquire.
       auto& to = request.query.prefix.starts_with(reserved_prefix)
+                     || fleet::is_line_query(request.query)
                    ? workers_.front()
                    : bulk_;
       return post(this, std::move(request)).delegate(to);
@@ -74,7 +78,9 @@ void router::on_exit() {
 }
 
 std::size_t session_map::destination(const backend::operation& op) const {
-  if (op.kind == backend::op_kind::renew)
+  // A renewal with a request ID is a step of entering a share, and no reason to
+  // open the connection for renewals.
+  if (op.kind == backend::op_kind::renew && op.request == 0)
     return sessions;
   return sessions == 1 ? 0 : std::hash<std::string>{}(op.work_id) % sessions;
 }

@@ -111,7 +111,8 @@ private:
 
 class held_lease::impl {
 public:
-  impl(std::shared_ptr<host> owner, grant won, acquire_options& options)
+  impl(std::shared_ptr<host> owner, std::string name, grant won,
+       acquire_options& options)
     : tok(std::move(won.tok)), found(std::move(won.found)),
       window(std::move(won.window)), stop(std::move(options.stop)),
       hold(std::make_shared<hold_state>(std::move(options.on_lost))),
@@ -120,6 +121,10 @@ public:
     // the functor runs at once.
     won.hold->attach_functor(
       [out = hold](const caf::error& reason) { out->end(reason); });
+    // A lease that is not renewed lapses, so its own thread may wait for it.
+    if (options.managed)
+      own_hold_ = owner->holds->add(
+        std::move(name), [this] { return held() && !hold->ended(); });
   }
 
   ~impl() {
@@ -165,6 +170,7 @@ public:
 private:
   std::weak_ptr<host> owner_;
   std::stop_callback<std::function<void()>> on_stop_;
+  thread_holds::entry own_hold_;
 };
 
 held_lease::held_lease() noexcept = default;
@@ -314,6 +320,8 @@ result<held_lease> client::acquire(std::string_view work_id,
   request.timeout = options.timeout;
   request.managed = options.managed;
   request.places = options.places;
+  request.is_nested = (options.wait || options.places != 0)
+                      && owner->holds->has(request.work_id);
   if (options.wait)
     request.repeats = leasehold::internal::acquire_repeats::once_waiting;
   request.ticket = owner->new_ticket();
@@ -332,8 +340,8 @@ result<held_lease> client::acquire(std::string_view work_id,
   auto won = owner->end_call(*answer, leasehold::internal::max_duration);
   if (!won.ok())
     return won.why();
-  return held_lease{
-    std::make_unique<held_lease::impl>(owner, std::move(*won), options)};
+  return held_lease{std::make_unique<held_lease::impl>(
+    owner, std::string{work_id}, std::move(*won), options)};
 }
 
 } // namespace leasehold::blocking

@@ -6,6 +6,7 @@
 #include "leasehold/blocking.hpp"
 #include "leasehold/blocking/answer_slot.hpp"
 #include "leasehold/blocking/exit_wait.hpp"
+#include "leasehold/blocking/thread_holds.hpp"
 #include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/messages.hpp"
@@ -186,6 +187,7 @@ public:
   failure stop_renewal(const token& tok);
 
   const random_source_ptr random;
+  const std::shared_ptr<thread_holds> holds = std::make_shared<thread_holds>();
 
 private:
   /// One scheduler thread: its actors never block, and waking a second thread

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/lock.hpp"
 
-#include "leasehold/backend/memory.hpp"
 #include "leasehold/blocking/host.hpp"
 #include "leasehold/lock_actor.hpp"
 #include "leasehold/protocol/invariant.hpp"
@@ -50,7 +49,7 @@ lock_options merged(lock_options own, const lock_options& defaults) {
 
 lock_settings to_settings(const lock_options& x, random_source_ptr random) {
   lock_settings result;
-  result.expiration = x.expiration.value_or(result.expiration);
+  result.expiration = x.expiration.value_or(1min);
   result.renew = x.renew.value_or(result.renew);
   result.acquire_timeout = x.acquire_timeout.value_or(result.acquire_timeout);
   result.no_wait = x.no_wait.value_or(result.no_wait);
@@ -58,6 +57,7 @@ lock_settings to_settings(const lock_options& x, random_source_ptr random) {
   result.poll = x.poll.value_or(result.poll);
   result.polls_sooner_at_first = !x.poll;
   result.random = std::move(random);
+  result.ends_with_caller = false;
   return result;
 }
 
@@ -206,12 +206,6 @@ private:
   std::vector<caf::actor_addr> leaving_;
 };
 
-lock_manager::lock_manager(lock_options defaults)
-  : lock_manager([] { return std::make_unique<backend::memory_store>(); },
-                 std::move(defaults)) {
-  // nop
-}
-
 lock_manager::lock_manager(const blocking::store_factory& open,
                            lock_options defaults) {
   blocking::client_options options;
@@ -256,7 +250,11 @@ lock_manager default_lock_manager() {
   auto& place = the_default();
   std::lock_guard guard{place.mtx};
   if (!place.manager)
-    place.manager.emplace(lock_options{});
+    throw blocking::error{
+      {ec::config_invalid, ec::none,
+       "this lock has no store; give it a lock_manager, or call "
+       "set_default_lock_manager first. A lock within one process has the "
+       "store \"memory:\""}};
   return *place.manager;
 }
 
@@ -265,8 +263,8 @@ result<void> set_default_lock_manager(lock_manager manager) {
   std::lock_guard guard{place.mtx};
   if (place.manager)
     return failure{ec::config_invalid, ec::none,
-                   "the default lock manager was already set or used; set it "
-                   "first thing in main"};
+                   "the default lock manager was already set; set it "
+                   "once, first thing in main"};
   place.manager.emplace(std::move(manager));
   return {};
 }
@@ -405,14 +403,17 @@ public:
       return held_by_this_thread();
     if (notifier)
       notifier->start();
-    return call(lock_request{wait, owner->new_ticket()}, stop,
-                [this](lock_grant& won) { keep(won); });
+    return call(
+      lock_request{wait, owner->new_ticket(), owner->holds->has(name)}, stop,
+      [this](lock_grant& won) { keep(won); });
   }
 
   void keep(const lock_grant& won) {
     {
       std::lock_guard guard{mtx_};
-      to_unlock_[std::this_thread::get_id()] = won.view;
+      to_unlock_[std::this_thread::get_id()] = {
+        won.view,
+        owner->holds->add(name, [seen = won.view] { return seen->locked(); })};
     }
     // Another thread may have released it and taken it again meanwhile.
     view.advance_to(won.view);
@@ -449,7 +450,7 @@ public:
     auto mine = to_unlock_.extract(std::this_thread::get_id());
     guard.unlock();
     auto latest = view.load();
-    auto seen = mine ? mine.mapped() : latest;
+    auto seen = mine ? mine.mapped().view : latest;
     // If this thread has lost the lock and another has acquired it since, that
     // later acquisition must stay.
     auto why
@@ -470,14 +471,14 @@ public:
       seen->give_up();
       // Perhaps it was locked by another thread.
       std::lock_guard guard{mtx_};
-      std::erase_if(to_unlock_, [&](auto& x) { return x.second == seen; });
+      std::erase_if(to_unlock_, [&](auto& x) { return x.second.view == seen; });
     }
     return call(unlock_request{}, {}, [](const unlocked&) {});
   }
 
   result<void> take_share(std::optional<duration> wait,
                           const std::stop_token& stop) {
-    if (auto own = own_reader(); (own && own->is_held()) || is_own_writer())
+    if (is_own_writer())
       return held_by_this_thread();
     std::shared_ptr<impl> reader;
     try {
@@ -486,20 +487,26 @@ public:
       return refusal.why();
     }
     auto got = reader->take(wait, stop);
+    // A thread may lock again after a loss, without a release in between.
+    auto last = own_reader();
+    if (got.ok() && last && !last->is_held())
+      take_reader();
     std::lock_guard guard{mtx_};
     if (got.ok())
-      readers_[std::this_thread::get_id()].swap(reader);
+      readers_.emplace(std::this_thread::get_id(), std::move(reader));
     return got;
   }
 
   /// Takes the calling thread's reader out of this lock; null if it has none.
   std::shared_ptr<impl> take_reader() {
     std::lock_guard guard{mtx_};
-    auto own = readers_.extract(std::this_thread::get_id());
+    auto [first, last] = readers_.equal_range(std::this_thread::get_id());
+    if (first != last)
+      return std::move(readers_.extract(std::prev(last)).mapped());
     // A std::shared_lock may have been moved to another thread.
-    if (!own && readers_.size() == 1)
-      own = readers_.extract(readers_.begin());
-    return own ? std::move(own.mapped()) : nullptr;
+    return readers_.size() == 1
+             ? std::move(readers_.extract(readers_.begin()).mapped())
+             : nullptr;
   }
 
   /// A thread that is a reader asks about its own share; others about any hold.
@@ -521,6 +528,11 @@ private:
   /// Enough messages to pass the lock to the next waiter without waking a CAF
   /// thread. No user code runs in them, so this cannot deadlock.
   static constexpr int follow_up = 64;
+
+  struct acquisition {
+    lock_view_ptr view;
+    blocking::thread_holds::entry own_hold;
+  };
 
   /// The scoped actor for one call. One is cached, since creating it costs as
   /// much as the call; concurrent calls create their own.
@@ -554,14 +566,14 @@ private:
 
   std::shared_ptr<impl> own_reader() const {
     std::lock_guard guard{mtx_};
-    auto pos = readers_.find(std::this_thread::get_id());
-    return pos != readers_.end() ? pos->second : nullptr;
+    auto [first, last] = readers_.equal_range(std::this_thread::get_id());
+    return first != last ? std::prev(last)->second : nullptr;
   }
 
   bool is_own_writer() const {
     std::lock_guard guard{mtx_};
     auto pos = to_unlock_.find(std::this_thread::get_id());
-    return pos != to_unlock_.end() && pos->second->locked();
+    return pos != to_unlock_.end() && pos->second.view->locked();
   }
 
   failure held_by_this_thread() const {
@@ -582,11 +594,11 @@ private:
   const bool is_reader_ = false;
   lock_settings settings_;
   mutable std::mutex mtx_;
-  /// For each thread, the reader that it has yet to unlock.
-  std::map<std::thread::id, std::shared_ptr<impl>> readers_;
+  /// For each thread, the readers that it has yet to unlock, the latest last.
+  std::multimap<std::thread::id, std::shared_ptr<impl>> readers_;
   std::unique_ptr<caf::scoped_actor> spare_;
   /// For each thread, the acquisition that it has yet to unlock.
-  std::map<std::thread::id, lock_view_ptr> to_unlock_;
+  std::map<std::thread::id, acquisition> to_unlock_;
   lock_actor actor;
   /// Null without a callback.
   std::shared_ptr<internal::loss_notifier> notifier;

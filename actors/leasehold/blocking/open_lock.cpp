@@ -36,7 +36,8 @@ failure refusal_of_lock(const caf::error& why) {
 
 class lock_job final : public open_job {
 public:
-  lock_job(std::shared_ptr<host> owner, lock_actor actor, std::stop_token stop)
+  lock_job(std::shared_ptr<host> owner, lock_actor actor, std::stop_token stop,
+           bool is_nested)
     : owner_(std::move(owner)), actor_(std::move(actor)),
       stop_(std::move(stop)) {
     auto on_answer = [to = signals_](caf::expected<lock_grant> got) {
@@ -54,8 +55,8 @@ public:
     if (stop_.stop_requested())
       on_answer(fail(ec::cancelled, "stopped before the work began"));
     else
-      leasehold::internal::ask_then<lock_grant>(actor_, lock_request{},
-                                                on_answer);
+      leasehold::internal::ask_then<lock_grant>(
+        actor_, lock_request{.is_nested = is_nested}, on_answer);
     // This must follow the request, or there would be nothing to cancel.
     on_stop_.emplace(stop_, [this] {
       const caf_scope scope;
@@ -243,12 +244,13 @@ std::unique_ptr<open_job> open_lock(std::shared_ptr<host> owner,
   if (!settings.polls_sooner_at_first)
     settings.poll = options.poll;
   settings.random = owner->random;
+  settings.ends_with_caller = false;
   auto* spawn = options.is_shared ? spawn_shared_lock : spawn_lock;
   auto got = spawn(owner->system(), owner->lease(), name, settings);
   if (!got)
     throw error{{ec::invalid_argument, ec::none, detail_of(got.error())}};
   return std::make_unique<lock_job>(std::move(owner), std::move(*got),
-                                    options.stop);
+                                    options.stop, options.is_nested);
 }
 
 } // namespace leasehold::blocking

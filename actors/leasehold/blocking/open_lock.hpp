@@ -17,6 +17,8 @@ struct open_lock_options {
   duration timeout{0};
   std::stop_token stop;
   bool is_shared = false;
+  /// As in acquire_request.
+  bool is_nested = false;
 };
 
 /// Asks for a lock with the rules of `named_lock`, and returns at once. The job

@@ -74,7 +74,7 @@ struct open_run::impl {
 
 open_run::open_run(client& leases, std::string_view work_id,
                    const run_options& options, wait_observer on_wait,
-                   bool is_dry_run)
+                   bool is_dry_run, bool is_nested)
   : impl_(std::make_unique<impl>()) {
   caf_scope scope;
   auto& x = *impl_;
@@ -95,6 +95,7 @@ open_run::open_run(client& leases, std::string_view work_id,
   auto terms = leasehold::internal::terms_of(
     options, leasehold::internal::run_owner::foreign);
   terms.is_dry_run = is_dry_run;
+  terms.is_nested = is_nested;
   x.runner = x.handoff->start(
     *x.owner, work_id, patient, terms, std::move(policy),
     std::bind_front(&run_signals::follow, x.signals), std::move(rules));
@@ -147,10 +148,11 @@ failure open_run::overdue_failure() const {
 result<void> open_run::begin() {
   auto& x = *impl_;
   std::call_once(x.beginning, [&x] {
-    if (auto* job = x.handoff->wait_for_job(x.finishing.get_token())) {
-      x.tok = job->token();
-      x.found = job->found();
-      x.due_us = job->info().due_us;
+    const caf_scope scope;
+    if (auto job = x.handoff->wait_for_job(x.finishing.get_token())) {
+      x.tok = job->tok;
+      x.found = std::move(job->found);
+      x.due_us = job->info.due_us;
       x.has_begun = true;
     }
   });
@@ -202,6 +204,10 @@ result<void> open_run::check() const {
 
 std::shared_ptr<host> open_run::host_of(client& leases) {
   return leases.impl_;
+}
+
+thread_holds& open_run::holds_of(client& leases) {
+  return *leases.impl_->holds;
 }
 
 template <class Request>

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/blocking/open_job.hpp"
+#include "leasehold/blocking/thread_holds.hpp"
 
 #include <functional>
 #include <memory>
@@ -22,9 +23,10 @@ public:
   /// Asks for the lease, and returns at once. `options.cleanup` is ignored.
   /// `options.grace`, the time that the work gets to stop, applies only once
   /// the run has exceeded `options.time_limit`. A dry run is released as
-  /// unused, however it ends.
+  /// unused, however it ends. `is_nested` is as in acquire_request.
   open_run(client& leases, std::string_view work_id, const run_options& options,
-           wait_observer on_wait = {}, bool is_dry_run = false);
+           wait_observer on_wait = {}, bool is_dry_run = false,
+           bool is_nested = false);
 
   ~open_run() override;
 
@@ -48,6 +50,8 @@ public:
 
   /// The actors of a client, for `open_lock`.
   static std::shared_ptr<host> host_of(client& leases);
+
+  static thread_holds& holds_of(client& leases);
 
 private:
   struct impl;

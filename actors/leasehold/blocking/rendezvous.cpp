@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/blocking/rendezvous.hpp"
 
+#include "leasehold/caf_extensions/relay.hpp"
 #include "leasehold/protocol/run_end.hpp"
+#include "leasehold/renewal/hold.hpp"
 #include "leasehold/runner/periods.hpp"
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/schedule/due_text.hpp"
@@ -68,9 +70,7 @@ rendezvous::start(host& owner, std::string_view work_id,
                                                  assignment job) {
     if (tell)
       tell(job);
-    auto spawn = leasehold::internal::run_function(
-      std::bind_front(&rendezvous::offer, self));
-    return spawn(sys, std::move(job));
+    return self->offer(sys, std::move(job));
   };
   runner_options setup{owner.lease(), std::move(work), options.cleanup,
                        options.grace, owner.random};
@@ -95,16 +95,44 @@ rendezvous::start(host& owner, std::string_view work_id,
   return runner;
 }
 
-work_result rendezvous::offer(leasehold::internal::work_context& job) {
-  std::unique_lock lock{mtx_};
-  if (!left_) {
-    job_ = &job;
-    decided_.request_stop();
-    changed_.notify_all();
-    changed_.wait(lock, [this] { return left_ || done_; });
+caf::actor rendezvous::offer(caf::actor_system& sys, assignment job) {
+  using namespace leasehold::internal;
+  auto worker
+    = make_stand_in(sys, caf::sec::unexpected_message, [](auto, auto&) {});
+  auto result = caf::actor_cast<caf::actor>(worker);
+  // No work begins after a loss.
+  if (auto why = job.window->why_lost(); why != ec::none) {
+    inbox::close(worker, fail(why));
+    return result;
   }
-  return done_ ? std::move(*done_)
-               : leasehold::internal::unused_result(job.found().exit);
+  std::unique_lock lock{mtx_};
+  work_ = {worker, job.slot, job.found.exit, hold::new_busy_flag(job.hold)};
+  if (left_) {
+    lock.unlock();
+    end_work(std::nullopt);
+    return result;
+  }
+  *work_->is_busy = true;
+  job_ = std::move(job);
+  decided_.request_stop();
+  changed_.notify_all();
+  return result;
+}
+
+void rendezvous::end_work(std::optional<work_result> got) {
+  using namespace leasehold::internal;
+  const caf_scope scope;
+  std::unique_lock lock{mtx_};
+  left_ = true;
+  auto untaken = std::exchange(job_, std::nullopt);
+  auto over = std::exchange(work_, std::nullopt);
+  lock.unlock();
+  if (!over)
+    return;
+  *over->is_busy = false;
+  post_as(over->worker, over->slot,
+          got ? std::move(*got) : unused_result(over->found));
+  inbox::close(over->worker);
 }
 
 void rendezvous::answer(run_report got) {
@@ -116,16 +144,15 @@ void rendezvous::answer(run_report got) {
   changed_.notify_all();
 }
 
-leasehold::internal::work_context*
+std::optional<assignment>
 rendezvous::wait_for_job(const std::stop_token& stop) {
   std::unique_lock lock{mtx_};
-  changed_.wait(lock, stop, [this] { return job_ != nullptr || answer_; });
-  if (job_ == nullptr || stop.stop_requested()) {
-    left_ = true;
-    changed_.notify_all();
-    return nullptr;
-  }
-  return job_;
+  changed_.wait(lock, stop, [this] { return job_ || answer_; });
+  if (job_ && !stop.stop_requested())
+    return std::exchange(job_, std::nullopt);
+  lock.unlock();
+  leave();
+  return std::nullopt;
 }
 
 run_report rendezvous::refusal() {
@@ -134,15 +161,11 @@ run_report rendezvous::refusal() {
 }
 
 void rendezvous::leave() {
-  std::lock_guard guard{mtx_};
-  left_ = true;
-  changed_.notify_all();
+  end_work(std::nullopt);
 }
 
 void rendezvous::finish(work_result got) {
-  std::lock_guard guard{mtx_};
-  done_ = std::move(got);
-  changed_.notify_all();
+  end_work(std::move(got));
 }
 
 run_report rendezvous::wait_for_answer() {

@@ -17,9 +17,10 @@ namespace leasehold::blocking {
 
 using leasehold::internal::run_terms;
 
-/// Hands a job from its worker actor to the user's thread that does the work,
-/// and hands the result back. Actors share this object, and may outlive the
-/// user's call.
+/// Hands a job from its SLOT to the user's thread that does the work, and hands
+/// the result back. The SLOT's worker is a stand-in, which has no thread, and
+/// which no message can end while the user is at work. Actors share this
+/// object, and may outlive the user's call.
 class rendezvous : public std::enable_shared_from_this<rendezvous> {
 public:
   /// Spawns the RUNNER, the actor that performs the run; the caller must end
@@ -41,11 +42,11 @@ public:
     return answered_.get_token();
   }
 
-  /// Waits for a job. Returns null if the run ends or is stopped first; later
-  /// jobs are then declined.
-  leasehold::internal::work_context* wait_for_job(const std::stop_token& stop);
+  /// Waits for a job. Returns nothing if the run ends or is stopped first;
+  /// later jobs are then declined.
+  std::optional<assignment> wait_for_job(const std::stop_token& stop);
 
-  /// Why wait_for_job has returned null.
+  /// Why wait_for_job has returned nothing.
   run_report refusal();
 
   /// Declines the current job and any later one.
@@ -63,17 +64,28 @@ public:
   std::optional<run_report> wait_for_answer(const std::stop_token& stop);
 
 private:
-  /// Hands `job` to the waiting thread, and blocks until that thread has
-  /// finished or declined it.
-  work_result offer(leasehold::internal::work_context& job);
+  /// The job that the SLOT waits for.
+  struct open_work {
+    caf::strong_actor_ptr worker;
+    slot_actor slot;
+    exit_mode found = exit_mode::none;
+    /// Tells RENEWAL that the work goes on, should the lease be lost.
+    std::shared_ptr<std::atomic<bool>> is_busy;
+  };
+
+  /// The worker factory: hands `job` to the waiting thread.
+  caf::actor offer(caf::actor_system& sys, assignment job);
+
+  /// Ends the open work, if there is any. Without a result it is declined.
+  void end_work(std::optional<work_result> got);
 
   std::mutex mtx_;
   std::condition_variable_any changed_;
   std::stop_source decided_;
   std::stop_source answered_;
-  leasehold::internal::work_context* job_ = nullptr;
+  std::optional<assignment> job_;
+  std::optional<open_work> work_;
   bool left_ = false;
-  std::optional<work_result> done_;
   std::optional<run_report> answer_;
 };
 

@@ -60,26 +60,32 @@ run_report run_here(host& owner, std::string_view work_id,
   if (stop.stop_requested())
     return handoff->refusal();
   caf_scope scope;
-  auto runner
-    = handoff->start(owner, work_id, options, actors::terms_of(options, kind));
+  const std::string name{work_id};
+  auto terms = actors::terms_of(options, kind);
+  terms.is_nested = owner.holds->has(name);
+  auto runner = handoff->start(owner, work_id, options, terms);
   // Kill the `runner` actor on return, which also ends a run that is still
   // going on. After a normal exit message it would wait for its lease releases,
   // but waiting for those is the client's job.
   scope_exit end_runner{
     [runner] { caf::anon_send_exit(runner, caf::exit_reason::kill); }};
-  auto* job = handoff->wait_for_job(stop);
-  if (job == nullptr)
+  auto given = handoff->wait_for_job(stop);
+  if (!given)
     return handoff->refusal();
   scope_exit leave{[handoff] { handoff->leave(); }};
-  auto tok = job->token();
+  auto tok = given->tok;
   std::exception_ptr thrown;
   {
+    auto own_hold = owner.holds->add(
+      name, [window = given->window] { return window->held(); });
+    actors::work_context job{owner.system(), std::move(*given)};
+    given.reset();
     std::stop_callback on_stop{stop, run_stopper{runner}};
     work_result got;
     try {
       if (granted)
-        granted(tok, job->found());
-      work_context context{*job};
+        granted(tok, job.found());
+      work_context context{job};
       got = work(context);
     } catch (const std::exception& x) {
       thrown = std::current_exception();
@@ -89,7 +95,7 @@ run_report run_here(host& owner, std::string_view work_id,
       got.code = ec::work_threw;
       got.detail = "the work threw an exception";
     }
-    job->note_stop(stop);
+    job.note_stop(stop);
     handoff->finish(std::move(got));
   }
   auto report = handoff->wait_for_answer();

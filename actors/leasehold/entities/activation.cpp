@@ -243,6 +243,7 @@ void activation::acquire() {
   what.wait = true;
   what.poll = entity_poll;
   what.spread = entity_poll / 5;
+  what.style = wait_style::standby;
   what.ticket = shared_.first_ticket + serial;
   what.repeats = acquire_repeats::in_doubt;
   due_ = host_time::max();

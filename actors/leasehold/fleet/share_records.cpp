@@ -3,6 +3,8 @@
 
 #include "leasehold/fleet/records.hpp"
 
+#include <algorithm>
+
 namespace leasehold::internal {
 
 namespace {
@@ -29,26 +31,21 @@ backend::list_query share_query(std::string_view name) {
 share_view view_of_share(const backend::listing& got, std::string_view name,
                          std::int64_t number, std::int64_t at_us) {
   share_view result;
-  result.is_whole = got.rows.size() < share_page_rows;
+  auto prefix = fleet::share_prefix(name);
+  result.is_whole
+    = std::ranges::count_if(
+        got.rows, [&prefix](auto& x) { return x.work_id.starts_with(prefix); })
+      < std::ptrdiff_t{share_page_rows};
   for (const auto& x : got.rows) {
     auto mark = fleet::mark_in(x.work_id);
     if (mark.number == 0 || mark.number != number || mark.lock != name)
       continue;
-    if (mark.kind == fleet::mark_kind::closing)
-      result.is_closing = true;
-    else if (fleet::is_held(x, at_us))
+    auto is_closing = mark.kind == fleet::mark_kind::closing;
+    (is_closing ? result.is_closing : result.has_had_reader) = true;
+    if (!is_closing && fleet::is_held(x, at_us))
       result.readers.push_back(&x);
   }
   return result;
-}
-
-const backend::row* waiting_writer(const backend::listing& got,
-                                   std::string_view name) {
-  for (const auto& x : got.rows)
-    if (fleet::lock_of_writer(x.work_id) == name
-        && fleet::is_held(x, got.now_us))
-      return &x;
-  return nullptr;
 }
 
 } // namespace leasehold::internal

@@ -12,25 +12,23 @@ namespace leasehold::internal {
 /// Why `name` cannot be that of a shared lock; empty if it can.
 std::string shared_name_problem(const std::string& name);
 
-/// Selects the marks and the waiting writers of a lock, as one page.
+/// Selects the marks of a lock, as one page.
 backend::list_query share_query(std::string_view name);
 
 /// What one list shows under one token of a lock.
 struct share_view {
   /// The reading marks that are held.
   std::vector<const backend::row*> readers;
+  /// There is a reading mark, held or lapsed.
+  bool has_had_reader = false;
   /// There is a closing mark, held or lapsed.
   bool is_closing = false;
-  /// The page is not full, so it shows all records.
+  /// The page is not full, so it shows all marks.
   bool is_whole = false;
 };
 
 /// A mark counts as held unless it had lapsed at the store's time `at_us`.
 share_view view_of_share(const backend::listing& got, std::string_view name,
                          std::int64_t number, std::int64_t at_us);
-
-/// The record of a writer that waits for the lock; null if there is none.
-const backend::row* waiting_writer(const backend::listing& got,
-                                   std::string_view name);
 
 } // namespace leasehold::internal

@@ -29,6 +29,12 @@ constexpr caf::actor_clock::duration_type expiry_granularity = 4ms;
 // next, before other processes get a chance.
 constexpr caf::actor_clock::duration_type local_turn = 10ms;
 
+// The longest pause of a waiter that others stand behind.
+constexpr duration first_in_line_poll = 500ms;
+
+// How often the pause of an overtaken waiter is halved.
+constexpr int most_halvings = 6;
+
 // How long after an unanswered attempt an ending LEASE may wait to learn its
 // result. An attempt that leaves just before the end of an outage can take the
 // whole timeout to fail, and only the next one gets an answer.
@@ -38,45 +44,40 @@ duration settle_limit(duration ttl, duration store_timeout) {
                   most);
 }
 
-caf::error cancelled_error(const std::string& work_id) {
-  return fail(ec::cancelled,
-              "the acquisition of " + printable(work_id) + " was cancelled");
-}
-
 } // namespace
 
 acquirer::acquirer(lease_impl::base* self, outbox& out, repeater& again,
                    pending_releases& releases, state_fetcher& states,
-                   const lease_options& options, installer install)
+                   lines& all, const lease_options& options, installer install)
   : self_(self), outbox_(out), repeater_(again), releases_(releases),
-    states_(states), options_(options), install_(std::move(install)),
+    states_(states), lines_(all), options_(options),
+    install_(std::move(install)),
     terms_(std::make_shared<lease_terms>(default_terms(options))) {
   // nop
 }
 
-caf::result<grant> acquirer::start(acquire_request& request) {
+void acquirer::start(grant_call wanted) {
+  const auto& request = wanted.request;
   if (auto problem = fleet::work_id_problem(request.work_id); !problem.empty())
-    return fail(ec::invalid_argument, "work ID " + printable(request.work_id)
-                                        + " " + std::string{problem});
+    return wanted.refuse(
+      fail(ec::invalid_argument, "work ID " + printable(request.work_id) + " "
+                                   + std::string{problem}));
   acquisition x;
   x.terms = terms_;
   if (request.ttl > duration::zero()) {
     auto own = own_terms(request.ttl, request.renew);
     if (!own)
-      return std::move(own.error());
+      return wanted.refuse(std::move(own.error()));
     x.terms = std::make_shared<lease_terms>(*own);
   }
   auto id = ++last_id_;
-  x.request = std::move(request);
+  static_cast<grant_call&>(x) = std::move(wanted);
   if (x.request.poll <= duration::zero())
     x.request.poll = default_poll;
   x.request.poll = std::min(x.request.poll, max_duration);
   if (x.request.timeout > duration::zero())
     x.deadline
       = self_->clock().now() + std::min(x.request.timeout, max_duration);
-  x.caller = self_->current_sender();
-  x.promise = self_->make_response_promise<grant>();
-  auto promise = x.promise;
   if (x.request.ticket != 0)
     tickets_.emplace(x.request.ticket, id);
   if (x.request.wait)
@@ -87,7 +88,6 @@ caf::result<grant> acquirer::start(acquire_request& request) {
   else
     arm(id, call);
   alarms_.arm(self_, lease_impl{self_});
-  return promise;
 }
 
 void acquirer::cancel(const cancel_acquire& request) {
@@ -101,26 +101,55 @@ void acquirer::cancel(const cancel_acquire& request) {
       x.cancelled = true;
       states_.conclude(x.fetch);
     } else {
-      abandon(id, cancelled_error(x.request.work_id), overtime);
+      abandon(id, cancelled_acquire(x.request.work_id), overtime);
     }
   }
 }
 
 void acquirer::attempt(std::uint64_t id) {
   auto& x = acquisitions_.at(id);
-  if (auto pos = streaks_.find(x.request.work_id);
-      pos != streaks_.end() && x.request.style != wait_style::plain) {
-    auto when
-      = pos->second.plan_attempt(x.deadline.value_or(time_point::max()));
-    if (self_->clock().now() < when) {
-      // Where the store announces releases, shorter gaps will do.
-      if (when > self_->clock().now() + 2 * shortest_poll)
-        subscribe();
-      x.next_poll = when;
-      arm(id, x);
-      return alarms_.arm(self_, lease_impl{self_});
-    }
+  if (x.is_in_line)
+    return;
+  // An attempt in doubt may have got the lease, so its repetition cannot wait.
+  if (x.outage.is_in_doubt() || turns_.lets_try(x.request))
+    return attempt_now(id);
+  x.is_in_line = true;
+  x.local_handoff = false;
+  in_line_.emplace(x.request.work_id, id);
+  arm(id, x);
+}
+
+void acquirer::on_look(const std::string& work_id,
+                       const std::string& first_holder) {
+  std::vector<std::uint64_t> ids;
+  for (auto pos = in_line_.lower_bound({work_id, 0});
+       pos != in_line_.end() && pos->first == work_id; ++pos)
+    ids.push_back(pos->second);
+  for (auto id : ids) {
+    auto pos = acquisitions_.find(id);
+    if (pos == acquisitions_.end() || !pos->second.is_in_line)
+      continue;
+    if (is_gone(pos->second.caller))
+      refuse(id, cancelled_acquire(work_id));
+    else if (first_holder.empty())
+      attempt_now(id);
+    else if (!pos->second.request.wait)
+      refuse(id, refusal_by_waiter(work_id, first_holder));
+    else
+      pos->second.outage.on_answer();
   }
+}
+
+void acquirer::leave_line(const std::string& work_id) {
+  turns_.end_wait(work_id);
+  if (!in_line_.empty())
+    on_look(work_id, {});
+}
+
+void acquirer::attempt_now(std::uint64_t id) {
+  auto& x = acquisitions_.at(id);
+  if (std::exchange(x.is_in_line, false))
+    in_line_.erase({x.request.work_id, id});
   x.in_flight = true;
   arm(id, x);
   // If a release of this unit waits for a retry, send it first. Otherwise the
@@ -279,7 +308,7 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
     if (auto& known = unanswered_[work_id]; id == 0 || !known.doubt_since)
       known = attempted;
   if (pos != acquisitions_.end() && is_gone(pos->second.caller)) {
-    refuse(id, cancelled_error(work_id));
+    refuse(id, cancelled_acquire(work_id));
     pos = acquisitions_.end();
   }
   if (pos == acquisitions_.end()) {
@@ -312,14 +341,12 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
         queue != queues_.end() && !local_handoff)
       queue->second.turn_began = self_->clock().now();
     auto won = install_(tok, x.terms, x.request, got, sent);
-    if (won && x.request.style != wait_style::plain) {
-      // The next waiter will hear of the release, and needs no quick poll.
+    // The next waiter will hear of the release, and needs no quick poll.
+    if (auto style = x.request.style;
+        won && style != wait_style::plain && style != wait_style::standby)
       x.next_poll = next_poll_time(x.request, x.terms->ttl);
-      if (is_store_shared_)
-        streaks_[work_id].on_grant(sent.actor, won->window);
-    }
-    writers_.end_wait(work_id);
     auto call = take(id);
+    leave_line(work_id);
     if (won) {
       won->due_ignored = call.due_ignored;
       call.promise.deliver(std::move(*won));
@@ -331,31 +358,27 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
                + " arrived after its window had closed; use a longer ttl"));
     }
   } else if (x.cancelled && (got.code == ec::lease_held || would_go_on)) {
-    refuse(id, cancelled_error(work_id));
+    refuse(id, cancelled_acquire(work_id));
   } else if (got.code == ec::lease_held && x.is_in_overtime && x.request.wait) {
     time_out(id);
   } else if (got.code == ec::lease_held && x.freed_meanwhile) {
     x.freed_meanwhile = false;
+    turns_.on_refusal(x.request, got.holder_id, false);
     attempt(id);
   } else if (got.code == ec::lease_held && x.request.wait) {
-    subscribe();
-    parents_.on_wait(work_id, got.holder_id, got.number);
-    x.next_poll
-      = next_poll_time(x.request, duration{got.expires_us - got.now_us});
-    if (x.request.style == wait_style::quick && !store_notifies_)
-      poll_sooner(x, got, sent);
-    if (writers_.on_refusal(work_id, got.holder_id))
-      x.next_poll
-        = std::min(x.next_poll, self_->clock().now() + waiting_writers::poll);
-    arm(id, x);
-    alarms_.arm(self_, lease_impl{self_});
+    wait_behind(id, got, sent);
   } else if (got.code == ec::lease_held) {
-    refuse(id, fail(ec::lease_held, describe_holder(work_id, got)));
+    turns_.on_refusal(x.request, got.holder_id, false);
+    refuse(id, x.request.is_nested
+                 ? own_lock_refusal(work_id)
+                 : fail(ec::lease_held, describe_holder(work_id, got)));
   } else {
     // `not_due` means that the lease is free, so the next waiter need not wait
     // for its poll.
     if (got.code == ec::not_due)
       x.freed_meanwhile = true;
+    if (!queues_.contains(work_id))
+      leave_line(work_id);
     refuse(id, to_error(got));
   }
 }
@@ -395,7 +418,7 @@ bool acquirer::retries_without_rule(std::uint64_t id,
   // acquired). Leave out optional ones for a minute, and then try them again,
   // since the store's table may have been upgraded.
   no_rules_until_ = self_->clock().now() + 1min;
-  attempt(id);
+  attempt_now(id);
   return true;
 }
 
@@ -421,11 +444,15 @@ void acquirer::give_back(backend::operation op, const unanswered& attempted,
       if (how.is_last)
         settle_debt(debt);
       if (how.is_last && acquisitions_.contains(id))
-        refuse(id, cancelled_error(op.work_id));
+        refuse(id, cancelled_acquire(op.work_id));
     });
 }
 
 void acquirer::on_deadline(std::uint64_t id, acquisition& x) {
+  // However short its timeout, a call gets a lease that is free. The waiter
+  // before it may be dead.
+  if (x.is_in_line && !x.is_in_overtime)
+    attempt_now(id);
   if (!x.in_flight || x.is_in_overtime)
     return time_out(id);
   x.is_in_overtime = true;
@@ -437,9 +464,7 @@ void acquirer::time_out(std::uint64_t id) {
   auto& x = acquisitions_.at(id);
   auto why = x.outage.error();
   if (!why)
-    why = fail(ec::deadline_exceeded, printable(x.request.work_id)
-                                        + " was not free within "
-                                        + approximate(x.request.timeout));
+    why = timeout_of_claim({x.request.work_id}, x.request.timeout);
   abandon(id, std::move(why), options_.store_timeout);
 }
 
@@ -482,6 +507,8 @@ void acquirer::refuse(std::uint64_t id, caf::error why) {
 acquirer::acquisition acquirer::take(std::uint64_t id) {
   auto result = std::move(acquisitions_.extract(id).mapped());
   alarms_.clear(id);
+  if (result.is_in_line)
+    in_line_.erase({result.request.work_id, id});
   auto [first, last] = tickets_.equal_range(result.request.ticket);
   for (; first != last; ++first) {
     if (first->second == id) {
@@ -497,7 +524,7 @@ acquirer::acquisition acquirer::take(std::uint64_t id) {
   ids.erase(id);
   if (ids.empty()) {
     queues_.erase(queue);
-    writers_.end_wait(result.request.work_id);
+    leave_line(result.request.work_id);
   } else if (was_first) {
     auto next = *ids.begin();
     auto& x = acquisitions_.at(next);
@@ -509,6 +536,8 @@ acquirer::acquisition acquirer::take(std::uint64_t id) {
     x.next_poll = self_->clock().now() + x.request.poll;
     if (result.next_poll != time_point{})
       x.next_poll = std::min(x.next_poll, result.next_poll);
+    if (result.is_in_line)
+      x.next_poll = self_->clock().now();
     arm(next, x);
     alarms_.arm(self_, lease_impl{self_});
   }
@@ -528,21 +557,11 @@ void acquirer::on_free(const std::string& work_id) {
 }
 
 void acquirer::on_notification(const freed& what) {
-  // Only a notification from the store shows that other processes are notified
-  // of releases too. A POOL sends the same message, but only within this
-  // process.
-  if (auto from = self_->current_sender(); !from || from == outbox_.store())
-    store_notifies_ = true;
   for (auto& work_id : what.work_ids)
     on_free(work_id);
   if (what.work_ids.empty())
     for (auto& [work_id, queue] : queues_)
       on_free(work_id);
-}
-
-void acquirer::on_release(const std::string& work_id) {
-  if (auto pos = streaks_.find(work_id); pos != streaks_.end())
-    pos->second.on_release(self_->clock().now(), store_notifies_);
 }
 
 void acquirer::hand_off(const std::string& work_id) {
@@ -551,17 +570,11 @@ void acquirer::hand_off(const std::string& work_id) {
     return;
   auto first = *pos->second.ids.begin();
   auto& x = acquisitions_.at(first);
-  if (!store_notifies_ || x.in_flight
+  if (!lines_.store_notifies() || x.in_flight || x.is_in_line
       || self_->clock().now() >= pos->second.turn_began + local_turn)
     return;
   x.local_handoff = true;
   attempt(first);
-}
-
-void acquirer::subscribe() {
-  if (std::exchange(subscribed_, true))
-    return;
-  post(self_, watch_freed{freed_sink{lease_impl{self_}}}).send(outbox_.store());
 }
 
 bool acquirer::is_first(std::uint64_t id, const acquisition& x) {
@@ -599,25 +612,48 @@ acquirer::time_point acquirer::next_poll_time(const acquire_request& request,
   return when;
 }
 
-void acquirer::poll_sooner(acquisition& x, const backend::outcome& got,
+void acquirer::wait_behind(std::uint64_t id, const backend::outcome& got,
                            const send_time& sent) {
+  auto& x = acquisitions_.at(id);
   auto now = self_->clock().now();
-  if (std::pair holder{got.number, got.holder_id}; holder != x.holder) {
+  lines_.subscribe();
+  // A store cannot name a rival whose acquire is not committed yet.
+  if (std::pair holder{got.number, got.holder_id};
+      holder != x.holder && (x.holders == 0 || !got.holder_id.empty())) {
     x.holder = std::move(holder);
     x.holder_since = now;
+    x.holders = std::min(x.holders + 1, most_halvings + 1);
   }
-  // Slow answers, as in a crowd, make the shortest pause longer. Its limit
-  // keeps it likely that a poll falls into the gap of a loop.
+  auto stands = turns_.on_refusal(x.request, got.holder_id, x.holders > 1);
+  x.next_poll
+    = next_poll_time(x.request, duration{got.expires_us - got.now_us});
+  if (x.request.style == wait_style::quick && !lines_.store_notifies())
+    poll_sooner(x, stands.has_record, sent);
+  if (stands.holds_others_up)
+    x.next_poll = std::min(x.next_poll, now + first_in_line_poll);
+  arm(id, x);
+  alarms_.arm(self_, lease_impl{self_});
+}
+
+void acquirer::poll_sooner(acquisition& x, bool has_record,
+                           const send_time& sent) {
+  auto now = self_->clock().now();
+  // Slow answers, as in a crowd, make the shortest pause longer. In a line,
+  // only the first waiter polls, and it doubles its rate each time a newcomer
+  // has been quicker.
   x.answer_time
     += (std::chrono::ceil<duration>(now - sent.actor) - x.answer_time) / 4;
-  auto least = std::clamp<duration>(25 * x.answer_time, shortest_poll, 125ms);
-  auto pause = quick_poll(now - x.holder_since, least)
-               * (1 - options_.random->fraction() / 2);
+  auto least = has_record ? moving_line_poll
+                          : std::clamp<duration>(25 * x.answer_time,
+                                                 shortest_poll, 125ms);
+  auto age = (now - x.holder_since) / (has_record ? 1 << (x.holders - 1) : 1);
+  auto pause = quick_poll(age, least) * (1 - options_.random->fraction() / 2);
   x.next_poll = std::min(x.next_poll, now + std::chrono::ceil<duration>(pause));
 }
 
 void acquirer::arm(std::uint64_t id, const acquisition& x) {
-  auto polls = !x.in_flight && x.next_poll != time_point{} && is_first(id, x);
+  auto polls = !x.in_flight && !x.is_in_line && x.next_poll != time_point{}
+               && is_first(id, x);
   if (polls && x.deadline)
     alarms_.set(id, std::min(x.next_poll, *x.deadline));
   else if (polls)
@@ -650,7 +686,8 @@ void acquirer::on_wake() {
 }
 
 void acquirer::close() {
-  writers_.close();
+  turns_.close();
+  in_line_.clear();
   queues_.clear();
   tickets_.clear();
   alarms_.clear();
@@ -667,15 +704,10 @@ void acquirer::after_attempts(std::function<void()> then) {
   end_if_settled();
 }
 
-std::size_t acquirer::remembered() const {
-  return unanswered_.size() + streaks_.size();
-}
-
 void acquirer::prune() {
   auto now = self_->clock().now();
   auto is_over = [now](const auto& x) { return x.second.until < now; };
   std::erase_if(unanswered_, is_over);
-  std::erase_if(streaks_, [now](auto& x) { return x.second.is_over(now); });
 }
 
 } // namespace leasehold::internal

@@ -2,11 +2,10 @@
 #pragma once
 
 #include "leasehold/lease/outage_wait.hpp"
-#include "leasehold/lease/own_parent.hpp"
 #include "leasehold/lease/repeater.hpp"
 #include "leasehold/lease/state_fetcher.hpp"
 #include "leasehold/lease/turns.hpp"
-#include "leasehold/lease/waiting_writers.hpp"
+#include "leasehold/lease/writer_turns.hpp"
 #include "leasehold/protocol/alarms.hpp"
 #include "leasehold/session/token_jump.hpp"
 
@@ -23,10 +22,10 @@ namespace leasehold::internal {
 ///
 /// Callers that wait for the same work ID form a queue, of which only the first
 /// asks the store: at its poll interval, when the lease expires, and when it is
-/// reported free. An attempt that is in flight at its call's timeout gets
-/// `overtime`. A grant that arrives after its caller gave up or ended is
-/// given back. An attempt is "in doubt" if its reply was lost, so that the
-/// store may have granted the lease.
+/// reported free, unless it has to wait in the line of that name. An attempt
+/// that is in flight at its call's timeout gets `overtime`. A grant that
+/// arrives after its caller gave up or ended is given back. An attempt is "in
+/// doubt" if its reply was lost, so that the store may have granted the lease.
 class acquirer {
 public:
   /// Turns a successful outcome into a held lease. Returns nothing if the reply
@@ -37,27 +36,24 @@ public:
 
   /// All that it gets by reference must outlive the acquirer.
   acquirer(lease_impl::base* self, outbox& out, repeater& again,
-           pending_releases& releases, state_fetcher& states,
+           pending_releases& releases, state_fetcher& states, lines& all,
            const lease_options& options, installer install);
 
-  caf::result<grant> start(acquire_request& request);
+  void start(grant_call wanted);
 
   void cancel(const cancel_acquire& request);
 
   /// The lease may be free: its first waiter tries at once.
   void on_free(const std::string& work_id);
 
-  /// Subscribes to the store's release notifications, once.
-  void subscribe();
-
   void on_notification(const freed& what);
 
-  bool store_notifies() const noexcept {
-    return store_notifies_;
-  }
-
   /// Called when this process sends a release, and when the store confirms it.
-  void on_release(const std::string& work_id);
+  void on_release(const std::string& work_id,
+                  caf::actor_clock::time_point granted_at
+                  = caf::actor_clock::time_point::min()) {
+    turns_.on_release(work_id, granted_at);
+  }
 
   /// Called when this process releases the lease. Lets the first waiter acquire
   /// it in the same store request, unless this process has passed the lease on
@@ -73,31 +69,33 @@ public:
   /// in doubt is being given back, or is no longer worth waiting for.
   void after_attempts(std::function<void()> then);
 
-  /// The number of unanswered attempts and of streaks.
-  std::size_t remembered() const;
+  /// The number of unanswered attempts.
+  std::size_t remembered() const {
+    return unanswered_.size();
+  }
 
-  /// Forgets the unanswered attempts whose grant, if there was one, has lapsed,
-  /// and the streaks that are over.
+  /// Forgets the unanswered attempts whose grant, if there was one, has lapsed.
   void prune();
 
 private:
   using time_point = caf::actor_clock::time_point;
 
   /// A call to acquire that is not answered yet.
-  struct acquisition {
-    acquire_request request;
+  struct acquisition : grant_call {
     lease_terms_ptr terms;
-    caf::typed_response_promise<grant> promise;
-    caf::strong_actor_ptr caller;
     std::optional<time_point> deadline;
     time_point next_poll;
     /// The token and the ID of the holder that the call has last found, and
     /// when it first found them.
     std::pair<std::int64_t, std::string> holder;
     time_point holder_since;
+    /// How many holders it has found.
+    int holders = 0;
     /// A moving average of the time that its polls have taken.
     duration answer_time{0};
     bool in_flight = false;
+    /// It waits for its turn in the line, and is listed in `in_line_`.
+    bool is_in_line = false;
     /// The store has granted the lease, but left the large state out of its
     /// reply.
     bool lacks_state = false;
@@ -146,7 +144,19 @@ private:
     std::uint64_t debt = 0;
   };
 
+  /// Makes an attempt, now or when the line lets it.
   void attempt(std::uint64_t id);
+
+  void attempt_now(std::uint64_t id);
+
+  /// See writer_turns::on_look.
+  void on_look(const std::string& work_id, const std::string& first_holder);
+
+  void leave_line(const std::string& work_id);
+
+  /// Plans the next attempt of a call that waits for the holder in `got`.
+  void wait_behind(std::uint64_t id, const backend::outcome& got,
+                   const send_time& sent);
 
   /// Sends an attempt for the acquisition `id`. An `id` of 0 means that no
   /// caller waits for the attempt, so any grant that it gets is given back.
@@ -205,9 +215,8 @@ private:
   /// When to poll next for a lease that somebody holds for the time `left`.
   time_point next_poll_time(const acquire_request& request, duration left);
 
-  /// Brings the next poll forward if the holder in `got` is new to the call.
-  void poll_sooner(acquisition& x, const backend::outcome& got,
-                   const send_time& sent);
+  /// Brings the next poll forward while the holder is new to the call.
+  void poll_sooner(acquisition& x, bool has_record, const send_time& sent);
 
   void arm(std::uint64_t id, const acquisition& x);
 
@@ -216,20 +225,15 @@ private:
   repeater& repeater_;
   pending_releases& releases_;
   state_fetcher& states_;
+  lines& lines_;
   const lease_options& options_;
   installer install_;
   lease_terms_ptr terms_;
-  const bool is_store_shared_ = !is_in_memory(outbox_.store());
-  bool subscribed_ = false;
-  /// The store sends notifications, so other processes see a release at once.
-  bool store_notifies_ = false;
   std::unordered_map<std::uint64_t, acquisition> acquisitions_;
   std::unordered_map<std::string, wait_queue> queues_;
-  /// By work ID, for the calls that take turns with other processes.
-  std::unordered_map<std::string, streak> streaks_;
+  std::set<std::pair<std::string, std::uint64_t>> in_line_;
   jump_watch jumps_;
-  parent_watch parents_{options_};
-  waiting_writers writers_{outbox_, repeater_, options_};
+  writer_turns turns_{self_, lines_, std::bind_front(&acquirer::on_look, this)};
   /// Maps the ticket of a request to the ID of its acquisition, for `cancel`.
   std::unordered_multimap<std::uint64_t, std::uint64_t> tickets_;
   /// Scheduled poll times, which waiters with a `spread` may join.

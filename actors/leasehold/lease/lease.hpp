@@ -3,9 +3,9 @@
 
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/lease/acquirer.hpp"
-#include "leasehold/lease/reader_queues.hpp"
+#include "leasehold/lease/outer_leases.hpp"
 #include "leasehold/lease/repeater.hpp"
-#include "leasehold/lease/semaphore_queues.hpp"
+#include "leasehold/lease/share_queues.hpp"
 #include "leasehold/renewal/renewal.hpp"
 
 #include <functional>
@@ -35,14 +35,14 @@ public:
       states_(this, outbox_, state_waits_, options_),
       releases_(this, options_, shares<release_gauge>::shared),
       repeater_(this, outbox_, releases_, options_),
-      acquirer_(this, outbox_, repeater_, releases_, states_, options_,
+      share_calls_(this, outbox_, options_),
+      lines_(this, share_calls_, repeater_, releases_),
+      acquirer_(this, outbox_, repeater_, releases_, states_, lines_, options_,
                 std::bind_front(&lease::install, this)),
-      semaphores_(this, outbox_, options_, [this] { acquirer_.subscribe(); }),
-      watches_(this), share_calls_(this, outbox_, options_),
-      readers_(this, releases_, watches_, renewal_, options_,
-               std::bind_front(&lease::wake_waiters, this)),
-      reader_queues_(this, share_calls_, readers_,
-                     [this] { acquirer_.subscribe(); }) {
+      watches_(this), readers_(this, releases_, watches_, renewal_, options_,
+                               std::bind_front(&lease::wake_waiters, this)),
+      shares_(this, share_calls_, lines_, readers_),
+      outer_(share_calls_, std::bind_front(&lease::begin_wait, this)) {
     // nop
   }
 
@@ -83,6 +83,9 @@ private:
     bool is_run = true;
     std::uint32_t of_places = 0;
     exit_mode found = exit_mode::none;
+    caf::actor_clock::time_point granted_at;
+    /// For a place that is not released: the token of its reader.
+    token share;
     /// The holder has ended the automatic renewals on purpose. From then on,
     /// the LEASE passes calls to the store even if `window` has run out.
     bool stopped = false;
@@ -101,6 +104,13 @@ private:
     /// keep working while the store is silent.
     std::vector<promise_ptr> pending;
   };
+
+  caf::result<grant> accept(acquire_request& request, bool is_reader);
+
+  void begin_wait(grant_call x);
+
+  /// Fails all calls that wait for a grant.
+  void end_waits();
 
   /// Tells the waiters that the store has confirmed a release or a deletion.
   void on_released(const std::string& work_id);
@@ -189,6 +199,16 @@ private:
 
   caf::result<confirmation> release(release_request& request);
 
+  /// Makes a callback that answers the present message.
+  std::pair<caf::result<confirmation>, lock_share::on_end> answer_later();
+
+  using on_attempt = repeater::on_attempt;
+
+  /// Sends the release or the deletion of a lease. For a place it also ends the
+  /// share, and `then` hears of a success only after that.
+  void submit_end(held* entry, backend::operation op,
+                  const repeats_ptr& repeats, const on_attempt& then);
+
   /// Records a failed release in the history, because the lease will lapse and
   /// that must not look like a crash. `sent` is the encoded run_note that the
   /// release carried.
@@ -224,12 +244,13 @@ private:
   state_fetcher states_;
   pending_releases releases_;
   repeater repeater_;
-  acquirer acquirer_;
-  semaphore_queues semaphores_;
-  watches watches_;
   share_calls share_calls_;
+  lines lines_;
+  acquirer acquirer_;
+  watches watches_;
   readers readers_;
-  reader_queues reader_queues_;
+  share_queues shares_;
+  outer_leases outer_;
   /// The held leases by work ID. Each key points into the token of its entry.
   std::unordered_map<std::string_view, held> held_;
   std::size_t prune_at_ = 1000;

@@ -26,28 +26,12 @@ lease::behavior_type lease::make_behavior() {
   spawn_renewal();
   return exit_aware(
     this, [this](caf::exit_msg& msg) { wind_down(msg.reason); },
-    [this](acquire_request& x) -> caf::result<grant> {
-      if (is_remote(this, current_sender()))
-        return local_only_error(x.work_id);
-      if (exit_reason_)
-        return ended_error();
-      prune();
-      // Other stores wake a subscriber at each release of any process, so only
-      // a refusal subscribes there.
-      if (x.wait && is_in_memory(outbox_.store()))
-        acquirer_.subscribe();
-      return x.places == 0 ? acquirer_.start(x) : semaphores_.start(x);
-    },
-    [this](share_request& x) -> caf::result<grant> {
-      if (exit_reason_)
-        return ended_error();
-      prune();
-      return reader_queues_.start(x.call);
-    },
+    [this](acquire_request& x) { return accept(x, false); },
+    [this](share_request& x) { return accept(x.call, true); },
     [this](const cancel_acquire& x) {
+      outer_.cancel(x.ticket);
       acquirer_.cancel(x);
-      reader_queues_.cancel(x.ticket);
-      semaphores_.cancel(x.ticket);
+      shares_.cancel(x.ticket);
     },
     [this](const keep_request& x) -> caf::result<confirmation> {
       auto* entry = find(x.tok);
@@ -86,19 +70,9 @@ lease::behavior_type lease::make_behavior() {
             + " has no checkpoint; hold the lease alone to store one");
       return checkpoint(x);
     },
-    [this](renew_request& x) {
-      return readers_.contains(x.tok) ? readers_.renew(x.tok) : renew(x);
-    },
-    [this](release_request& x) {
-      return readers_.contains(x.tok)
-               ? readers_.release(x.tok, x.exit, x.repeats)
-               : release(x);
-    },
-    [this](forget_request& x) {
-      return readers_.contains(x.tok)
-               ? readers_.release(x.tok, exit_mode::finished, x.repeats)
-               : forget(x);
-    },
+    [this](renew_request& x) { return renew(x); },
+    [this](release_request& x) { return release(x); },
+    [this](forget_request& x) { return forget(x); },
     [this](const await_releases& x) -> caf::result<confirmation> {
       auto promise = make_promise(nullptr);
       // NOLINTNEXTLINE(performance-unnecessary-copy-*): deliver() changes it
@@ -109,18 +83,49 @@ lease::behavior_type lease::make_behavior() {
     [this](const flush&) { outbox_.on_flush(); },
     [this](const wake&) {
       acquirer_.on_wake();
-      semaphores_.on_wake();
       share_calls_.on_wake();
-      reader_queues_.on_wake();
+      shares_.on_wake();
+      lines_.on_wake();
       outbox_.on_wake();
       repeater_.on_wake();
       releases_.on_wake();
     },
     [this](const freed& x) {
+      // A POOL sends this message too, but only within this process.
+      lines_.on_notification(x, !current_sender()
+                                  || current_sender() == outbox_.store());
       acquirer_.on_notification(x);
-      semaphores_.on_notification(x, acquirer_.store_notifies());
-      reader_queues_.on_notification(x);
     });
+}
+
+caf::result<grant> lease::accept(acquire_request& request, bool is_reader) {
+  if (is_remote(this, current_sender()))
+    return local_only_error(request.work_id);
+  if (exit_reason_)
+    return ended_error();
+  prune();
+  // Other stores wake a subscriber at each release of any process, so only a
+  // refusal subscribes there.
+  if (request.wait && is_in_memory(outbox_.store()))
+    lines_.subscribe();
+  auto caller = current_sender();
+  auto promise = make_response_promise<grant>();
+  outer_.check({std::move(request), is_reader, std::move(caller), promise});
+  return promise;
+}
+
+void lease::begin_wait(grant_call x) {
+  x.request.wait = x.request.wait && !x.request.is_nested;
+  if (x.is_reader || x.request.places != 0)
+    shares_.start(std::move(x));
+  else
+    acquirer_.start(std::move(x));
+}
+
+void lease::end_waits() {
+  outer_.close();
+  shares_.close();
+  acquirer_.close();
 }
 
 void lease::on_exit() {
@@ -133,14 +138,12 @@ void lease::on_exit() {
       reply();
   }
   held_.clear();
-  reader_queues_.close();
-  readers_.stop_all(caf::exit_reason::user_shutdown);
   share_calls_.close();
+  readers_.stop_all(caf::exit_reason::user_shutdown);
   caf::anon_send_exit(renewal_, caf::exit_reason::user_shutdown);
-  semaphores_.close();
   state_waits_.clear();
   states_.clear();
-  acquirer_.close();
+  end_waits();
   releases_.close();
   outbox_.close();
   repeater_.close();
@@ -154,8 +157,7 @@ void lease::on_released(const std::string& work_id) {
 
 void lease::wake_waiters(const std::string& work_id) {
   acquirer_.on_free(work_id);
-  semaphores_.on_free(work_id);
-  reader_queues_.on_free(work_id);
+  lines_.on_free(work_id);
 }
 
 std::optional<grant> lease::install(const token& tok,
@@ -167,6 +169,8 @@ std::optional<grant> lease::install(const token& tok,
   if (auto pos = held_.find(work_id); pos != held_.end()) {
     // A new grant proves that the older token is superseded.
     lose(pos->second, ec::fenced, ec::none, "acquired again by this process");
+    if (readers_.contains(pos->second.share))
+      readers_.stop(pos->second.share);
     erase(work_id);
   }
   auto lasts = terms->window_of_grant(duration{got.expires_us - got.now_us});
@@ -183,7 +187,19 @@ std::optional<grant> lease::install(const token& tok,
   if (how.of_places != 0)
     got.previous.state.reset();
   x.terms = terms;
-  x.window = std::make_shared<lease_window>(*options_.clock, until);
+  x.granted_at = sent.actor;
+  const auto* share
+    = how.of_places != 0 ? shares_.share_for(how.ticket) : nullptr;
+  x.window = std::make_shared<lease_window>(
+    *options_.clock, until, share != nullptr ? share->window : nullptr);
+  if (share != nullptr) {
+    x.share = share->tok;
+    watches_.add(this, share->hold, [this, tok](const caf::error& why) {
+      if (auto* place = find(tok);
+          place != nullptr && place->hold && is_loss(code_of(why)))
+        lose(*place, code_of(why), also_of(why), detail_of(why));
+    });
+  }
   x.hold = make_passive<hold, hold_actor>(system(), x.tok);
   x.hold_id = x.hold.id();
   // CAF notifies the first monitor last. So workers get their down messages
@@ -204,6 +220,8 @@ void lease::on_hold_down(const token& tok, caf::actor_id id) {
   if (entry == nullptr || entry->hold_id != id)
     return;
   entry->hold = nullptr;
+  if (readers_.contains(entry->share))
+    readers_.stop(entry->share);
   if (auto why = entry->window->why_lost(); why != ec::none)
     report_loss(*entry, why);
   entry->pending.clear();
@@ -240,10 +258,8 @@ void lease::wind_down(const caf::error& reason) {
   auto is_dropped = [this](auto& x) { return !releases_.contains(x); };
   std::erase_if(held_, [&](auto& x) { return is_dropped(x.second.window); });
   repeater_.give_up(is_dropped);
-  semaphores_.close();
-  reader_queues_.close();
+  end_waits();
   readers_.stop_all(reason);
-  acquirer_.close();
   acquirer_.after_attempts([this, reason, alive = lease_impl{this}] {
     await({}, [this, reason, alive] { quit(reason); });
   });

@@ -20,6 +20,11 @@ token granted_by(const operation& op, const backend::outcome& got) {
                             got.expires_us);
 }
 
+/// Only those with the same suffix join a token.
+std::string_view suffix_of_share(const fleet::line_claim& claim) {
+  return claim.reads ? shared_suffix : claim.is_joint() ? places_suffix : "";
+}
+
 caf::error error_of_list(const backend::listing& got) {
   return fail(got.code, got.detail, got.also);
 }
@@ -32,9 +37,9 @@ bool shows_record(const backend::listing& got, const token& own) {
 
 } // namespace
 
-lock_share::lock_share(share_calls& calls, std::string name,
+lock_share::lock_share(share_calls& calls, fleet::line_claim wanted,
                        lease_terms_ptr own_terms)
-  : terms(std::move(own_terms)), calls_(calls), name_(std::move(name)) {
+  : terms(std::move(own_terms)), claim(std::move(wanted)), calls_(calls) {
   // nop
 }
 
@@ -47,6 +52,7 @@ share_calls::patience lock_share::patience() {
   return [self = shared_from_this(), clock,
           until = clock->now() + outage_wait::doubt_limit(terms->ttl)](
            const caf::error& why) {
+    self->has_met_outage_ = true;
     return self->patience_ ? self->patience_(why) : clock->now() < until;
   };
 }
@@ -59,79 +65,58 @@ operation lock_share::new_mark(fleet::mark_kind kind, duration ttl) const {
                             new_request_id(random), {.is_run = false});
 }
 
-std::optional<share_verdict>
-lock_share::yield_to_writer(const backend::listing& got) {
-  if (got.code != ec::none)
-    return share_verdict{error_of_list(got)};
-  const auto* writer = waiting_writer(got, name_);
-  if (writer == nullptr)
-    return std::nullopt;
-  share_verdict result{
-    .why = fail(ec::lease_held, printable(name_) + " admits no more readers, "
-                                  + "because " + printable(writer->holder_id)
-                                  + " waits to hold it alone"),
-    .left = duration{writer->expires_us - got.now_us}};
-  // The readers that the writer waits for are in the way too.
-  for (const auto& x : got.rows)
-    if (auto number = fleet::mark_in(x.work_id).number;
-        number > result.number) {
-      result.number = number;
-      result.holder_id = as_shared_holder(x.holder_id);
-    }
-  return result;
-}
-
 share_verdict lock_share::changing() const {
   return {fail(ec::lease_held, printable(name_)
-                                 + " is being opened or closed by other "
-                                   "readers; try again"),
+                                 + " is being opened or closed by others "
+                                   "who share it; try again"),
           true};
 }
 
 // -- entering -----------------------------------------------------------------
 
-void lock_share::enter(std::int64_t barred, on_verdict then) {
+void lock_share::enter(const backend::listing& before, std::int64_t barred,
+                       on_verdict then) {
   on_verdict_ = std::move(then);
-  // Nothing is written yet, so the caller decides how to treat an outage.
-  calls_.list(
-    share_query(name_), [](auto&) { return false; },
-    next(&lock_share::acquire_lock, barred));
-}
-
-void lock_share::acquire_lock(std::int64_t barred, backend::listing& before) {
-  if (auto refusal = yield_to_writer(before))
-    return std::exchange(on_verdict_, nullptr)(*refusal);
-  if (patience_)
-    return std::exchange(on_verdict_, nullptr)(changing());
-  auto holder = as_shared_holder(calls_.options.holder_id);
+  auto holder = calls_.options.holder_id + std::string{suffix_of_share(claim)};
   lock = token_access::make(name_, holder, 0, 0);
   calls_.execute({operation::acquire(name_, holder, terms->ttl,
                                      new_request_id(*calls_.options.random),
                                      {.is_run = false})},
-                 patience(),
-                 next(&lock_share::write_mark, barred, std::move(before)));
+                 patience(), next(&lock_share::write_mark, barred, before));
+}
+
+lease_window_ptr lock_share::window_of(const backend::outcome& got,
+                                       window_time sent) const {
+  return std::make_shared<lease_window>(
+    *calls_.options.clock,
+    sent + terms->window_of_grant(duration{got.expires_us - got.now_us}));
 }
 
 void lock_share::write_mark(std::int64_t barred, const backend::listing& before,
-                            share_calls::outcomes& got, window_time) {
+                            share_calls::outcomes& got, window_time sent) {
   auto& own = got.front();
   is_opener_ = own.ok();
   if (is_opener_) {
     lock
       = token_access::make(name_, lock.holder_id(), own.number, own.expires_us);
+    window = window_of(own, sent);
+    exit_ = own.previous.exit;
     // These marks are older than the grant, so their tokens are gone.
     for (const auto& x : before.rows)
-      if (fleet::is_hidden(x)
-          && (fleet::mark_in(x.work_id).lock == name_
-              || fleet::lock_of_writer(x.work_id) == name_))
+      if (fleet::is_hidden(x) && fleet::mark_in(x.work_id).lock == name_)
         calls_.drop(fleet::token_of_row(x));
+    if (!claim.is_joint())
+      return patience_        ? turn_back(changing())
+             : window->held() ? conclude_entry({})
+                              : confirm(next(&lock_share::conclude_entry));
   } else if (own.code != ec::lease_held) {
     return std::exchange(on_verdict_, nullptr)({to_error(own)});
   } else {
     // A token without a mark may belong to a `break`, or be about to be undone.
     auto seen = view_of_share(before, name_, own.number, before.now_us);
-    auto may_join = is_shared_holder(own.holder_id) && own.number != barred;
-    if (!may_join || seen.readers.empty() || seen.is_closing || !seen.is_whole)
+    auto may_join = claim.is_joint() && own.number != barred
+                    && own.holder_id.ends_with(suffix_of_share(claim));
+    if (!may_join || !seen.has_had_reader || seen.is_closing || !seen.is_whole)
       return std::exchange(on_verdict_, nullptr)(
         {fail(ec::lease_held, describe_holder(name_, own)),
          may_join || own.holder_id.empty(), own.holder_id, own.number,
@@ -151,11 +136,13 @@ void lock_share::look_for_closing(const operation& op,
   mark = granted_by(op, own);
   if (patience_)
     return turn_back(changing());
+  // Nobody could join before an opener's mark, so nobody can be closing, unless
+  // an earlier attempt at that mark has come and gone.
+  if (is_opener_ && !has_met_outage_ && window->held())
+    return conclude_entry({});
   // A renewal counts only if it is confirmed within this window. Otherwise
   // another process may have seen the mark lapsed before it was committed.
-  window = std::make_shared<lease_window>(
-    *calls_.options.clock,
-    sent + terms->window_of_grant(duration{own.expires_us - own.now_us}));
+  window = window_of(own, sent);
   calls_.list(share_query(name_), patience(), next(&lock_share::renew_both));
 }
 
@@ -196,16 +183,10 @@ void lock_share::turn_back(share_verdict why) {
 // -- holding ------------------------------------------------------------------
 
 void lock_share::admit(on_verdict then) {
-  calls_.list(
-    share_query(name_), [](auto&) { return false; },
-    [self = shared_from_this(), then = std::move(then)](auto& got) {
-      if (auto refusal = self->yield_to_writer(got))
-        return then(*refusal);
-      self->confirm([self, then](const caf::error& why) {
-        then(why && !self->window->held() ? self->changing()
-                                          : share_verdict{why});
-      });
-    });
+  confirm([self = shared_from_this(),
+           then = std::move(then)](const caf::error& why) {
+    then(why && !self->window->held() ? self->changing() : share_verdict{why});
+  });
 }
 
 void lock_share::confirm(on_end then) {
@@ -217,7 +198,7 @@ void lock_share::confirm(on_end then) {
 void lock_share::send_confirmation() {
   confirming_ = std::exchange(unconfirmed_, {});
   auto then = [this, self = shared_from_this()](auto& got, window_time sent) {
-    auto& worst = got[0].ok() ? got[1] : got[0];
+    auto& worst = got.front().ok() ? got.back() : got.front();
     auto why = worst.ok() ? caf::error{} : to_error(worst);
     if (why == ec::fenced)
       window->lose(ec::fenced);
@@ -234,9 +215,13 @@ void lock_share::send_confirmation() {
     for (auto& each : answered)
       each(why);
   };
-  calls_.execute(
-    {operation::renew(lock, terms->ttl), operation::renew(mark, terms->ttl)},
-    patience(), then);
+  std::vector ops{operation::renew(lock, terms->ttl)};
+  if (!mark.empty())
+    ops.push_back(operation::renew(mark, terms->ttl));
+  // With a request ID, they need no connection of their own; see session_map.
+  for (auto& op : ops)
+    op.request = new_request_id(*calls_.options.random);
+  calls_.execute(ops, patience(), then);
 }
 
 // -- leaving ------------------------------------------------------------------
@@ -253,40 +238,67 @@ void lock_share::drop_mark(const on_end& then) {
 
 void lock_share::leave(on_end then) {
   on_left_ = std::move(then);
+  has_met_outage_ = false;
   // Once the mark is gone, another process may release the token. So only an
   // earlier read tells whether the token has lasted until now.
-  calls_.execute({operation::read(lock)}, patience(),
-                 [self = shared_from_this()](auto& got, auto) {
-                   self->drop_mark(
-                     self->next(&lock_share::look_for_readers, got.front()));
-                 });
+  if (claim.is_joint())
+    return calls_.execute({operation::read(lock)}, patience(),
+                          next(&lock_share::delete_mark));
+  calls_.execute(
+    {undo(lock, exit_)}, patience(),
+    [self = shared_from_this()](auto& got, auto) {
+      // After an outage, an earlier attempt may have succeeded.
+      auto& own = got.front();
+      self->end(own.ok() || (self->has_met_outage_ && is_released(own.code))
+                  ? caf::error{}
+                  : to_error(own));
+    });
 }
 
-void lock_share::look_for_readers(const backend::outcome& found,
-                                  const caf::error& why) {
-  if (!found.ok() || why)
-    return end(found.ok() ? why : to_error(found));
-  exit_ = found.previous.exit;
-  auto left
-    = std::max(duration{found.expires_us - found.now_us}, duration::zero());
-  calls_.list(share_query(name_), patience(),
-              next(&lock_share::write_closing_mark, left));
+void lock_share::delete_mark(share_calls::outcomes& found, window_time) {
+  auto& own = found.front();
+  if (!own.ok())
+    return drop_mark([self = shared_from_this(), why = to_error(own)](auto&) {
+      self->end(why);
+    });
+  exit_ = own.previous.exit;
+  auto left = std::max(duration{own.expires_us - own.now_us}, duration::zero());
+  // A first look can only save the closing mark, and an opener is mostly alone.
+  if (is_opener_ && !mark.empty())
+    write_closing_mark(left, {operation::forget(mark)});
+  else
+    drop_mark(next(&lock_share::look_for_readers, left));
 }
 
-void lock_share::write_closing_mark(duration lock_left, backend::listing& got) {
-  if (got.code != ec::none)
-    return end(error_of_list(got));
-  if (!view_of_share(got, name_, lock.number(), got.now_us).readers.empty())
-    return end({});
+void lock_share::look_for_readers(duration lock_left, const caf::error& why) {
+  if (why)
+    return end(why);
+  auto then = [this, self = shared_from_this(), lock_left](auto& got) {
+    if (got.code != ec::none)
+      end(error_of_list(got));
+    else if (view_of_share(got, name_, lock.number(), got.now_us)
+               .readers.empty())
+      write_closing_mark(lock_left, {});
+    else
+      end({});
+  };
+  calls_.list(share_query(name_), patience(), then);
+}
+
+void lock_share::write_closing_mark(duration lock_left,
+                                    std::vector<operation> also) {
   // The mark outlasts the token, so that no sweep deletes it too early.
   auto op = new_mark(fleet::mark_kind::closing,
                      std::min(lock_left + terms->ttl, max_duration));
-  calls_.execute({op}, patience(), next(&lock_share::look_again, op));
+  also.push_back(op);
+  calls_.execute(also, patience(), next(&lock_share::look_again, op));
 }
 
 void lock_share::look_again(const operation& op, share_calls::outcomes& got,
                             window_time) {
-  auto& own = got.front();
+  auto& own = got.back();
+  if (!is_released(got.front().code) && got.size() > 1 && !own.ok())
+    return end(to_error(got.front()));
   // A sealed store grants no mark. The token then lapses, but the reader has
   // done all that it can.
   if (!own.ok())

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/backend/catalogue.hpp"
+#include "leasehold/fleet/line_records.hpp"
 #include "leasehold/lease/share_calls.hpp"
 
 namespace leasehold::internal {
@@ -27,18 +27,22 @@ struct share_verdict {
 ///
 /// All readers keep the lock's own record held under one token. Each process
 /// also holds a mark, and the token is released only when no mark is left. In
-/// any doubt the token is left to lapse.
+/// any doubt the token is left to lapse. The holders of places are readers of
+/// their name in this sense, and a single place is one that nobody joins.
 class lock_share : public std::enable_shared_from_this<lock_share> {
 public:
   using on_verdict = std::function<void(const share_verdict&)>;
   using on_end = std::function<void(const caf::error&)>;
 
   /// `calls` must outlive all calls of this object.
-  lock_share(share_calls& calls, std::string name, lease_terms_ptr terms);
+  lock_share(share_calls& calls, fleet::line_claim wanted,
+             lease_terms_ptr own_terms);
 
-  /// Makes the one attempt of this object. It does not join the token `barred`.
-  /// An attempt that fails has left again when `then` is called.
-  void enter(std::int64_t barred, on_verdict then);
+  /// Makes the one attempt of this object, after the list `before` of the
+  /// marks. It does not join the token `barred`. An attempt that fails has left
+  /// again when `then` is called.
+  void enter(const backend::listing& before, std::int64_t barred,
+             on_verdict then);
 
   /// Decides whether a further reader of this process may work.
   void admit(on_verdict then);
@@ -59,10 +63,12 @@ public:
 
   /// The token of the lock's own record. Its holder has opened the lock.
   token lock;
+  /// Empty for a single place.
   token mark;
   /// Ends before the token or the mark does.
   lease_window_ptr window;
   const lease_terms_ptr terms;
+  const fleet::line_claim claim;
 
 private:
   /// Binds a step to this object, and keeps the object alive until then.
@@ -77,17 +83,16 @@ private:
 
   backend::operation new_mark(fleet::mark_kind kind, duration ttl) const;
 
-  /// The refusal for a reader that has to yield to a waiting writer, if any.
-  std::optional<share_verdict> yield_to_writer(const backend::listing& got);
-
   share_verdict changing() const;
 
   // -- the steps of entering, in order ----------------------------------------
 
-  void acquire_lock(std::int64_t barred, backend::listing& before);
-
   void write_mark(std::int64_t barred, const backend::listing& before,
-                  share_calls::outcomes& got, window_time);
+                  share_calls::outcomes& got, window_time sent);
+
+  /// The window of a grant that was sent at that time.
+  lease_window_ptr window_of(const backend::outcome& got,
+                             window_time sent) const;
 
   void look_for_closing(const backend::operation& op,
                         share_calls::outcomes& got, window_time sent);
@@ -103,9 +108,13 @@ private:
 
   // -- the steps of leaving, in order -----------------------------------------
 
-  void look_for_readers(const backend::outcome& found, const caf::error& why);
+  void delete_mark(share_calls::outcomes& found, window_time);
 
-  void write_closing_mark(duration lock_left, backend::listing& got);
+  void look_for_readers(duration lock_left, const caf::error& why);
+
+  /// Deletes the marks `also` in the same request.
+  void write_closing_mark(duration lock_left,
+                          std::vector<backend::operation> also);
 
   void look_again(const backend::operation& op, share_calls::outcomes& got,
                   window_time);
@@ -117,11 +126,12 @@ private:
   void end(const caf::error& why);
 
   share_calls& calls_;
-  const std::string name_;
+  const std::string& name_ = claim.name;
   share_calls::patience patience_;
   on_verdict on_verdict_;
   on_end on_left_;
   bool is_opener_ = false;
+  bool has_met_outage_ = false;
   /// Those who wait for the confirmation in flight, and for the one after it.
   std::vector<on_end> confirming_;
   std::vector<on_end> unconfirmed_;

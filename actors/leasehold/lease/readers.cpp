@@ -15,10 +15,12 @@ readers::readers(lease_impl::base* self, pending_releases& releases,
   // nop
 }
 
-readers::share_ptr readers::open_share(const std::string& name) {
-  for (auto [pos, end] = open_.equal_range(name); pos != end; ++pos) {
-    if (pos->second->own->window->held())
-      return pos->second->own;
+readers::share_ptr readers::open_share(const fleet::line_claim& claim) {
+  for (auto [pos, end] = open_.equal_range(claim.name); pos != end; ++pos) {
+    auto& own = pos->second->own;
+    if (own->window->held() && claim.is_joint() && own->claim.is_joint()
+        && own->claim.reads == claim.reads)
+      return own;
     report_if_lost(*pos->second);
   }
   return nullptr;
@@ -31,8 +33,10 @@ readers::group_ptr readers::open(const share_ptr& own) {
       return pos->second;
   auto x = std::make_shared<group>();
   x->own = own;
-  x->hold = make_passive<share_hold, hold_actor>(self_->system(), own->lock,
-                                                 own->mark);
+  auto& sys = self_->system();
+  x->hold = own->mark.empty()
+              ? make_passive<hold, hold_actor>(sys, own->lock)
+              : make_passive<share_hold, hold_actor>(sys, own->lock, own->mark);
   watches_.add(self_, x->hold,
                [this, weak = std::weak_ptr{x}](const caf::error& why) {
                  if (auto lost = weak.lock(); lost && lost->hold)
@@ -56,13 +60,15 @@ grant readers::add(const share_ptr& own) {
   x->at_work.emplace(key_of(tok), its_hold);
   ++x->members;
   readers_.emplace(key_of(tok), x);
-  options_.observer->on_event(
-    {.kind = event_kind::acquire, .tok = tok, .work_id = lock.work_id()});
+  if (own->claim.reads)
+    options_.observer->on_event(
+      {.kind = event_kind::acquire, .tok = tok, .work_id = lock.work_id()});
   return {tok, {}, its_hold, own->window};
 }
 
 void readers::send_keep(const group& x) {
-  post(self_, keep{x.own->lock, x.hold, x.own->window, x.own->terms})
+  post(self_, keep{x.own->lock, x.hold, x.own->window, x.own->terms, true,
+                   !x.own->claim.reads})
     .send(renewal_);
 }
 
@@ -134,39 +140,37 @@ std::function<void()> readers::owe(const share_ptr& own,
   return [this, debt] { releases_.remove(debt); };
 }
 
-caf::result<confirmation> readers::release(const token& tok, exit_mode exit,
-                                           const repeats_ptr& repeats) {
+void readers::release(const token& tok, exit_mode exit,
+                      const repeats_ptr& repeats,
+                      const lock_share::on_end& then) {
+  // The reader of a place may have been pruned, or dropped at the end.
+  if (!contains(tok))
+    return then({});
   stop(tok);
   auto x = readers_.extract(key_of(tok)).mapped();
   auto debt
     = std::make_shared<lease_window>(*options_.clock, x->own->window->end());
-  auto promise = self_->make_response_promise<confirmation>();
-  auto conclude = [this, tok, exit, debt,
-                   promise](const caf::error& why) mutable {
+  auto conclude = [=, this](const caf::error& why) {
     auto detail = detail_of(why);
-    options_.observer->on_event({.kind = event_kind::release,
-                                 .tok = tok,
-                                 .result = {code_of(why), also_of(why), detail},
-                                 .exit = exit});
+    if (x->own->claim.reads)
+      options_.observer->on_event(
+        {.kind = event_kind::release,
+         .tok = tok,
+         .result = {code_of(why), also_of(why), detail},
+         .exit = exit});
     releases_.remove(debt);
-    if (why)
-      promise.deliver(why);
-    else
-      promise.deliver(confirmation{});
+    then(why);
   };
   auto patience = await(debt, tok.work_id(), repeats);
-  if (x->members == 1) {
-    withdraw(x, conclude, patience);
-    return promise;
-  }
+  if (x->members == 1)
+    return withdraw(x, conclude, patience);
   // The share stays. The store is asked only whether it has lasted until now.
-  x->own->confirm([=, this](const caf::error& why) mutable {
+  x->own->confirm([=, this](const caf::error& why) {
     report_if_lost(*x);
     withdraw(
-      x, [=](const caf::error& last) mutable { conclude(last ? last : why); },
+      x, [=](const caf::error& last) { conclude(last ? last : why); },
       patience);
   });
-  return promise;
 }
 
 void readers::withdraw(const group_ptr& x, const lock_share::on_end& then,
@@ -180,17 +184,12 @@ void readers::withdraw(const group_ptr& x, const lock_share::on_end& then,
   });
 }
 
-caf::result<confirmation> readers::renew(const token& tok) {
+void readers::renew(const token& tok, const lock_share::on_end& then) {
   auto x = readers_.at(key_of(tok));
-  auto promise = self_->make_response_promise<confirmation>();
-  x->own->confirm([this, x, promise](const caf::error& why) mutable {
+  x->own->confirm([this, x, then](const caf::error& why) {
     report_if_lost(*x);
-    if (why)
-      promise.deliver(why);
-    else
-      promise.deliver(confirmation{});
+    then(why);
   });
-  return promise;
 }
 
 void readers::prune() {

@@ -14,7 +14,8 @@ namespace leasehold::internal {
 ///
 /// The readers of one lock use one share and its window. RENEWAL keeps that
 /// share as one lease. Each reader has a HOLD of its own, and a token with the
-/// lock's number and this process's holder ID, which no store accepts.
+/// lock's number and this process's holder ID, which no store accepts. Each
+/// place has such a reader too, of which no observer hears.
 class readers {
 public:
   using share_ptr = std::shared_ptr<lock_share>;
@@ -25,9 +26,9 @@ public:
           const renewal_impl& renewal, const lease_options& options,
           std::function<void(const std::string&)> on_free);
 
-  /// The share that further readers of this lock may use; null if there is
+  /// The share that further callers with this claim may use; null if there is
   /// none.
-  share_ptr open_share(const std::string& name);
+  share_ptr open_share(const fleet::line_claim& claim);
 
   /// Makes a reader of a share that was just entered or confirmed.
   grant add(const share_ptr& own);
@@ -47,10 +48,10 @@ public:
   /// work, so this process does not leave the lock before that.
   void stop(const token& tok);
 
-  caf::result<confirmation> release(const token& tok, exit_mode exit,
-                                    const repeats_ptr& repeats);
+  void release(const token& tok, exit_mode exit, const repeats_ptr& repeats,
+               const lock_share::on_end& then);
 
-  caf::result<confirmation> renew(const token& tok);
+  void renew(const token& tok, const lock_share::on_end& then);
 
   // -- events of the LEASE ----------------------------------------------------
 

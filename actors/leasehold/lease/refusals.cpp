@@ -37,4 +37,44 @@ std::string describe_due(const std::string& work_id,
   return text;
 }
 
+caf::error cancelled_acquire(const std::string& work_id) {
+  return fail(ec::cancelled,
+              "the acquisition of " + printable(work_id) + " was cancelled");
+}
+
+caf::error own_lock_refusal(const std::string& name) {
+  return fail(ec::lease_held,
+              printable(name)
+                + " is held by this thread, task or a command around it, which "
+                  "would wait for itself; leave out the inner lease or give it "
+                  "another name (a Python script under run has current_job())",
+              ec::already_locked);
+}
+
+caf::error refusal_by_waiter(const std::string& name,
+                             const std::string& first) {
+  return fail(ec::lease_held, printable(name) + " is held or promised: "
+                                + printable(first) + " waits for it");
+}
+
+caf::error refusal_by_line(const fleet::line_claim& claim,
+                           const fleet::line_view& seen) {
+  if (claim.reads)
+    return refusal_by_waiter(claim.name, seen.first_holder);
+  return fail(ec::lease_held,
+              "semaphore " + printable(claim.name) + " has no free place"
+                + (seen.waiters == 0
+                     ? ""
+                     : ", and a queue of " + std::to_string(seen.waiters)));
+}
+
+caf::error timeout_of_claim(const fleet::line_claim& claim, duration timeout) {
+  auto name = printable(claim.name);
+  return fail(ec::deadline_exceeded,
+              (claim.reads ? name + " was not open to readers"
+                           : (claim.places != 0 ? "a place of " : "") + name
+                               + " was not free")
+                + " within " + approximate(timeout));
+}
+
 } // namespace leasehold::internal

@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The words for an acquire that the store has refused.
+// The words for an acquire that is refused.
 #pragma once
 
-#include "leasehold/backend/store.hpp"
+#include "leasehold/errors.hpp"
+#include "leasehold/fleet/line_records.hpp"
 
 namespace leasehold::internal {
 
@@ -15,5 +16,19 @@ std::string describe_holder(const std::string& work_id,
 std::string describe_due(const std::string& work_id,
                          const backend::due_rule& rule,
                          const backend::outcome& got);
+
+caf::error cancelled_acquire(const std::string& work_id);
+
+/// For a caller that holds the name itself, and so cannot wait for it.
+caf::error own_lock_refusal(const std::string& name);
+
+/// For a caller that does not wait, while the holder `first` waits in the line.
+caf::error refusal_by_waiter(const std::string& name, const std::string& first);
+
+/// For a reader or a caller of a place, whose turn it is not.
+caf::error refusal_by_line(const fleet::line_claim& claim,
+                           const fleet::line_view& seen);
+
+caf::error timeout_of_claim(const fleet::line_claim& claim, duration timeout);
 
 } // namespace leasehold::internal

@@ -6,8 +6,8 @@
 
 namespace leasehold::internal {
 
-/// Sends the store calls of a LEASE's shared locks, and repeats them during an
-/// outage. After `close` it calls nothing back.
+/// Sends the store calls of a LEASE's shares and lines, and repeats them during
+/// an outage. After `close` it calls nothing back.
 class share_calls {
 public:
   using outcomes = std::vector<backend::outcome>;
@@ -35,6 +35,14 @@ public:
   void on_wake();
 
   void close();
+
+  bool is_closed() const noexcept {
+    return is_closed_;
+  }
+
+  const backend_actor& store() const noexcept {
+    return outbox_.store();
+  }
 
   const lease_options& options;
 

@@ -173,7 +173,19 @@ void lease::record_checkpoint(const token& tok, ec code, std::uint32_t digest) {
   }
 }
 
+std::pair<caf::result<confirmation>, lock_share::on_end> lease::answer_later() {
+  auto promise = make_promise(nullptr);
+  return {*promise, [promise](const caf::error& why) {
+            why ? promise->deliver(why) : promise->deliver(confirmation{});
+          }};
+}
+
 caf::result<confirmation> lease::renew(renew_request& request) {
+  if (readers_.contains(request.tok)) {
+    auto [result, then] = answer_later();
+    readers_.renew(request.tok, then);
+    return std::move(result);
+  }
   // Look the entry up only once: among thousands, each lookup is a cache
   // miss.
   auto* known = find(request.tok);
@@ -182,26 +194,75 @@ caf::result<confirmation> lease::renew(renew_request& request) {
       return refuse(request.tok, std::move(why));
   auto ttl = known != nullptr ? known->terms->ttl : options_.ttl;
   auto promise = make_promise(known);
-  submit(known, backend::operation::renew(request.tok, ttl),
-         std::move(request.repeats),
-         [this, promise, tok = request.tok,
-          window = known != nullptr ? known->window : nullptr](
-           backend::outcome& got, const attempt& how) {
-           auto margin
-             = window ? window->left() : std::chrono::nanoseconds::zero();
-           if (how.was_sent)
-             options_.observer->on_event(
-               {.kind = event_kind::renew,
-                .tok = tok,
-                .result = outbox_.info_of(got, how.sent),
-                .attempt = 1,
-                .window_left = duration_cast<duration>(margin)});
-           settle(tok, "Renew", got, how, promise);
-         });
+  auto conclude = [this, promise, tok = request.tok,
+                   window = known != nullptr ? known->window : nullptr](
+                    backend::outcome& got, const attempt& how) {
+    auto margin = window ? window->left() : std::chrono::nanoseconds::zero();
+    if (how.was_sent)
+      options_.observer->on_event(
+        {.kind = event_kind::renew,
+         .tok = tok,
+         .result = outbox_.info_of(got, how.sent),
+         .attempt = 1,
+         .window_left = duration_cast<duration>(margin)});
+    settle(tok, "Renew", got, how, promise);
+  };
+  auto op = backend::operation::renew(request.tok, ttl);
+  if (known == nullptr || !readers_.contains(known->share)) {
+    submit(known, std::move(op), std::move(request.repeats),
+           std::move(conclude));
+    return *promise;
+  }
+  // A place is worth no more than the share of its name.
+  readers_.renew(known->share, [=, this](const caf::error& why) {
+    if (!why)
+      submit(find(request.tok), op, request.repeats, conclude);
+    else if (promise->pending())
+      promise->deliver(why);
+  });
   return *promise;
 }
 
+void lease::submit_end(held* entry, backend::operation op,
+                       const repeats_ptr& repeats, const on_attempt& then) {
+  acquirer_.on_release(op.work_id,
+                       entry != nullptr ? entry->granted_at : clock().now());
+  if (entry == nullptr || entry->share.empty())
+    return submit(entry, std::move(op), repeats, then);
+
+  struct meeting {
+    std::optional<caf::error> of_share;
+    std::function<void()> rest;
+  };
+
+  auto both = std::make_shared<meeting>();
+  readers_.release(std::exchange(entry->share, {}), exit_mode::finished,
+                   repeats, [both](const caf::error& why) {
+                     both->of_share = why;
+                     if (both->rest)
+                       std::exchange(both->rest, nullptr)();
+                   });
+  submit(entry, std::move(op), repeats,
+         [both, then](backend::outcome& got, const attempt& how) {
+           if (!got.ok())
+             return then(got, how);
+           both->rest = [own = both.get(), then, got, how]() mutable {
+             // A `break` of the name has ended the place before its release.
+             if (code_of(own->of_share.value_or(caf::error{})) == ec::fenced)
+               got.code = ec::fenced;
+             then(got, how);
+           };
+           if (both->of_share)
+             std::exchange(both->rest, nullptr)();
+         });
+}
+
 caf::result<confirmation> lease::release(release_request& request) {
+  if (readers_.contains(request.tok)) {
+    auto [result, then] = answer_later();
+    readers_.release(request.tok, request.exit, request.repeats, then);
+    return std::move(result);
+  }
   auto* known = find(request.tok);
   auto valid = known != nullptr && is_declarable(request.exit);
   if (valid && !known->is_run) {
@@ -234,33 +295,47 @@ caf::result<confirmation> lease::release(release_request& request) {
   if (known != nullptr)
     stop(*known);
   auto promise = make_promise(nullptr);
-  submit(
-    known, std::move(op), request.repeats,
-    [this, promise, tok = request.tok, mode = request.exit, note = op_note,
-     is_bare = !request.repeats](backend::outcome& got, const attempt& how) {
-      if (how.was_sent)
-        options_.observer->on_event({.kind = event_kind::release,
-                                     .tok = tok,
-                                     .result = outbox_.info_of(got, how.sent),
-                                     .exit = mode});
-      if (how.is_last)
-        note_release(tok, got.code, note);
-      if (auto* entry = find(tok)) {
-        if (is_outage(got.code))
-          entry->unanswered_release = mode;
-        else if (got.ok() && entry->unanswered_release == mode
-                 && !promise->pending())
-          entry->is_released_late = true;
-        else if (is_released(got.code))
-          erase(tok.work_id());
-      }
-      settle(tok, "Release", got, how, promise);
-      if (is_bare && !how.is_last)
-        answer(*promise, tok, got);
-      if (got.ok())
-        on_released(tok.work_id());
-    });
-  acquirer_.on_release(request.tok.work_id());
+  on_attempt conclude
+    = [this, promise, tok = request.tok, mode = request.exit, note = op_note,
+       is_bare = !request.repeats](backend::outcome& got, const attempt& how) {
+        if (how.was_sent)
+          options_.observer->on_event({.kind = event_kind::release,
+                                       .tok = tok,
+                                       .result = outbox_.info_of(got, how.sent),
+                                       .exit = mode});
+        if (how.is_last)
+          note_release(tok, got.code, note);
+        if (auto* entry = find(tok)) {
+          if (is_outage(got.code))
+            entry->unanswered_release = mode;
+          else if (got.ok() && entry->unanswered_release == mode
+                   && !promise->pending())
+            entry->is_released_late = true;
+          else if (is_released(got.code))
+            erase(tok.work_id());
+        }
+        settle(tok, "Release", got, how, promise);
+        if (is_bare && !how.is_last)
+          answer(*promise, tok, got);
+        if (got.ok())
+          on_released(tok.work_id());
+      };
+  // A lock that has found no record leaves none, unless its database user may
+  // not delete. A later deletion would lose the race with the next waiter.
+  if (valid && !known->is_run && known->of_places == 0
+      && known->found == exit_mode::none)
+    submit_end(
+      known, backend::operation::forget(request.tok),
+      request.repeats ? request.repeats : make_repeats(),
+      [this, op, conclude, tok = request.tok,
+       repeats = request.repeats](backend::outcome& got, const attempt& how) {
+        if (got.code == ec::store_failed)
+          submit(find(tok), op, repeats, conclude);
+        else
+          conclude(got, how);
+      });
+  else
+    submit_end(known, std::move(op), request.repeats, conclude);
   acquirer_.hand_off(request.tok.work_id());
   return *promise;
 }
@@ -276,25 +351,29 @@ void lease::note_release(const token& tok, ec code, const std::string& sent) {
 }
 
 caf::result<confirmation> lease::forget(forget_request& request) {
+  if (readers_.contains(request.tok)) {
+    release_request as_release{request.tok, exit_mode::finished};
+    as_release.repeats = request.repeats;
+    return release(as_release);
+  }
   auto* entry = find(request.tok);
   if (entry != nullptr)
     stop(*entry);
   auto promise = make_promise(nullptr);
-  submit(
-    entry, backend::operation::forget(request.tok), std::move(request.repeats),
-    [this, promise, tok = request.tok](backend::outcome& got,
-                                       const attempt& how) {
-      if (how.was_sent)
-        options_.observer->on_event({.kind = event_kind::forget,
-                                     .tok = tok,
-                                     .result = outbox_.info_of(got, how.sent)});
-      if (find(tok) != nullptr && (got.ok() || got.code == ec::fenced))
-        erase(tok.work_id());
-      settle(tok, "Forget", got, how, promise);
-      if (got.ok())
-        on_released(tok.work_id());
-    });
-  acquirer_.on_release(request.tok.work_id());
+  submit_end(entry, backend::operation::forget(request.tok), request.repeats,
+             [this, promise, tok = request.tok](backend::outcome& got,
+                                                const attempt& how) {
+               if (how.was_sent)
+                 options_.observer->on_event(
+                   {.kind = event_kind::forget,
+                    .tok = tok,
+                    .result = outbox_.info_of(got, how.sent)});
+               if (find(tok) != nullptr && (got.ok() || got.code == ec::fenced))
+                 erase(tok.work_id());
+               settle(tok, "Forget", got, how, promise);
+               if (got.ok())
+                 on_released(tok.work_id());
+             });
   return *promise;
 }
 

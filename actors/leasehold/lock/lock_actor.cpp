@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/lock_actor.hpp"
 
-#include "leasehold/backend/store_requests.hpp"
+#include "leasehold/backend/actor_port.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/protocol/alarms.hpp"
@@ -29,18 +29,15 @@ caf::error check(std::string_view name, const lock_settings& settings) {
   if (auto problem = internal::identifier_problem(name); !problem.empty())
     return invalid("lock name " + internal::printable(name) + " "
                    + std::string{problem});
-  if (settings.expiration < 10ms
-      || settings.expiration > internal::max_duration)
-    return invalid("an expiration of "
-                   + internal::format_duration(settings.expiration)
+  auto expiration = settings.expiration.value_or(internal::max_duration);
+  if (expiration < 10ms || expiration > internal::max_duration)
+    return invalid("an expiration of " + internal::format_duration(expiration)
                    + " is out of range; use 10ms to 100 years");
-  if (settings.renew < duration::zero()
-      || settings.renew >= settings.expiration)
+  if (settings.renew < duration::zero() || settings.renew >= expiration)
     return invalid(
       "a renewal interval of " + internal::format_duration(settings.renew)
       + " is invalid; it must be positive and below the expiration of "
-      + internal::format_duration(settings.expiration)
-      + ", or zero for a third of it");
+      + internal::format_duration(expiration) + ", or zero for a third of it");
   if (settings.acquire_timeout < duration::zero())
     return invalid("the acquire timeout is negative; use zero for no timeout");
   if (settings.release_timeout <= duration::zero())
@@ -102,7 +99,7 @@ protected:
     if (phase_ == phase::locking)
       post_anon(lease_, cancel_acquire{ticket_, false});
     else if (phase_ == phase::held)
-      post_anon(lease_, stop_request{owned_});
+      leave_to_caller();
     lease_ = nullptr;
     caller_ = nullptr;
     // Answer all promises, because an open one would keep this actor in memory.
@@ -123,6 +120,41 @@ private:
     held,
     releasing,
   };
+
+  /// Stops the renewals. The caller may still be at work, so only its end
+  /// releases the lock.
+  void leave_to_caller() {
+    post_anon(lease_, stop_request{owned_});
+    auto give_back = [lease = lease_.address(), tok = owned_] {
+      if (auto to = caf::actor_cast<lease_actor>(lease))
+        post_anon(to, release_request{tok, exit_mode::finished});
+    };
+    if (!owner_)
+      return;
+    if (auto alive = caf::actor_cast<caf::actor>(owner_))
+      alive->attach_functor(give_back);
+    else
+      give_back();
+  }
+
+  void tie_to(const caf::strong_actor_ptr& caller) {
+    auto whom = caf::actor_cast<caf::actor>(caller);
+    owner_ = whom.address();
+    watches_.add(this, whom, [this](const caf::error&) {
+      owner_ = nullptr;
+      if (phase_ == phase::locking)
+        return cancel(ec::cancelled);
+      if (phase_ == phase::held && !view_->lost()) {
+        view_->give_up();
+        release();
+      }
+    });
+  }
+
+  void untie() {
+    if (owner_)
+      watches_.remove(this, std::exchange(owner_, nullptr));
+  }
 
   caf::result<lock_grant> take(const lock_request& request) {
     if (is_remote(this, current_sender()))
@@ -150,7 +182,8 @@ private:
     acquire_request call;
     call.work_id = name_;
     call.ticket = ticket_;
-    call.ttl = settings_.expiration;
+    call.ttl = settings_.expiration.value_or(duration::zero());
+    call.is_nested = request.is_nested;
     call.renew = settings_.renew;
     call.poll = settings_.poll;
     call.timeout = request.wait.value_or(settings_.acquire_timeout);
@@ -161,6 +194,9 @@ private:
     call.is_run = false;
     call.repeats = acquire_repeats::once_waiting;
     caller_ = current_sender();
+    untie();
+    if (caller_ && settings_.ends_with_caller)
+      tie_to(caller_);
     locking_ = make_response_promise<lock_grant>();
     auto promise = locking_;
     ask_for_grant(
@@ -272,6 +308,7 @@ private:
 
   void on_released(const caf::error& err, bool is_first_try = false) {
     phase_ = phase::idle;
+    untie();
     auto problem
       = err == ec::fenced && is_first_try ? loss(ec::fenced) : caf::error{};
     if (err && !is_released(code_of(err))) {
@@ -323,6 +360,9 @@ private:
   std::uint64_t ticket_ = 0;
   caf::typed_response_promise<lock_grant> locking_;
   caf::strong_actor_ptr caller_;
+  /// The actor whose end gives the lock back, if there is one.
+  caf::actor_addr owner_;
+  watches watches_{this};
 
   /// The error for the current lock_request, once it has been cancelled.
   ec cancelled_with_ = ec::none;
@@ -360,10 +400,13 @@ spawned<lock_actor> spawn_lock_as(bool is_reader, caf::actor_system& sys,
     return fail(ec::config_invalid,
                 "a shared lock needs a lease actor of this process that comes "
                 "from spawn_lease or open_lease");
+  if (const auto* facts = fleet::facts_of(lease);
+      facts != nullptr && !settings.expiration)
+    settings.expiration = std::max<duration>(facts->ttl, 10ms);
   if (auto err = leasehold::check(name, settings))
     return err;
   if (settings.renew <= duration::zero())
-    settings.renew = settings.expiration / 3;
+    settings.renew = settings.expiration.value_or(duration::zero()) / 3;
   settings.acquire_timeout = std::min(settings.acquire_timeout, max_duration);
   settings.release_timeout = std::min(settings.release_timeout, max_duration);
   if (!settings.random)

@@ -202,7 +202,7 @@ void agent::on_freed(const std::vector<std::string>& work_ids) {
 // -- calls about the pool's slots ---------------------------------------------
 
 void agent::admit(unit& x) {
-  if (is_own_first_place(self_, *x.id)) {
+  if (is_of_own_semaphore(self_, *x.id)) {
     permits_.step(x, unit_events::block{});
     return;
   }

@@ -86,7 +86,7 @@ public:
 
   /// Queues a unit for a permit to try its lease, unless an operator's request
   /// or the planner holds it back. Nor is a unit queued if its work ID is that
-  /// of the first lease of the pool's semaphore: see is_own_first_place.
+  /// of the pool's semaphore, or of its first place: see is_of_own_semaphore.
   void admit(unit& x);
 
   /// The condition to send with an acquire of this unit that begins now. The

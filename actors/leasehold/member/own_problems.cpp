@@ -32,13 +32,15 @@ struct unit_group {
 
 std::string collision_text(const unit_group& units, const view& all,
                            const member& self) {
+  if (*units.first == self.semaphore)
+    return own_semaphore_problem(self.semaphore);
   auto name = place_in(*units.first).semaphore;
   auto owner = std::ranges::find(all.members, name, &member::semaphore);
   const auto& pool = name == self.semaphore || owner == all.members.end()
                        ? self.pool
                        : owner->pool;
   return "unit " + units.name()
-         + (is_own_first_place(self, *units.first)
+         + (is_of_own_semaphore(self, *units.first)
               ? " is refused, because its work ID is that of a place"
               : " shares its lease with a place")
          + " of the semaphore " + internal::printable(name) + " of pool "
@@ -47,11 +49,12 @@ std::string collision_text(const unit_group& units, const view& all,
 
 } // namespace
 
-bool is_own_first_place(const member& self, std::string_view work_id) {
+bool is_of_own_semaphore(const member& self, std::string_view work_id) {
   if (self.places == 0)
     return false;
   auto name = place_in(work_id);
-  return name.number == 1 && name.semaphore == self.semaphore;
+  return work_id == self.semaphore
+         || (name.number == 1 && name.semaphore == self.semaphore);
 }
 
 void add_unit_problems(std::vector<member_problem>& to, const view& all,
@@ -65,7 +68,8 @@ void add_unit_problems(std::vector<member_problem>& to, const view& all,
   for (const auto& x : permits.units) {
     if (x.id == nullptr || x.state.has_ended())
       continue;
-    if (!semaphores.empty() && is_place_of(semaphores, *x.id))
+    if (!semaphores.empty()
+        && (is_place_of(semaphores, *x.id) || is_of_own_semaphore(self, *x.id)))
       colliding.add(*x.id);
     if (x.is_refused)
       refused.add(*x.id);

@@ -11,10 +11,9 @@
 
 namespace leasehold::fleet {
 
-/// Whether a unit has the same work ID as place 1 (the first lease) of its own
-/// pool's semaphore. A run of that unit would have to acquire the same lease
-/// twice.
-bool is_own_first_place(const member& self, std::string_view work_id);
+/// Whether a unit has the name of its own pool's semaphore, or of place 1 of
+/// that. A run of that unit would have to acquire the same lease twice.
+bool is_of_own_semaphore(const member& self, std::string_view work_id);
 
 /// Adds a problem for the units whose work ID is that of a semaphore's place,
 /// and one for the units whose lease the store refuses.

@@ -87,7 +87,12 @@ caf::error check(const pool_options& options) {
       return err;
   if (!options.work)
     return bad(ec::pool_work_fn_required);
-  return check(options.fleet, options.lease);
+  const auto& x = options.fleet;
+  if (const auto& name = x.semaphore.empty() ? x.name : x.semaphore;
+      x.places != 0 && std::ranges::contains(options.work_ids, name))
+    return bad(ec::pool_config_invalid,
+               fleet::own_semaphore_problem(name) + " in fleet.semaphore");
+  return check(x, options.lease);
 }
 
 caf::error internal::prepare_pool(const caf::actor_system& sys,

@@ -72,13 +72,16 @@ enum class acquire_repeats : std::uint8_t {
 
 /// How an acquire waits for a lease that others want too.
 enum class wait_style : std::uint8_t {
-  /// It tries at once, and then at its poll interval.
+  /// It polls at its interval, and joins the line once it is overtaken.
   plain,
-  /// If its process takes the lease again and again, it sometimes leaves the
-  /// lease free for a moment first.
+  /// It polls at its interval, and joins the line after a moment. If it does
+  /// not wait, it is the first attempt of a waiter, and yields to the line.
   takes_turns,
   /// Like `takes_turns`, but it polls sooner behind a holder that is new to it.
   quick,
+  /// A pool's unit, a candidate or an entity may never be needed. So it stands
+  /// in line only behind readers, places and other waiters.
+  standby,
 };
 
 /// The style for a user's option `poll`, which is unset if it is zero or less.

@@ -52,6 +52,8 @@ struct run_terms {
   bool is_dry_run = false;
   /// The lease serves only as a lock, or as a place of a semaphore.
   bool is_lock = false;
+  /// See acquire_request.
+  bool is_nested = false;
   /// A retired record is acquired all the same, as by a singleton.
   bool takes_retired = false;
   /// A pool's options have a `rerun`, so its units are jobs and no services.

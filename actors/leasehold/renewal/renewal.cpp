@@ -135,11 +135,11 @@ void renewal::warn_if_low(entry& x) {
   if (!x.bad)
     x.bad = std::make_unique<trouble>();
   x.bad->warned = true;
-  options_.observer->on_event({.kind = event_kind::window_low,
-                               .tok = x.held.tok,
-                               .result = {.detail = x.bad->last_error},
-                               .attempt = x.attempt - 1,
-                               .window_left = left});
+  report(x.held, {.kind = event_kind::window_low,
+                  .tok = x.held.tok,
+                  .result = {.detail = x.bad->last_error},
+                  .attempt = x.attempt - 1,
+                  .window_left = left});
 }
 
 duration renewal::pulse() const {
@@ -270,11 +270,11 @@ void renewal::settle(lease_id id, window_time sent, time_point began,
                    duration_cast<duration>(now - began)};
   auto left = duration_cast<duration>(x.held.window->left());
   if (x.held.managed)
-    options_.observer->on_event({.kind = event_kind::renew,
-                                 .tok = x.held.tok,
-                                 .result = info,
-                                 .attempt = x.attempt,
-                                 .window_left = left});
+    report(x.held, {.kind = event_kind::renew,
+                    .tok = x.held.tok,
+                    .result = info,
+                    .attempt = x.attempt,
+                    .window_left = left});
   if (got.ok()) {
     auto until = sent + x.held.terms->window();
     if (!x.held.window->extend(until)) {
@@ -284,18 +284,18 @@ void renewal::settle(lease_id id, window_time sent, time_point began,
     x.attempt = 1;
     x.due = began + x.held.terms->renew;
     if (auto bad = std::exchange(x.bad, nullptr); bad && bad->warned)
-      options_.observer->on_event(
-        {.kind = event_kind::window_safe,
-         .tok = x.held.tok,
-         .window_left = duration_cast<duration>(x.held.window->left())});
+      report(x.held,
+             {.kind = event_kind::window_safe,
+              .tok = x.held.tok,
+              .window_left = duration_cast<duration>(x.held.window->left())});
   } else if (!x.held.managed && !is_outage(got.code)) {
     // The call that waits gets the same refusal, and reports it.
     x.has_waiting_state = false;
   } else if (got.code == ec::fenced) {
-    options_.observer->on_event({.kind = event_kind::fenced,
-                                 .tok = x.held.tok,
-                                 .result = {.code = ec::fenced},
-                                 .operation = "Renew"});
+    report(x.held, {.kind = event_kind::fenced,
+                    .tok = x.held.tok,
+                    .result = {.code = ec::fenced},
+                    .operation = "Renew"});
     note_failure(x, got.detail);
     end(id, ec::fenced);
     return;
@@ -353,6 +353,11 @@ void renewal::check_alarms() {
     give_up(id, "an alarm watches each window");
 }
 
+void renewal::report(const keep& subject, const event_view& what) const {
+  if (!subject.is_for_places)
+    options_.observer->on_event(what);
+}
+
 void renewal::note_failure(entry& x, std::string detail) {
   if (!x.bad)
     x.bad = std::make_unique<trouble>();
@@ -378,11 +383,11 @@ void renewal::end(lease_id id, ec cause, ec also) {
   send_exit(x.held.hold, fail(cause, bad.last_error, also));
   overruns_.watch(this, renewal_impl{this}, x.held);
   if (x.held.managed)
-    options_.observer->on_event({.kind = event_kind::lost,
-                                 .tok = x.held.tok,
-                                 .result = {cause, also, bad.last_error},
-                                 .attempt = bad.failures,
-                                 .span = silence});
+    report(x.held, {.kind = event_kind::lost,
+                    .tok = x.held.tok,
+                    .result = {cause, also, bad.last_error},
+                    .attempt = bad.failures,
+                    .span = silence});
 }
 
 bool renewal::is_abandoned() const {
@@ -393,6 +398,8 @@ bool renewal::is_abandoned() const {
   constexpr int ours = 2;
   auto in_use = [](const auto& item) {
     const keep& x = item.second.held;
+    if (x.is_for_places)
+      return false;
     // Handles before monitors: a user may monitor, then drop the handle.
     return !x.hold || x.window.use_count() > ours
            || references_to(x.hold) > ours || hold::is_watched(x.hold);

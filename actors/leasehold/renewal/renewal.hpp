@@ -107,6 +107,8 @@ private:
   /// The early warning, if it is due.
   void warn_if_low(entry& x);
 
+  void report(const keep& subject, const event_view& what) const;
+
   /// Sends as many of `due_` as the flow allows.
   void send_due();
 

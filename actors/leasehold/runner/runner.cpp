@@ -378,12 +378,9 @@ private:
   void attempt(call& x, duration timeout) {
     enter(x, call_stage::attempting);
     auto request = x.request;
-    // The LEASE does not know the timeout of a probe's call, and could leave
-    // the lease free for longer than a short one.
-    auto is_urgent
-      = is_probe(x) && x.deadline < clock().now() + std::chrono::seconds{3};
-    auto style
-      = style_for(request.wait && !is_leader_ && !is_urgent, request.poll);
+    auto style = is_leader_ && request.wait
+                   ? wait_style::standby
+                   : style_for(request.wait, request.poll);
     if (request.poll <= duration::zero())
       request.poll = policy_.slowest_poll;
     request.wait = request.wait && !is_probe(x);
@@ -445,7 +442,8 @@ private:
 
   /// Whether the call keeps waiting after this refusal. If so, tells on_wait.
   bool waits_after(call& x, const run_report& refusal) {
-    if (!x.request.wait || x.is_stopped || clock().now() >= x.deadline)
+    if (!x.request.wait || x.is_stopped || clock().now() >= x.deadline
+        || refusal.also == ec::already_locked)
       return false;
     if (refusal.code == ec::paused && x.awaits_holder)
       return true;

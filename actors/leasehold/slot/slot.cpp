@@ -381,6 +381,7 @@ void slot::acquire() {
   request.ticket = ticket_;
   auto terms = terms_in_force();
   request.skips_retired = terms.skips_retired();
+  request.is_nested = terms.is_nested;
   request.is_run = !terms.is_lock && !terms.is_dry_run;
   request.repeats = !single_ || !request.wait   ? acquire_repeats::in_doubt
                     : options_->reports_outages ? acquire_repeats::never
@@ -400,6 +401,7 @@ void slot::acquire() {
       = !options_->pace().has_schedule && due_ != backend::due_rule{};
     request.poll = options_->timing.idle;
     request.spread = request.poll / 5;
+    request.style = wait_style::standby;
   }
   ask_for_grant(
     this, options_->lease, std::move(request), options_->terms.is_reader,

@@ -168,11 +168,13 @@ int break_lease(const globals& flags, const break_options& options) {
   print_break(flags, found, later, options, by);
   // Without --wait, only the readers that are commands on this machine are
   // known to have ended.
-  if (!flags.quiet && internal::is_shared_holder(x.holder_id))
-    print_stderr(fmt::format("The readers of {} {}.", work,
-                             options.waits
-                               ? "have stopped"
-                               : "may be running until their next renewal"));
+  if (!flags.quiet && internal::is_joint_holder(x.holder_id))
+    print_stderr(fmt::format(
+      "The {} of {} {}.",
+      internal::is_shared_holder(x.holder_id) ? "readers" : "holders of places",
+      work,
+      options.waits ? "have stopped"
+                    : "may be running until their next renewal"));
   else if (!flags.quiet)
     print_stderr(fmt::format(
       "{} {}; its writes under token {} are refused from now on.\n"

@@ -314,13 +314,6 @@ lease_actor running_pools::add_lease(const config::pool& x,
         "a second stop signal ends the wait, and so does the end of cleanup ("
           + internal::format_duration(cleanup) + ")"}});
   };
-  options.on_name_clash
-    = [this, name = x.name, last = std::string{}](auto& text) mutable {
-        if (text != last)
-          context_.log.write(log_level::warning, "name_clash",
-                             {{"pool", name}, {"detail", text}});
-        last = text;
-      };
   return checked(spawn_lease(*sys_, store_, options), x.name);
 }
 

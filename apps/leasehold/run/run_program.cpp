@@ -13,7 +13,6 @@
 #include "leasehold/run/choices.hpp"
 #include "leasehold/run/command_actors.hpp"
 #include "leasehold/run/leased_command.hpp"
-#include "leasehold/run/lock_warnings.hpp"
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/quota_watch.hpp"
@@ -107,8 +106,6 @@ public:
   int run() {
     spawn_actors();
     loop_.run();
-    if (!new_lock_.empty())
-      forget_lock();
     end_soon(exit_code_, folder_.path());
     return exit_code_;
   }
@@ -120,17 +117,11 @@ private:
     auto& all = actors_.emplace(source_, lease_setup());
     auto& sys = all.system();
     const auto& store = all.store();
-    auto began = steady_clock::now();
-    if (settings_.is_lock && settings_.places == 0
-        && has_fencing_tokens(source_))
-      warn_of_held_place(display_, store, settings_.work_id);
-    auto waited = settings_.waited
-                  + std::chrono::floor<duration>(steady_clock::now() - began);
     // In the requests `elect` and `run_work`, a timeout of zero means no limit.
     duration timeout{0};
     auto waits = settings_.wait != duration{0};
     if (waits && settings_.wait)
-      timeout = std::max(*settings_.wait - waited, duration{1});
+      timeout = std::max(*settings_.wait - settings_.waited, duration{1});
     auto end = [this] { loop_.post([this] { on_end(); }); };
     auto on_reply = [this, end] {
       if (was_granted_)
@@ -169,7 +160,6 @@ private:
   lease_options lease_setup() {
     auto options = lease_options_for(settings_);
     options.observer = stream_events_to({[this](auto& x) { on_event(x); }});
-    options.on_name_clash = [this](auto& text) { display_.warn(text); };
     options.on_release_wait = [this](auto& text) { tell_of_wait(text); };
     return options;
   }
@@ -264,10 +254,6 @@ private:
     }
     display_.end();
     was_granted_ = !run.tok.empty();
-    if (settings_.is_lock && x.child && x.prior == exit_mode::none
-        && x.recorded == exit_mode::finished && settings_.places == 0
-        && !settings_.is_shared)
-      new_lock_ = run.tok;
     x.stopped = x.stopped || stop_signal_ != 0;
     if (auto began_us = began_us_.exchange(0); x.number != 0) {
       x.began_us = began_us;
@@ -298,15 +284,6 @@ private:
   }
 
   // -- in the main thread -----------------------------------------------------
-
-  /// Deletes the record that only locks have used. Errors are ignored, since
-  /// the lock may have another holder by now.
-  void forget_lock() {
-    caf::scoped_actor self{actors_->system()};
-    post(self, forget_request{new_lock_})
-      .request(actors_->lease(), 2 * settings_.store_timeout)
-      .receive([](const confirmation&) {}, [](const caf::error&) {});
-  }
 
   void on_signal(int number) {
     if (done_ || number == SIGTTOU)
@@ -402,10 +379,9 @@ private:
   std::atomic<steady_clock::time_point> granted_at_{};
   steady_clock::time_point stopped_at_;
   int running_hooks_ = 0;
-  /// `on_term` sets `exit_code_` and `new_lock_` in an actor's thread. They
-  /// need no mutex, because the main thread reads them only after the last run.
+  /// `on_term` sets it in an actor's thread. It needs no mutex, because the
+  /// main thread reads it only after the last run.
   int exit_code_ = 0;
-  token new_lock_;
   std::atomic<bool> done_{false};
 
   // These members start threads that use all members above, so they are

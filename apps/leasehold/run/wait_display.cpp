@@ -60,13 +60,6 @@ std::optional<std::string> wait_display::holder_text() const {
   return cause_ == ec::lease_held ? std::optional{text_} : std::nullopt;
 }
 
-void wait_display::warn(const std::string& text) {
-  std::lock_guard guard{mtx_};
-  if (cause_ != ec::none && terminal_ && !quiet_)
-    put("\n");
-  print_diagnostic(text);
-}
-
 void wait_display::end() {
   std::lock_guard guard{mtx_};
   if (std::exchange(cause_, ec::none) == ec::none || quiet_)

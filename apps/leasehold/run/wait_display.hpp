@@ -30,9 +30,6 @@ public:
   /// the lease, and nothing otherwise.
   std::optional<std::string> holder_text() const;
 
-  /// Prints a line that stays, also if the display is quiet.
-  void warn(const std::string& text);
-
   /// Ends the display, if there was a wait. Call it before any other output.
   void end();
 

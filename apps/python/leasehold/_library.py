@@ -39,7 +39,8 @@ class Terms(Structure):
                 ("late_after", c_double), ("lock", c_int64),
                 ("shared", c_int64), ("stop_delay", c_double),
                 ("no_afresh", c_int64), ("discard", c_int64),
-                ("every", c_char_p), ("once", c_int64)]
+                ("every", c_char_p), ("once", c_int64),
+                ("nested", c_int64)]
 
 
 class Grant(Structure):

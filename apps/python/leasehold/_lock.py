@@ -1,9 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The plain lock: a lease without a checkpoint or a history."""
 
-import _thread
 import os
-import sys
 from contextlib import ExitStack, contextmanager, suppress
 from typing import Any, Callable, Iterator
 
@@ -11,16 +9,8 @@ from . import _hooks as hooks
 from ._errors import Error, LeaseLost, error
 from ._log import WARNING, log
 from ._own_run import OwnRun, leave_release
-from ._request import OwnRequest
+from ._request import OwnRequest, caller
 from ._run import FINISHED, ON_ANSWER, Patience
-
-
-def caller() -> object:
-    """The task that calls, or else its thread."""
-    with suppress(KeyError, RuntimeError):
-        if task := sys.modules["asyncio"].current_task():
-            return task
-    return _thread.get_ident()
 
 
 class Turn:
@@ -66,8 +56,8 @@ class Turn:
 
 
 class Lock:
-    """A lock for `with` or `async with`. It is not reentrant. Threads and
-    tasks may share it, and use it for one block after another."""
+    """A lock for `with` or `async with`. Only a reader may enter it
+    again. Threads and tasks may share it, for one block after another."""
 
     def __init__(self, name: str, request: Callable[[], OwnRequest]) -> None:
         self.name, self._request = name, request

@@ -86,10 +86,9 @@ def give_up(call: c_void_p) -> None:
 class OwnRun:
     """Implements the protocol `Run` with a job of the C library."""
 
-    def __init__(self, handle: c_void_p, is_place: bool,
-                 is_reader: bool = False) -> None:
+    def __init__(self, handle: c_void_p, is_place: bool) -> None:
         self._handle, self.is_released = handle, False
-        self._is_place, self.is_reader = is_place, is_reader
+        self._is_place = is_place
         # Unlike `is_released`, this stays false if an interrupt cuts the
         # release short.
         self.has_ended = False

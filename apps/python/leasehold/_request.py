@@ -3,8 +3,10 @@
 
 import _thread
 import os
+import sys
 import time
 from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from ctypes import byref, c_void_p
 from functools import partial
 from typing import Iterator
@@ -24,6 +26,23 @@ STOPPED = "cancelled", "stopped before the work began"
 #: For each process, thread, store and lock: the runs that have not ended, by
 #: their tasks.
 unended: dict[tuple[object, ...], dict[object, set[OwnRun]]] = {}
+
+
+class Link:
+    def __init__(self, run: OwnRun, before: "Link | None") -> None:
+        self.run, self.before = run, before
+
+
+#: The runs that the present context has begun, the latest first.
+begun: ContextVar[Link | None] = ContextVar("begun", default=None)
+
+
+def caller() -> object:
+    """The task that calls, or else its thread."""
+    with suppress(KeyError, RuntimeError):
+        if task := sys.modules["asyncio"].current_task():
+            return task
+    return _thread.get_ident()
 
 
 class OwnRequest(Request):
@@ -81,7 +100,7 @@ class OwnRequest(Request):
     @contextmanager
     def begin(self, task: object = None) -> Iterator[OwnRun]:
         clients, terms, outer = self._clients, self._terms, self._step()
-        run = OwnRun(job := c_void_p(), self.is_place, bool(terms.shared))
+        run = OwnRun(job := c_void_p(), self.is_place)
         if (clients.is_stopped and clients.is_closed) or (
                 clients.terminated_in == os.getpid()
                 and not (terms.lock or outer)):
@@ -91,15 +110,19 @@ class OwnRequest(Request):
         client = clients.open()
         # A request that times out may leave a grant to be given back.
         c.await_releases_in_child(os.getpid())
-        key = (os.getpid(), _thread.get_ident(), self.name, self.is_place,
+        key = (os.getpid(), _thread.get_ident(), self.name,
                id(clients) if clients.is_in_memory else clients.url)
         others = unended.setdefault(key, {})
         own = others.setdefault(task, set())
         step = Step(terms.grace)
         try:
-            if self._waits:
-                self._warn_if_blocked_by(others, task)
+            terms.nested = (bool(own) or len(others) > 1) and is_nested(
+                others, task)
             own.add(run)
+            before = begun.get()
+            while before and before.run.has_ended:
+                before = before.before
+            begun.set(Link(run, before))
             client.runs[run] = _thread.get_ident()
             if not terms.lock and green.is_main_thread():
                 holds.add(run, partial(self._note_signal, run, bool(outer)),
@@ -135,15 +158,14 @@ class OwnRequest(Request):
             if run.is_granted or (run is own and not is_spared):
                 run.stop()
 
-    def _warn_if_blocked_by(self, others: dict[object, set[OwnRun]],
-                            task: object) -> None:
-        """Warns if the caller would wait for a lease that it holds itself. A
-        wait outside of a task also blocks all tasks of its thread."""
-        tasks = (task, None) if task else list(others)
-        own = sum(not (self._terms.shared and run.is_reader)
-                  for x in tasks for run in others.get(x, ()))
-        if own >= max(self._terms.places, 1):
-            log(WARNING, "this %s waits for %r, which it holds itself; leases "
-                "are not reentrant, so pass the %s on instead",
-                "task" if task else "thread", self.name,
-                "lock" if self._terms.lock else "job")
+
+def is_nested(others: dict[object, set[OwnRun]], task: object) -> bool:
+    """Whether the caller holds one of these runs of its thread itself."""
+    if not task and not isinstance(caller(), int):
+        # A wait without `await` blocks all tasks of the thread.
+        return any(others.values())
+    # A pool of threads may have begun a run for another of its callers.
+    link = begun.get()
+    while link and not any(link.run in others.get(x, ()) for x in (task, None)):
+        link = link.before
+    return link is not None

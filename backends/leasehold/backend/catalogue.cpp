@@ -174,7 +174,7 @@ bool is_note_of_place(const run_note& note) noexcept {
 }
 
 std::string waiter_work_id(std::string_view name, std::uint64_t random) {
-  return std::string{name}.append(waiter_tag) + internal::hex_digits(random);
+  return waiter_prefix(name) + internal::hex_digits(random);
 }
 
 bool is_waiter_id(std::string_view id) noexcept {
@@ -187,7 +187,7 @@ bool is_waiter_id(std::string_view id) noexcept {
 }
 
 bool is_waiter(const backend::row& record) {
-  // A waiter is the record of a holder that waits for a place of a semaphore.
+  // A waiter is the record of a holder that stands in the line of a name.
   // It is acquired once, stores nothing, and is never released.
   return is_waiter_id(record.work_id) && record.exit == exit_mode::none
          && record.previous_exit == exit_mode::none && !record.state_bytes
@@ -197,6 +197,8 @@ bool is_waiter(const backend::row& record) {
 // -- shared locks -------------------------------------------------------------
 
 std::string holder_in_words(std::string_view holder_id) {
+  if (holder_id.ends_with(internal::places_suffix))
+    return "the holders of its places";
   return internal::is_shared_holder(holder_id)
            ? internal::as_shared_holder("readers")
            : internal::printable(holder_id);
@@ -204,10 +206,6 @@ std::string holder_in_words(std::string_view holder_id) {
 
 std::string share_prefix(std::string_view name) {
   return std::string{name}.append(share_tag);
-}
-
-bool is_share_prefix(std::string_view prefix) noexcept {
-  return prefix.ends_with(share_tag);
 }
 
 std::string mark_work_id(const mark_name& x, std::uint64_t random) {
@@ -240,19 +238,27 @@ bool is_share_mark(const backend::row& record) {
   return !record.state_bytes && mark_in(record.work_id).number != 0;
 }
 
-std::string waiting_writer_id(std::string_view name, std::uint64_t random) {
-  auto prefix = share_prefix(name);
-  prefix.pop_back();
-  return waiter_work_id(prefix, random);
+// -- lines --------------------------------------------------------------------
+
+std::string waiter_prefix(std::string_view name) {
+  return std::string{name}.append(waiter_tag);
 }
 
-std::string_view lock_of_writer(std::string_view work_id) noexcept {
-  if (!is_waiter_id(work_id))
-    return {};
-  work_id.remove_suffix(waiter_suffix_bytes - 1);
-  return is_share_prefix(work_id)
-           ? work_id.substr(0, work_id.size() - share_tag.size())
+std::string_view name_of_waiter(std::string_view work_id) noexcept {
+  return is_waiter_id(work_id)
+           ? work_id.substr(0, work_id.size() - waiter_suffix_bytes)
            : std::string_view{};
+}
+
+std::string line_cursor(std::string_view name, bool with_places) {
+  return with_places ? semaphore_prefix(name) : share_prefix(name);
+}
+
+bool is_line_query(const backend::list_query& query) noexcept {
+  const auto& prefix = query.prefix;
+  return prefix.ends_with(share_tag) || prefix.ends_with(waiter_tag)
+         || (prefix.ends_with('#')
+             && (query.after == prefix || query.after.ends_with(share_tag)));
 }
 
 // -- entities -----------------------------------------------------------------

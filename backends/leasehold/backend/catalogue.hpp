@@ -120,11 +120,9 @@ std::string holder_in_words(std::string_view holder_id);
 /// The most that the work ID of a mark adds to the name of its lock.
 inline constexpr std::size_t mark_suffix_bytes = 48;
 
-/// The prefix of the work IDs of a lock's marks and waiting writers, such as
+/// The prefix of the work IDs of a lock's marks, such as
 /// "backup#share#".
 std::string share_prefix(std::string_view name);
-
-bool is_share_prefix(std::string_view prefix) noexcept;
 
 /// A reading mark says that a process has readers under a token. A closing mark
 /// says that a process may be releasing that token.
@@ -144,15 +142,23 @@ mark_name mark_in(std::string_view work_id) noexcept;
 
 bool is_share_mark(const backend::row& record);
 
-/// The work ID of a writer that waits behind readers. It has the form of a
-/// semaphore's waiter.
-std::string waiting_writer_id(std::string_view name, std::uint64_t random);
+// -- lines --------------------------------------------------------------------
 
-/// The lock that a writer with this work ID waits for; empty for any other ID.
-std::string_view lock_of_writer(std::string_view work_id) noexcept;
+/// The prefix of the work IDs of a name's waiters, such as "backup#wait-".
+std::string waiter_prefix(std::string_view name);
+
+/// The name that a waiter with this work ID waits for; empty for any other ID.
+std::string_view name_of_waiter(std::string_view work_id) noexcept;
+
+/// The cursor from which a list of `semaphore_prefix` shows the marks and the
+/// waiters of a name, which sort after its places.
+std::string line_cursor(std::string_view name, bool with_places);
+
+/// Whether a query is for the marks or the line of one name.
+bool is_line_query(const backend::list_query& query) noexcept;
 
 /// Whether the record is the library's own bookkeeping, such as a pool member,
-/// an operator's request or a semaphore's waiter. Commands that go through all
+/// an operator's request or a waiter. Commands that go through all
 /// units skip it.
 inline bool is_hidden(const backend::row& record) {
   return is_fleet_record(record.work_id) || is_waiter(record)

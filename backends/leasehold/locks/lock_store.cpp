@@ -242,13 +242,13 @@ void lock_store::read(const operation& op, outcome& result) {
 }
 
 listing lock_store::list(const list_query& query) {
-  if (fleet::is_share_prefix(query.prefix))
+  if (fleet::is_line_query(query))
     return {ec::invalid_argument,
             ec::none,
             0,
             {},
-            "a store with layout=locks keeps no holder IDs, which a shared "
-            "lock needs; use layout=leases"};
+            "a store with layout=locks keeps no holder IDs, which shared "
+            "locks and semaphores need; use layout=leases"};
   // There are no reserved records, so reading one name is enough to get the
   // time.
   auto is_reserved = start_of(query).starts_with(reserved_prefix);

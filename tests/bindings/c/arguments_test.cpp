@@ -118,7 +118,7 @@ BOOST_AUTO_TEST_CASE(the_longest_times_do_not_overflow) {
   BOOST_TEST(
     ok(acquire("a", {sizeof(leasehold_terms), 1, 0, years, years, years, 0,
                      years, years, 0, nullptr, 0, years, 0, 0, years, 0, 0,
-                     nullptr, 0})));
+                     nullptr, 0, 0})));
   BOOST_TEST(ok(leasehold_stop(client)));
   BOOST_TEST(ok(release()));
 }

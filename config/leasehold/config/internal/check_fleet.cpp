@@ -111,13 +111,13 @@ void check_only_triggered(const scope& options) {
 }
 
 void check_semaphore(const scope& options, const pool& x) {
-  constexpr std::size_t longest_name = 490;
+  constexpr std::size_t longest_name = 464;
   if (options.has("semaphore.name") && options.is_missing("semaphore.places"))
     options.error("semaphore.name",
                   "semaphore.name requires semaphore.places, which ",
                   options.title, " does not have");
   auto& name = x.semaphore.empty() ? x.name : x.semaphore;
-  auto why = name.size() > longest_name ? "is longer than 490 bytes; shorten it"
+  auto why = name.size() > longest_name ? "is longer than 464 bytes; shorten it"
                                         : work_id_problem(name);
   if (x.places != 0 && !why.empty())
     options.error("semaphore.places", "the name ",
@@ -125,6 +125,11 @@ void check_semaphore(const scope& options, const pool& x) {
                   why);
   if (x.places == 0)
     return;
+  if (std::ranges::find(x.work, name) != x.work.end())
+    options.error("semaphore.places", "work ",
+                  leasehold::internal::printable(name),
+                  " has the name of its pool's semaphore, so it would wait for "
+                  "its own place; set semaphore.name to another name");
   fleet::semaphore_sizes own{{name, x.places}};
   auto unit = std::ranges::find_if(
     x.work, [&own](auto& id) { return fleet::is_place_of(own, id); });
