@@ -277,6 +277,9 @@ private:
   void request(F then, const Handle& whom, Ts... xs) {
     using answer = caf::expected<Reply>;
     track(this->sys.spawn([=](caf::event_based_actor* self) {
+      // The end of this actor would give a lock back.
+      if constexpr (std::is_same_v<Reply, lock_grant>)
+        self->become([own = caf::actor{self}](const lock_grant&) {});
       auto send = [&](auto on_reply) {
         post(self, xs...)
           .request(whom, caf::infinite)

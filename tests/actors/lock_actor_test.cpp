@@ -14,11 +14,13 @@ struct fixture : test::lease_world {
 
   ~fixture() override {
     locks_.clear();
+    callers_.clear();
     end_all();
   }
 
   lock_settings settings() {
     lock_settings result;
+    result.expiration = 1min;
     result.random = seeded_random(++drawn_);
     return result;
   }
@@ -58,13 +60,15 @@ struct fixture : test::lease_world {
   template <class Answer, class Request>
   std::shared_ptr<call<Answer>> start(const lock_actor& to, Request request) {
     auto result = std::make_shared<call<Answer>>();
-    spawn_fn([result, to, request](caf::event_based_actor* me) {
+    auto caller = spawn_fn([result, to, request](caf::event_based_actor* me) {
       post(me, request)
         .request(to, caf::infinite)
         .then([result](Answer& x) { result->got = std::move(x); },
               [result](caf::error& err) { result->failed = std::move(err); });
       return caf::behavior{[](int) {}};
     });
+    // Its end would give a lock back.
+    callers_.push_back(caller);
     run();
     return result;
   }
@@ -92,6 +96,7 @@ struct fixture : test::lease_world {
 private:
   std::uint64_t drawn_ = 100;
   std::vector<lock_actor> locks_;
+  std::vector<caf::actor> callers_;
 };
 
 BOOST_FIXTURE_TEST_SUITE(lock_actor_suite, fixture)

@@ -245,7 +245,7 @@ BOOST_AUTO_TEST_CASE(a_stop_token_ends_a_wait) {
 // contract 266, 299
 BOOST_AUTO_TEST_CASE(managers_contend_on_one_store_and_not_on_two) {
   lock_manager same{store()};
-  lock_manager other;
+  lock_manager other{"memory:"};
   lock_options impatient;
   impatient.no_wait = true;
   named_lock first{locks, "l", impatient};
@@ -421,9 +421,10 @@ BOOST_AUTO_TEST_CASE(a_lock_that_is_destroyed_is_released) {
 
 // contract 291, 292, 293
 BOOST_AUTO_TEST_CASE(the_default_manager_is_set_once_and_before_its_first_use) {
+  BOOST_CHECK_THROW(named_lock{"default"}, blocking::error);
   BOOST_TEST(set_default_lock_manager(locks).ok());
-  BOOST_TEST(
-    set_default_lock_manager(lock_manager{}).matches(ec::config_invalid));
+  BOOST_TEST(set_default_lock_manager(lock_manager{"memory:"})
+               .matches(ec::config_invalid));
   lock_options impatient;
   impatient.no_wait = true;
   named_lock one{"default", impatient};
@@ -574,6 +575,32 @@ BOOST_AUTO_TEST_CASE(a_thread_holds_an_object_in_one_way_at_a_time) {
   const std::scoped_lock writing{one};
   BOOST_TEST((one.acquire_shared().why().code == ec::already_locked));
   BOOST_TEST(!std::async([&] { return one.try_lock_shared(); }).get());
+}
+
+// contract 541
+BOOST_AUTO_TEST_CASE(a_thread_never_waits_for_itself) {
+  named_lock outer{locks, "l"};
+  named_lock inner{locks, "l"};
+  {
+    const std::scoped_lock writing{outer};
+    BOOST_TEST(inner.acquire().matches(ec::locked));
+    BOOST_TEST(inner.acquire_shared().matches(ec::locked));
+  }
+  std::shared_lock reading{outer};
+  BOOST_TEST(inner.acquire().matches(ec::locked));
+  auto writer = std::async(std::launch::async, [&] {
+    named_lock own{locks, "l"};
+    return own.acquire().ok();
+  });
+  while (rows().size() < 3)
+    std::this_thread::yield();
+  {
+    const std::shared_lock again{outer};
+    const std::shared_lock other{inner};
+  }
+  BOOST_TEST(outer.locked());
+  reading.unlock();
+  BOOST_TEST(writer.get());
 }
 
 // contract 502, 506

@@ -38,7 +38,8 @@ struct fixture : test::fleet_world {
   }
 
   std::size_t records() {
-    return data.list({.prefix = "db#"}).rows.size();
+    return data.list({.prefix = "db#"}).rows.size()
+           - data.list({.prefix = "db#share#"}).rows.size();
   }
 
   std::vector<std::string> at_work() {
@@ -212,24 +213,6 @@ BOOST_AUTO_TEST_CASE(a_cancel_during_the_write_leaves_no_record) {
   script->during = [this] { post_anon(a, cancel_acquire{7}); };
   BOOST_TEST(code_of(contend(a)->failed) == ec::cancelled);
   BOOST_TEST(records() == 2u);
-}
-
-// contract 466
-BOOST_AUTO_TEST_CASE(a_plain_lease_of_the_same_name_is_named) {
-  std::vector<std::string> said;
-  auto options = options_for("b");
-  options.on_name_clash = [&](auto& text) { said.push_back(text); };
-  auto lease = spawn_lease(options);
-  auto plain = acquire(a, "db");
-  release(*contend(lease));
-  BOOST_TEST_REQUIRE(said.size() == 1u);
-  BOOST_TEST(said[0].starts_with("\"db\" is held by"));
-  script->refuse_lookups = ec::store_failed;
-  release(*contend(lease));
-  script->refuse_lookups = ec::none;
-  ask<confirmation>(a, release_request{plain.tok, exit_mode::finished});
-  release(*contend(lease));
-  BOOST_TEST(said.size() == 1u);
 }
 
 // contract 381

@@ -129,16 +129,6 @@ BOOST_AUTO_TEST_CASE(a_writer_that_goes_away_lets_readers_in_again) {
   BOOST_TEST(later.is_inside());
 }
 
-// contract 501
-BOOST_AUTO_TEST_CASE(a_writer_behind_a_writer_makes_only_its_acquires) {
-  write(a);
-  write(b);
-  advance(5s);
-  BOOST_TEST(script->rows_listed == 0u);
-  BOOST_TEST(std::ranges::all_of(
-    script->seen, [this](auto& op) { return op.work_id == name; }));
-}
-
 // contract 502
 BOOST_AUTO_TEST_CASE(a_break_ends_all_readers_and_nobody_joins_its_token) {
   auto all = {read(a), read(a), read(b)};
@@ -237,6 +227,9 @@ BOOST_AUTO_TEST_CASE(a_release_in_doubt_keeps_readers_out_until_it_is_clear) {
 // contract 503
 BOOST_AUTO_TEST_CASE(a_reader_that_gives_up_leaves_nothing_behind) {
   for (auto kind : {backend::op_kind::acquire, backend::op_kind::renew}) {
+    // Only a reader that joins another renews the token.
+    auto opener
+      = kind == backend::op_kind::renew ? std::optional{read(b)} : std::nullopt;
     script->only = kind;
     script->lose_replies = true;
     auto reader = read(a);
@@ -249,6 +242,8 @@ BOOST_AUTO_TEST_CASE(a_reader_that_gives_up_leaves_nothing_behind) {
                                    internal::await_releases{});
     BOOST_TEST(!done->ended);
     advance(500ms);
+    if (opener)
+      unlock(*opener);
     BOOST_TEST((done->ended && records().empty()));
   }
 }

@@ -117,20 +117,20 @@ function(add_shares name)
 endfunction()
 
 add_shares(chaos.shares "${support}/postgres_server" run
-  WITH postgres faults --faults 6)
-add_shares(shares.sqlite WITH sqlite faults writer)
-add_shares(shares.node WITH node faults writer)
+  WITH postgres faults storm --faults 6)
+add_shares(shares.sqlite WITH sqlite faults writer storm)
+add_shares(shares.node WITH node faults writer storm)
 add_shares(shares.postgres "${support}/postgres_server" run
-  WITH postgres faults writer hundred)
+  WITH postgres faults writer storm hundred)
 set_property(TEST shares.postgres APPEND PROPERTY
   ENVIRONMENT LEASEHOLD_TEST_POSTGRES_CONNECTIONS=400)
 add_shares(shares.mariadb "${support}/mariadb_server" run
-  WITH mysql faults writer)
-add_shares(shares.redis "${support}/redis_server" run WITH redis faults writer)
+  WITH mysql faults writer storm)
+add_shares(shares.redis "${support}/redis_server" run WITH redis faults writer storm)
 add_shares(shares.etcd "${support}/etcd_server" run
-  WITH etcd faults writer hundred)
+  WITH etcd faults writer storm hundred)
 add_shares(shares.kubernetes "${support}/kubernetes_server" run
-  WITH kubernetes faults writer)
+  WITH kubernetes faults writer storm)
 add_shares(shares.switch.postgres "${support}/postgres_group" run
   WITH group faults)
 add_shares(shares.switch.sentinel "${support}/redis_group" run --steady sentinel

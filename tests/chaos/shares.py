@@ -5,10 +5,13 @@
   faults   20 readers and 3 writers, one of them of the program --old, go
            through kills and freezes, and through switchovers of a group
   writer   a writer waits behind six readers that always overlap
+  storm    readers, writers and holders of two or three places go through kills,
+           freezes and breaks; before those, nobody waits long for its turn
   hundred  100 readers enter together, and stay for several renewals
 
 The kernel is the judge: each command takes `flock` on one file without
-waiting, shared or alone, so an overlap makes that fail.
+waiting, shared or alone, so an overlap makes that fail. The storm has a file
+for each kind of holder, and for each place.
 """
 
 import argparse
@@ -36,6 +39,24 @@ exec 9<judge
 flock -n "$1" 9 || echo "$2 $LEASEHOLD_TOKEN" >>overlaps
 echo "$2 $LEASEHOLD_TOKEN" >>turns
 eval "$3"
+"""
+
+#: Gets its own kind and the other one, or "writer"; its number; and its time.
+STORM_WORK = """
+overlap() { echo "$1 $LEASEHOLD_WORK_ID $LEASEHOLD_TOKEN" >>overlaps; }
+exec 9<judge 8>>"$1"
+if [ "$1" = writer ]; then
+  flock -nx 9 || overlap writer
+else
+  flock -ns 9 && flock -ns 8 || overlap "$1"
+  flock -w 5 probing flock -nx "$2" true || overlap "$1 beside $2"
+fi
+if [ -n "$LEASEHOLD_PLACE" ]; then
+  exec 7>>"$LEASEHOLD_PLACE"
+  flock -nx 7 || overlap place
+fi
+echo "$3" >>served
+sleep "$4"
 """
 
 
@@ -172,6 +193,66 @@ def faults(stage):
           f"the readers had {len(tokens)} tokens")
 
 
+def storm(stage):
+    luck, calm_waits = random.Random(stage.options.seed), []
+    (stage.folder / "served").touch()
+    kinds = ([("writer", "", [])] * 3
+             + [("reader", "holder", ["--shared"])] * 3
+             + [("holder", "reader", ["--places", x]) for x in "33321"])
+
+    def served():
+        return stage.text("served").split()
+
+    def run(key, kind, other, flags):
+        while "storm" not in stage.over:
+            before = len(served())
+            stage.running[key] = stage.start(
+                stage.options.program, "lock", *flags, "--ttl", "3s", "-qs",
+                stage.url, "archive", "--", "sh", "-c", STORM_WORK, "sh", kind,
+                other, str(key), str(round(luck.uniform(0.01, 0.1), 2)))
+            stage.running[key].wait()
+            if "calm" not in stage.over and str(key) in served()[before:]:
+                others = served()[before:]
+                others = others[:others.index(str(key))]
+                calm_waits.append(max(map(others.count, others), default=0))
+
+    for key, kind in enumerate(kinds):
+        stage.threads.append(threading.Thread(
+            target=run, args=[key, *kind], name="storm", daemon=True))
+        stage.threads[-1].start()
+    stage.wait_for("ten turns of everybody", lambda: all(
+        served().count(str(key)) >= 10 for key in range(len(kinds))))
+    stage.over.add("calm")
+    stage.require(max(calm_waits) <= 10, f"overtaken: {sorted(calm_waits)}")
+    for number in range(stage.options.faults):
+        turns = len(served()) + luck.randint(1, 12)
+        stage.wait_for("further turns", lambda: len(served()) >= turns)
+        victim = luck.choice(
+            [x for x in list(stage.running.values()) if is_at_work(x)]
+            or list(stage.running.values()))
+        if number % 3 == 0:
+            victim.kill()
+        elif number % 3 == 1:
+            victim.send_signal(signal.SIGSTOP)
+            time.sleep(luck.uniform(0.1, 4.5))
+            victim.send_signal(signal.SIGCONT)
+        else:
+            break_lock(stage)
+    stage.end_loops("storm")
+    print(f"{len(served())} turns; while all was calm, no other command had "
+          f"more than {max(calm_waits)} during a wait")
+
+
+def break_lock(stage):
+    """Fails if the lock has changed hands meanwhile, which does no harm."""
+    own = stage.options.program
+    shown = subprocess.run([own, "show", "archive", "-o", "json", "-s",
+                            stage.url], capture_output=True, text=True)
+    if token := re.search(r'"token": *"?(\d+)', shown.stdout):
+        stage.start(own, "break", "archive", "--token", token[1], "--reason",
+                    "storm", "--yes", "--wait", "-qs", stage.url).wait()
+
+
 def is_at_work(process):
     """Whether a command runs below the process and its guard."""
     def children(pid):
@@ -227,7 +308,7 @@ def hundred(stage):
 
 
 def main():
-    scenes = {x.__name__: x for x in (faults, writer, hundred)}
+    scenes = {x.__name__: x for x in (faults, writer, storm, hundred)}
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
     parser.add_argument("program")

@@ -1,12 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
 
-   The protocol of shared locks (ADR 99), as lease/lock_share.cpp follows it.
+   The protocol of shared locks and places (ADR 99), as lease/lock_share.cpp and
+   lease/share_queues.cpp follow it.
    check.py runs it, as it is and with each MISTAKE.
 
    Each reader stands for the readers of one process. It may stop for ever
    after any step. A list reads one record after the other. A stale list that
    shows the reader's new mark equals a fresh one whose answer was slow, so
-   only the stale lists that lack this mark need a case of their own. */
+   only the stale lists that lack this mark need a case of their own.
+
+   A reader may want a place instead. Process 0 then allows two holders, and
+   the others one, which stands for any smaller number. */
 
 #define NO_CLOSING_MARK 1
 #define LOOKS_BEFORE_ITS_MARK 2
@@ -21,13 +25,19 @@
 #define SWEEPS_A_CLOSING_MARK_EARLY 11
 #define WORKS_WITH_A_LAPSED_MARK 12
 #define OPENER_SKIPS_THE_LOOK 13
+#define JOINS_ANOTHER_KIND 14
+#define SKIPS_THE_COUNT 15
+#define COUNTS_BEFORE_ITS_PLACE 16
+#define PLACE_OUTLASTS_ITS_SHARE 17
 #define makes(x) (MISTAKE == x)
 
 #define LAST_TOKEN 3
 
 /* The lock's own record: its token, or 0 if it is free. */
 byte current, last;
-bool looks_shared;
+/* The suffix of its holder ID. */
+mtype = { alone, reads, places };
+mtype suffix = alone;
 
 /* The tokens that have ever had a mark. A stale list may show any of them. */
 bool had_mark[LAST_TOKEN + 1];
@@ -36,6 +46,59 @@ bool had_mark[LAST_TOKEN + 1];
    mark, in its open window, and in a release that is still on its way. */
 byte mark[READERS], closing[READERS], working[READERS], late[READERS];
 bool closing_lapsed[READERS];
+
+/* For each reader: what it wants, whether the window of the grant with which it
+   has opened the lock is open, whether it holds a place, and works under it. */
+mtype wants[READERS] = alone;
+bool has_opened[READERS], has_place[READERS], uses_place[READERS];
+
+/* For each reader that counts, the bits of those who were there before it. */
+byte earlier[READERS];
+
+#define most_of(r) (r == 0 -> 2 : 1)
+
+inline end_window(r) {
+  working[r] = 0; has_opened[r] = false;
+  uses_place[r] = uses_place[r] && makes(PLACE_OUTLASTS_ITS_SHARE)
+}
+
+inline count_places() {
+  for (i : 0 .. READERS - 1) { seen = seen + (i != me && has_place[i]) };
+  i = 0
+}
+
+/* Those who have used a place since before this one was written must have been
+   counted. */
+inline work_under_a_place() {
+  if
+  :: makes(COUNTS_BEFORE_ITS_PLACE) -> count_places()
+  :: else
+  fi;
+  atomic {
+    has_place[me] = true;
+    for (i : 0 .. READERS - 1) {
+      earlier[me] = earlier[me] | (uses_place[i] << i)
+    };
+    i = 0
+  };
+  if
+  :: makes(COUNTS_BEFORE_ITS_PLACE) || makes(SKIPS_THE_COUNT)
+  :: else -> count_places()
+  fi;
+  atomic {
+    if
+    :: seen < most_of(me) && working[me] == t ->
+      seen = 0;
+      for (i : 0 .. READERS - 1) {
+        seen = seen + ((earlier[me] >> i & 1) && uses_place[i])
+      };
+      assert(seen < most_of(me));
+      uses_place[me] = true
+    :: else
+    fi;
+    seen = 0; earlier[me] = 0; i = 0
+  }
+}
 
 inline release(token) {
   if
@@ -65,15 +128,21 @@ inline look_for_readers() {
 }
 
 active [READERS] proctype reader() {
-  byte t, i, round, me = _pid;
-  bool found, is_opener;
+  byte t, i, round, seen, me = _pid;
+  bool found, is_opener, is_repeated;
   do
   :: round < (me == 0 -> ROUNDS : 1) ->
+    if
+    :: wants[me] = reads
+    :: wants[me] = places
+    fi;
     atomic {
       if
       :: current == 0 && last < LAST_TOKEN ->
-        last++; current = last; looks_shared = true; is_opener = true
-      :: current != 0 && looks_shared &&
+        last++; current = last; suffix = wants[me];
+        is_opener = true; has_opened[me] = true
+      :: current != 0 && suffix != alone &&
+         (suffix == wants[me] || makes(JOINS_ANOTHER_KIND)) &&
          (had_mark[current] || makes(JOINS_WITHOUT_A_MARK))
       fi;
       t = current; round++
@@ -87,32 +156,52 @@ active [READERS] proctype reader() {
     atomic { mark[me] = t; had_mark[t] = true };
     if
     :: /* The mark came too late. It is undone, and written again. */
-      mark[me] = 0; mark[me] = t
+      mark[me] = 0; mark[me] = t; is_repeated = true
     :: makes(UNDOES_AFTER_ITS_MARK) -> atomic { release(t) }; goto over
     :: goto leave /* The caller has given up. */
     :: true
     fi;
     if
-    :: makes(LOOKS_BEFORE_ITS_MARK) ||
-       (is_opener && makes(OPENER_SKIPS_THE_LOOK))
-    :: else -> look_for_closing()
+    :: is_opener && (!is_repeated || makes(OPENER_SKIPS_THE_LOOK)) ->
+      atomic { working[me] = (has_opened[me] && mark[me] == t -> t : 0) }
+    :: true ->
+      if
+      :: makes(LOOKS_BEFORE_ITS_MARK)
+      :: else -> look_for_closing()
+      fi;
+      atomic {
+        if
+        :: !found && (current == t || makes(SKIPS_THE_RENEWAL)) &&
+           (mark[me] == t || makes(WORKS_WITH_A_LAPSED_MARK)) ->
+          working[me] = t
+        :: else
+        fi
+      }
     fi;
     atomic {
-      if
-      :: !found && (current == t || makes(SKIPS_THE_RENEWAL)) &&
-         (mark[me] == t || makes(WORKS_WITH_A_LAPSED_MARK)) ->
-        working[me] = t
-      :: else
-      fi
+      for (i : 0 .. READERS - 1) {
+        assert(working[me] == 0 || working[i] == 0 || wants[i] == wants[me])
+      };
+      i = 0
     };
-leave:
-    atomic { working[me] = 0; found = false };
-    mark[me] = 0;
-    /* The first look only saves the closing mark, so it may find anything. */
     if
-    :: goto over
-    :: !makes(NO_CLOSING_MARK) -> closing[me] = t
-    :: makes(NO_CLOSING_MARK)
+    :: wants[me] == places && working[me] != 0 -> work_under_a_place()
+    :: else
+    fi;
+leave:
+    atomic {
+      working[me] = 0; has_opened[me] = false; found = false;
+      uses_place[me] = false; has_place[me] = false;
+      for (i : 0 .. READERS - 1) { earlier[i] = earlier[i] & ~(1 << me) };
+      i = 0
+    };
+    /* The first look only saves the closing mark, so it may find anything. An
+       opener's two writes are one request, which has no order. */
+    if
+    :: mark[me] = 0; goto over
+    :: !makes(NO_CLOSING_MARK) -> mark[me] = 0; closing[me] = t
+    :: !makes(NO_CLOSING_MARK) && is_opener -> closing[me] = t; mark[me] = 0
+    :: makes(NO_CLOSING_MARK) -> mark[me] = 0
     fi;
     look_for_readers();
     if
@@ -127,7 +216,10 @@ leave:
     fi;
     atomic { closing[me] = 0; closing_lapsed[me] = false };
 over:
-    atomic { t = 0; found = false; is_opener = false }
+    atomic {
+      t = 0; found = false; is_opener = false; is_repeated = false;
+      has_opened[me] = false; wants[me] = alone
+    }
   :: else -> break
   od
 }
@@ -136,7 +228,7 @@ inline anything_about(r) {
   if
   :: late[r] != 0 -> release(late[r]); late[r] = 0
      /* A window ends before its mark lapses. */
-  :: mark[r] != 0 -> mark[r] = 0; working[r] = 0
+  :: mark[r] != 0 -> mark[r] = 0; end_window(r)
   :: closing[r] != 0 && makes(IGNORES_A_LAPSED_CLOSING_MARK) ->
     closing_lapsed[r] = true
      /* A closing mark outlasts its token, so a sweep finds only old ones. */
@@ -151,16 +243,18 @@ active proctype world() {
   do
   :: atomic { /* A writer of any version, whose holder ID may look shared. */
       current == 0 && last < LAST_TOKEN ->
-      for (i : 0 .. READERS - 1) { assert(working[i] == 0) };
+      for (i : 0 .. READERS - 1) {
+        assert(working[i] == 0 && !uses_place[i])
+      };
       last++; current = last; i = 0;
       if
-      :: looks_shared = false
-      :: looks_shared = true
+      :: suffix = alone
+      :: suffix = reads
       fi
     }
   :: atomic { /* The record lapses, which is after all windows have ended. */
       current != 0 ->
-      for (i : 0 .. READERS - 1) { working[i] = 0 };
+      for (i : 0 .. READERS - 1) { end_window(i) };
       current = 0; i = 0
     }
      /* break --wait draws a new token, and keeps the holder and the expiry. */

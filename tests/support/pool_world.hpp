@@ -140,7 +140,7 @@ struct pool_world : lease_world {
   template <class Result, class Handle, class Request>
   std::shared_ptr<answer<Result>> call(const Handle& to, Request request) {
     auto out = std::make_shared<answer<Result>>();
-    spawn_fn([out, to, request](caf::event_based_actor* me) {
+    auto caller = spawn_fn([out, to, request](caf::event_based_actor* me) {
       post(me, request)
         .request(to, std::chrono::hours{10000})
         .then(
@@ -154,9 +154,14 @@ struct pool_world : lease_world {
           });
       return caf::behavior{[](int) {}};
     });
+    if constexpr (std::is_same_v<Result, lock_grant>)
+      lock_callers.push_back(caller);
     run();
     return out;
   }
+
+  /// They are kept, since their end would give their locks back.
+  std::vector<caf::actor> lock_callers;
 
   std::shared_ptr<answer<pool_result>> run_it(const pool_actor& pool) {
     return call<pool_result>(pool, run_pool{});

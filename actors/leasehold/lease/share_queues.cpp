@@ -38,8 +38,7 @@ std::int64_t token_of_place(const backend::listing& got,
 void share_queues::start(grant_call wanted) {
   auto& request = wanted.request;
   if (auto problem = problem_of_call(wanted); !problem.empty())
-    return wanted.refuse(
-      fail(ec::invalid_argument, std::move(problem)));
+    return wanted.refuse(fail(ec::invalid_argument, std::move(problem)));
   auto terms = request.ttl > 0s ? own_terms(request.ttl, request.renew)
                                 : default_terms(options_);
   if (!terms)

@@ -63,15 +63,10 @@ class OnEveryStore(fleets.FleetTest):
         places = "db", "--places", "2"
         first = self.start("a", "run", *places, "--ttl", "3s", "--", job)
         self.await_text("began", "a db#1")
-        plain = self.start("c", "lock", "db", "--", "sh", "-c",
-                           'echo held >"$OUT/plain"; exec sleep 600')
-        self.await_text("plain", "held")
+        self.call("lock", "-n", "db", "--", "true", code=75)
         pool = self.pool("b", [job], work="uv", rerun="1h",
                          pool={"semaphore": {"places": 2, "name": "db"}})
         self.await_text("began", "b db#2")
-        pool.await_event("name_clash")
-        plain.terminate()
-        plain.wait()
         self.assertIn("no free place", self.call(
             "lock", "-n", *places, "--", "true", code=75).err)
         self.assertEqual(len(self.world.lines("began")), 2)

@@ -40,27 +40,41 @@ class Lock(RunTest):
         self.assertEqual(got.code, 64)
         self.assertIn("lock v -- leasehold lock -s URL w -- COMMAND", got.err)
 
-    def test_a_plain_lock_and_a_semaphore_warn_of_each_other(self):
-        for outer, inner, count in (("w", "w --places 3", 1),
-                                    ("w --places 3", "w", 1),
-                                    ("w --places 3", "w --places 3", 0)):
-            got = self.world.run(
-                "lock", *outer.split(), "--", "leasehold", "lock", "-qs",
-                self.world.url, *inner.split(), "--", "echo", "ran")
-            self.assertEqual((got.code, got.out), (0, "ran\n"), got.err)
-            self.assertEqual(got.err.count("do not exclude"), count, got.err)
+    # contract 541
+    def test_a_nested_command_never_waits_for_the_outer_one(self):
+        lock = "--", "leasehold", "lock", "-s", self.world.url
+        between = " ".join(["w --holder me", *lock, "between"])
+        for outer, inner, code in (("w", "w", 75), (between, "w", 75),
+                                   ("w", "w --places 3", 75),
+                                   ("w --places 3", "w", 75),
+                                   ("w --places 3", "w --shared", 75),
+                                   ("w --places 1", "w --places 1", 75),
+                                   ("w --places 3", "w --places 3", 0),
+                                   ("w --shared", "w --shared", 0)):
+            got = self.world.run("lock", *outer.split(), *lock,
+                                 *inner.split(), "--", "true")
+            self.assertEqual(got.code, code, got.err)
+            self.assertEqual(got.err.count("wait for itself"), bool(code))
+            self.assertNotIn("waiting", got.err)
 
-    def test_says_when_it_waits_for_its_own_parent(self):
-        lock = "--", "leasehold", "lock", "-qs", self.world.url
-        for words in (("a", *lock, "a"),
-                      ("b", "--holder", "me", *lock, "between", *lock, "b"),
-                      ("c", "--places", "1", *lock, "c", "--places", "1")):
-            outer = self.start(*words, "-w", "30", "--", "true", verb="lock")
-            self.assertIn(b"its own parent", outer.stderr.readline())
-            stranger = self.world.run("lock", "-w", "0.3", "a", "--", "true")
-            self.assertNotIn("parent", stranger.err)
-            outer.terminate()
-            self.end_of(outer, 30)
+    # contract 541
+    def test_the_same_name_in_another_store_is_waited_for(self):
+        other = f"sqlite:{self.world.path('other.db')}"
+        self.start("w", "-s", other, "--", "sh", "-c",
+                   'echo >"$OUT/at-work"; exec sleep 99', verb="lock")
+        self.await_file("at-work")
+        got = self.world.run("lock", "w", "--", "leasehold", "lock", "-s",
+                             other, "-w", "0.3", "w", "--", "true")
+        self.assertEqual(got.code, 75)
+        self.assertNotIn("itself", got.err)
+
+    # contract 270
+    def test_leaves_no_record_if_others_have_waited(self):
+        crowd = [self.start("w", "--", "sh", "-c", "sleep 0.2; exit 3",
+                            verb="lock") for _ in range(3)]
+        self.assertEqual([self.end_of(x).code for x in crowd], [3, 3, 3])
+        self.assertEqual(
+            self.world.run("list", "--reserved", "-o", "name").out, "")
 
     def test_runs_a_script_that_names_no_interpreter(self):
         job = self.world.write("job", 'echo "$1"; exit 7\n', 0o755)
@@ -166,7 +180,7 @@ class TableOfLocks(worlds.ProgramTest):
         self.assertEqual((got.code, got.out), (0, ""), got.err)
         inner = "lock", "w", "-s", url, "-w", "3", "--"
         got = self.world.run(*inner, "leasehold", *inner, "true")
-        self.assertIn("its own parent", got.err)
+        self.assertIn("wait for itself", got.err)
         self.world.sql("insert into distributed_locks values"
                        " ('w', 'somebody', 9000000000000000)")
         got = self.world.run("lock", "-n", "w", "-s", url, "--", "true")

@@ -134,11 +134,11 @@ class OnSqlite(SharedLockTest):
         self.assertIn("ann and 2 more (shared)", fetch(address))
         self.assertIn("ann, bob, cyd", fetch(address + "/unit?id=w"))
 
-    def test_a_reader_that_asks_to_write_is_told_why_it_waits(self):
+    def test_a_reader_that_asks_to_write_is_refused(self):
         self.read("opener")
         outer = self.start("--shared", "w", "--", "leasehold", "lock", "-qs",
                            self.world.url, "w", "--", "true", verb="lock")
-        self.assertIn(b"its own parent", outer.stderr.readline())
+        self.assertIn("wait for itself", self.end_of(outer).err)
 
     # contract 508
     def test_locks_in_sorted_order_pass_each_other_also_after_a_stop(self):

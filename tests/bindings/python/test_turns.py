@@ -2,9 +2,14 @@
 """Everybody who waits gets a turn."""
 
 import asyncio
+import contextlib
+import contextvars
+import itertools
+import os
 import subprocess
 import time
 
+import leasehold
 import worlds
 from holders import LONG, HolderTest, meanwhile
 
@@ -61,36 +66,70 @@ class Turns(HolderTest):
         self.assertLessEqual(max(counts), 3)
         self.assertNotIn("wait-", self.command("export").out)
 
-    def test_the_warning_of_a_plain_lock_precedes_the_block(self):
-        with self.leases.hold("w"), self.assertLogs("leasehold") as log:
-            for count in range(1, 50):
-                with self.leases.hold("w", wait=True, places=1):
-                    said = "".join(log.output)
-                self.assertEqual(said.count("do not exclude"), count)
-        self.assertNotIn("holds itself", said)
+    # contract 541
+    def test_a_thread_or_task_never_waits_for_itself(self):
+        leases = self.leases
+        ways = {"writer": lambda: leases.lock("w"),
+                "reader": lambda: leases.lock("w", shared=True),
+                "holder": lambda: leases.hold("w", wait=True),
+                "place": lambda: leases.hold("w", wait=True, places=2),
+                "single": lambda: leases.hold("w", wait=True, places=1)}
+
+        def in_thread(outer, inner):
+            with ways[outer](), ways[inner]():
+                pass
+
+        async def in_task(outer, inner):
+            async with ways[outer](), ways[inner]():
+                pass
+
+        for nest in in_thread, lambda *x: asyncio.run(in_task(*x)):
+            for outer, inner in itertools.product(ways, repeat=2):
+                if outer == inner in ("reader", "place"):
+                    nest(outer, inner)
+                    continue
+                with self.assertRaisesRegex(leasehold.LeaseHeld, "itself"):
+                    nest(outer, inner)
+
+    # contract 541
+    def test_a_thread_that_serves_another_caller_waits(self):
+        lock = self.leases.lock("w")
+        contextvars.copy_context().run(lock.__enter__)
+        with self.assertRaises(leasehold.LeaseHeld) as got:
+            self.leases.lock("w", timeout=0.1).__enter__()
+        self.assertNotIn("itself", str(got.exception))
+        lock.__exit__(None, None, None)
 
     # contract 483
-    def test_a_script_knows_the_lease_of_its_parent(self):
+    def test_a_script_is_refused_the_lease_of_its_command(self):
         for places in None, 1:
             options = ["--places", "1"] if places else []
             got = self.world.run("run", "w", *options, "--", *self.python(f"""
-                logging.getLogger("leasehold").filters.clear()
                 leases = leasehold.open({self.world.url!r})
-                logging.getLogger("leasehold").addFilter(
-                    lambda x: leases.stop() or True)
                 try:
                     leases.hold("w", wait=True, places={places}).__enter__()
-                except leasehold.Stopped:
+                except leasehold.LeaseHeld as why:
+                    print(why)
                     leasehold.open()
                 """), env=self.environment())
-            self.assertRegex(got.err, r"its own parent .* current_job\(\)")
+            self.assertRegex(got.out, r"wait for itself.* current_job\(\)")
             self.assertRegex(got.err, r"not inherit .* current_job\(\)")
 
-    def test_a_command_knows_the_lease_of_its_parent(self):
+    # contract 541
+    def test_another_child_process_waits_like_anybody(self):
         with self.open().hold("w"):
             child = self.world.spawn(
-                [worlds.PROGRAM, "lock", "-qw", "30", "w", "--", "true"],
+                [worlds.PROGRAM, "lock", "-w", "30", "w", "--", "true"],
                 env=self.environment(), stderr=subprocess.PIPE)
-            self.assertIn(b"its own parent", child.stderr.readline())
+            self.assertIn(b"waiting", child.stderr.readline())
         child.communicate(timeout=LONG)
         self.assertEqual(child.returncode, 0)
+
+    # contract 543
+    def test_a_hold_takes_no_thread(self):
+        with contextlib.ExitStack() as blocks:
+            blocks.enter_context(self.leases.hold("w", places=60))
+            before = len(os.listdir("/proc/self/task"))
+            for _ in range(59):
+                blocks.enter_context(self.leases.hold("w", places=60))
+            self.assertLess(len(os.listdir("/proc/self/task")), before + 10)
