@@ -120,7 +120,7 @@ BOOST_AUTO_TEST_CASE(a_place_ends_with_the_share_of_its_name) {
   steal("w");
   advance(16s);
   BOOST_TEST(code_of(end->reason.value_or(caf::error{})) == ec::fenced);
-  advance(1min);
+  advance(1h);
   auto cut_off = start(3);
   advance(1min);
   refuse(ec::unavailable, ec::none, [](auto& op) { return op.work_id == "w"; });
@@ -138,14 +138,14 @@ BOOST_AUTO_TEST_CASE(all_kinds_are_served_in_order_and_neighbours_together) {
   }
   std::vector inside{holder};
   std::string order;
-  for (std::size_t next = 0; next < all.size() && !inside.empty();) {
+  for (std::size_t served = 0; served < all.size() && !inside.empty();) {
     for (const auto& x : std::exchange(inside, {}))
       leave(x);
     advance(2s);
-    for (; next < all.size() && all[next].is_inside(); ++next)
-      inside.push_back(all[next]);
+    for (; served < all.size() && all[served].is_inside(); ++served)
+      inside.push_back(all[served]);
     order += std::to_string(inside.size());
-    for (auto later = next; later < all.size(); ++later)
+    for (auto later = served; later < all.size(); ++later)
       BOOST_TEST(!all[later].got->ended);
   }
   BOOST_TEST(order == "2121111");

@@ -112,7 +112,7 @@ BOOST_AUTO_TEST_CASE(wrong_settings_make_no_lock) {
       "l",
       [](lock_settings& x) { x.expiration = internal::max_duration + 1us; }),
     problem_with("l", [](lock_settings& x) { x.renew = -1s; }),
-    problem_with("l", [](lock_settings& x) { x.renew = x.expiration; }),
+    problem_with("l", [](lock_settings& x) { x.renew = 1min; }),
     problem_with("l", [](lock_settings& x) { x.acquire_timeout = -1s; }),
     problem_with("l", [](lock_settings& x) { x.release_timeout = 0s; }),
     problem_with("l", [](lock_settings& x) { x.poll = 0s; }),

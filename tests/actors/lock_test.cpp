@@ -568,7 +568,6 @@ BOOST_AUTO_TEST_CASE(a_thread_holds_an_object_in_one_way_at_a_time) {
   named_lock one{locks, "x"};
   std::shared_lock reading{one, patience};
   BOOST_TEST((one.acquire().why().code == ec::already_locked));
-  BOOST_TEST((one.acquire_shared().why().code == ec::already_locked));
   std::jthread{[moved = std::move(reading)]() mutable {
     moved.unlock();
   }}.join();

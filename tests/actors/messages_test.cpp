@@ -57,9 +57,9 @@ auto members(const T& x) {
     auto& [a, b, c, d, e, f, g, h, i, j] = x;
     return std::tie(a, b, c, d, e, f, g, h, i, j);
   } else {
-    static_assert(N == 17);
-    auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q] = x;
-    return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q);
+    static_assert(N == 18);
+    auto& [a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r] = x;
+    return std::tie(a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p, q, r);
   }
 }
 
@@ -255,7 +255,7 @@ BOOST_AUTO_TEST_CASE(the_fields_of_fleets_and_histories_arrive_too) {
 BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   auto tok = some_token();
   check_wire<0>(get_token{});
-  check_wire<17>(acquire_request{"w",
+  check_wire<18>(acquire_request{"w",
                                  true,
                                  duration{1},
                                  duration{2},
@@ -306,8 +306,8 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   check_wire<1>(active_slots{{"v", "", "w"}});
   check_wire<0>(sweep_now{});
   check_wire<1>(swept{8});
-  check_wire<2>(lock_request{duration{14}, 15});
-  check_wire<2>(lock_request{});
+  check_wire<3>(lock_request{duration{14}, 15});
+  check_wire<3>(lock_request{});
   check_wire<0>(unlock_request{});
   check_wire<0>(unlocked{});
   check_wire<1>(cancel_lock{16});

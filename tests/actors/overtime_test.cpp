@@ -102,11 +102,13 @@ BOOST_FIXTURE_TEST_SUITE(overtime_suite, fixture)
 
 // contract 22, 32, 298
 BOOST_AUTO_TEST_CASE(an_attempt_in_flight_decides_within_a_second) {
-  delay = 1s;
   for (auto places : {0u, 1u}) {
+    // A place takes its name first.
+    delay = places == 0 ? 1s : 500ms;
     auto got = ask_for(places);
     pass(1s);
-    BOOST_TEST(got->result.has_value());
+    BOOST_TEST_REQUIRE(got->result.has_value());
+    ask<confirmation>(far, forget_request{got->result.value_or(grant{}).tok});
   }
 }
 
@@ -184,8 +186,9 @@ BOOST_AUTO_TEST_CASE(a_busy_store_is_not_taken_for_a_timeout) {
 BOOST_AUTO_TEST_CASE(only_a_refusal_subscribes_to_releases) {
   for (auto places : {0u, 1u})
     BOOST_TEST(
-      call<grant>(
-        a, acquire_request{.work_id = "w", .wait = true, .places = places})
+      call<grant>(a, acquire_request{.work_id = places == 0 ? "w" : "db",
+                                     .wait = true,
+                                     .places = places})
         ->result.has_value());
   BOOST_TEST(script->listeners == 0);
   call<grant>(a, acquire_request{.work_id = "w", .wait = true});

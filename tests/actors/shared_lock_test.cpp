@@ -108,7 +108,7 @@ BOOST_AUTO_TEST_CASE(new_readers_wait_behind_a_waiting_writer) {
   unlock(first);
   advance(500ms);
   BOOST_TEST((writer.is_inside() && !local.got->ended));
-  BOOST_TEST(records().size() == 1u);
+  BOOST_TEST(records().size() == 3u);
   unlock(writer);
   advance(1s);
   BOOST_TEST((local.is_inside() && remote.is_inside()));

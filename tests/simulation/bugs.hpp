@@ -111,7 +111,7 @@
   X(hand_run_drops_schedule, "runs by hand push a schedule out")               \
   X(named_night_runs_twice, "a pool repeats a night that was done by hand")    \
   X(restart_removes_others, "a member removes the units of its neighbour")     \
-  X(loop_leaves_no_gap, "a process that takes a lease in a loop keeps it")     \
+  X(loop_ignores_the_line, "a process that takes a lease in a loop keeps it")  \
   X(closing_mark_is_ignored, "a reader enters while another one releases")     \
   X(enters_on_a_stale_list, "a list counts that lacks the reader's mark")      \
   X(closes_on_a_stale_list, "a list counts that lacks the closing mark")       \
@@ -158,7 +158,7 @@ inline constexpr bug first_service_bug = bug::look_undoes_retirement;
 inline constexpr bug first_check_bug = bug::lost_looks_removed;
 
 /// This and the next ones show in the scene "waits".
-inline constexpr bug first_waits_bug = bug::loop_leaves_no_gap;
+inline constexpr bug first_waits_bug = bug::loop_ignores_the_line;
 
 /// This and all later ones show in the scene "shares".
 inline constexpr bug first_shares_bug = bug::closing_mark_is_ignored;

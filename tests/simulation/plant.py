@@ -22,7 +22,7 @@ BUGS = {
         "send_drop(x);",
         "if (!BUG) send_drop(x);"),
     "waiter_is_forgotten": (
-        "actors/leasehold/lease/acquirer.cpp",
+        "actors/leasehold/lease/acquirer_polls.cpp",
         "auto poll = now + request.poll;",
         "if (BUG) return now + std::chrono::hours{1000};"
         " auto poll = now + request.poll;"),
@@ -36,9 +36,9 @@ BUGS = {
         "if (!BUG) send_exit(x.held.hold,"),
     "loss_is_told_twice": (
         "actors/leasehold/renewal/renewal.cpp",
-        "options_.observer->on_event({.kind = event_kind::lost,",
+        "report(x.held, {.kind = event_kind::lost,",
         "for (int i = BUG ? 0 : 1; i < 2; ++i)"
-        " options_.observer->on_event({.kind = event_kind::lost,"),
+        " report(x.held, {.kind = event_kind::lost,"),
     "stalled_request_blocks": (
         "actors/leasehold/renewal/renewal.cpp",
         "alarms_.set(id, std::min(",
@@ -220,9 +220,9 @@ BUGS = {
         "if (first <= time_us",
         "if (!BUG && first <= time_us"),
     "queue_is_jumped": (
-        "actors/leasehold/fleet/places.cpp",
-        "if (result.places.empty())",
-        "if (BUG) { rank = 0; } if (result.places.empty())"),
+        "actors/leasehold/fleet/line_records.cpp",
+        "if (result.turns.empty())",
+        "if (BUG) { rank = 0; } if (result.turns.empty())"),
     "place_is_freed_early": (
         "actors/leasehold/slot/supervision.cpp",
         "  if (place_) {",
@@ -303,10 +303,10 @@ BUGS = {
         "actors/leasehold/member/list_audit.cpp",
         "if (x.holder_id == self_.holder_id)\n    return",
         "if (BUG || x.holder_id == self_.holder_id)\n    return"),
-    "loop_leaves_no_gap": (
-        "actors/leasehold/lease/acquirer.cpp",
-        "if (is_store_shared_)",
-        "if (!BUG && is_store_shared_)"),
+    "loop_ignores_the_line": (
+        "actors/leasehold/lease/writer_turns.cpp",
+        "if (last == nullptr || now >= last->released",
+        "if (BUG || last == nullptr || now >= last->released"),
     "closing_mark_is_ignored": (
         "actors/leasehold/lease/lock_share.cpp",
         "if (seen.is_closing ||",
@@ -333,13 +333,13 @@ BUGS = {
         "if (BUG || is_released(released.front().code))"),
     "entry_is_not_confirmed": (
         "actors/leasehold/lease/lock_share.cpp",
-        "confirm(next(&lock_share::conclude_entry));",
-        "BUG ? conclude_entry({})"
+        "\n  confirm(next(&lock_share::conclude_entry));",
+        "\n  BUG ? conclude_entry({})"
         " : confirm(next(&lock_share::conclude_entry));"),
     "joins_without_a_mark": (
         "actors/leasehold/lease/lock_share.cpp",
-        "|| seen.readers.empty() || seen.is_closing",
-        "|| (!BUG && seen.readers.empty()) || seen.is_closing"),
+        "|| !seen.has_had_reader ||",
+        "|| (!BUG && !seen.has_had_reader) ||"),
     "undoes_after_its_mark": (
         "actors/leasehold/lease/lock_share.cpp",
         "void lock_share::turn_back(share_verdict why) {",
@@ -350,9 +350,9 @@ BUGS = {
         "if (pos->second.has_mark)",
         "if (!BUG && pos->second.has_mark)"),
     "readers_do_not_yield": (
-        "actors/leasehold/lease/lock_share.cpp",
-        "if (writer == nullptr)",
-        "if (BUG || writer == nullptr)"),
+        "actors/leasehold/fleet/line_records.cpp",
+        "if (pos <= rival &&",
+        "if ((pos <= rival || (BUG && claim.reads)) &&"),
 }
 
 

@@ -11,8 +11,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The pause of the first waiter in a line that stands still, if the store sends
-// no notifications. Later waiters poll less often.
+// The pause of the first reader or caller of a place in a line that stands
+// still, if the store sends no notifications. Later ones poll less often.
 constexpr duration standing_line_poll = 100ms;
 
 /// Nobody has its turn before fewer than this number of records are ahead.
@@ -105,7 +105,8 @@ void lines::plan(const position_ptr& x, const fleet::line_view& seen,
     poll = std::min(poll, seen.left + 1ms);
   if (!store_notifies_) {
     auto rank = static_cast<int>(1 + seen.rank / room_for(x->claim));
-    poll = std::min(poll, rank * standing_line_poll);
+    if (!x->claim.is_writer())
+      poll = std::min(poll, rank * standing_line_poll);
     // With the square, the quick polls of all processes have a bounded sum.
     auto least = (rank + rank * rank / 16) * moving_line_poll;
     if (wanted.poll <= 0s || wanted.style == wait_style::quick)

@@ -79,10 +79,16 @@ void lock_share::enter(const backend::listing& before, std::int64_t barred,
   on_verdict_ = std::move(then);
   auto holder = calls_.options.holder_id + std::string{suffix_of_share(claim)};
   lock = token_access::make(name_, holder, 0, 0);
+  // While nothing can have been written, the caller decides about an outage.
+  auto repeats = [ask = patience(), is_in_doubt = std::make_shared<bool>()](
+                   const caf::error& why) {
+    *is_in_doubt = *is_in_doubt || why == ec::unknown_outcome;
+    return *is_in_doubt && ask(why);
+  };
   calls_.execute({operation::acquire(name_, holder, terms->ttl,
                                      new_request_id(*calls_.options.random),
                                      {.is_run = false})},
-                 patience(), next(&lock_share::write_mark, barred, before));
+                 repeats, next(&lock_share::write_mark, barred, before));
 }
 
 lease_window_ptr lock_share::window_of(const backend::outcome& got,

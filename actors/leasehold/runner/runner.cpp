@@ -378,7 +378,7 @@ private:
   void attempt(call& x, duration timeout) {
     enter(x, call_stage::attempting);
     auto request = x.request;
-    auto style = is_leader_ && request.wait
+    auto style = x.options->terms.owner == run_owner::service && request.wait
                    ? wait_style::standby
                    : style_for(request.wait, request.poll);
     if (request.poll <= duration::zero())

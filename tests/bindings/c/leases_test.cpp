@@ -239,8 +239,11 @@ BOOST_AUTO_TEST_CASE(the_jobs_of_a_closed_client_are_lost_but_valid) {
 BOOST_AUTO_TEST_CASE(a_lock_has_a_token_but_no_checkpoint_and_no_record) {
   auto terms = with(&leasehold_terms::lock, 1);
   BOOST_TEST(gives(acquire("work", terms), LEASEHOLD_LEASE_HELD));
-  BOOST_TEST(gives(leasehold_lock(client, "work", 0.01, &job, &grant),
-                   LEASEHOLD_DEADLINE_EXCEEDED));
+  auto wait
+    = [this] { return leasehold_lock(client, "work", 0.01, &job, &grant); };
+  BOOST_TEST(gives(wait(), LEASEHOLD_LEASE_HELD));
+  BOOST_TEST(std::async(std::launch::async, wait).get()
+             == LEASEHOLD_DEADLINE_EXCEEDED);
   BOOST_REQUIRE(ok(leasehold_lock(client, "lock", 0, &job, &grant)));
   BOOST_TEST((grant->token > 0 && ok(window()) && left > 3000));
   BOOST_TEST(invalid(leasehold_checkpoint(job, "x", 1), "no checkpoint"));
