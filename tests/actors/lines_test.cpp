@@ -240,14 +240,17 @@ BOOST_AUTO_TEST_CASE(a_dead_reader_shuts_no_reader_out) {
 // contract 503
 BOOST_AUTO_TEST_CASE(a_reader_that_meets_a_closing_mark_soon_tries_again) {
   auto first = start(reads);
-  const fleet::mark_name name{"w", first.held().tok.number(), fleet::mark_kind::closing};
-  auto closing = backend::operation::acquire(fleet::mark_work_id(name, 1), "x", 1h);
+  const fleet::mark_name name{"w", first.held().tok.number(),
+                              fleet::mark_kind::closing};
+  auto closing
+    = backend::operation::acquire(fleet::mark_work_id(name, 1), "x", 1h);
   script->after = [&](auto&, auto&) { data.execute(std::array{closing}); };
   auto second = start(reads);
   script->after = nullptr;
   BOOST_TEST(!second.got->ended);
   auto row = row_of(closing.work_id).value_or(backend::row{});
-  data.execute(std::array{backend::operation::forget(fleet::token_of_row(row))});
+  data.execute(
+    std::array{backend::operation::forget(fleet::token_of_row(row))});
   advance(10ms);
   BOOST_TEST(second.is_inside());
 }

@@ -194,7 +194,9 @@ BOOST_AUTO_TEST_CASE(options_of_a_lock_win_over_those_of_its_manager) {
   own.no_wait = false;
   own.acquire_timeout = 10ms;
   named_lock patient{strict, "l", own};
-  BOOST_TEST(std::async(std::launch::async, [&] { return patient.acquire(); }).get().matches(ec::deadline_exceeded));
+  BOOST_TEST(std::async(std::launch::async, [&] { return patient.acquire(); })
+               .get()
+               .matches(ec::deadline_exceeded));
 }
 
 BOOST_AUTO_TEST_CASE(is_a_standard_mutex) {

@@ -233,7 +233,8 @@ void share_queues::on_verdict(const queue_ptr& line,
   // The holders of the share may all have left during the round.
   if (!is_new && readers_.open_share(at->claim) != own)
     return lines_.look(at);
-  if (verdict.number != line->verdict.number || verdict.is_changing != line->verdict.is_changing)
+  if (verdict.number != line->verdict.number
+      || verdict.is_changing != line->verdict.is_changing)
     at->moved_at = line->refused_since = self_->clock().now();
   line->verdict = verdict;
   line->barred = verdict.is_barred ? verdict.number : line->barred;
