@@ -155,7 +155,7 @@ void print_outcome(const term_report& x, const run_settings& settings,
   } else if (cause == "timed_out") {
     print_diagnostic(work + " was stopped: " + x.detail);
   } else if (cause == "state_file" || cause == "left_over"
-             || cause == "refused") {
+             || cause == "refused" || x.also == ec::already_locked) {
     print_diagnostic(x.detail);
   } else if (cause == "store") {
     if (x.child && x.recorded == exit_mode::none)

@@ -59,10 +59,11 @@ class CutOff(RunTest):
         got = self.end_of(process)
         self.assertEqual(got.code, 79, got.err)
         was_in_time = "only after the command" in got.err
-        if was_in_time:
+        if was_in_time and verb == "lock":
+            self.assertEqual(self.world.run("list", "-o", "name").out, "")
+        elif was_in_time:
             self.assertEqual(self.world.show()["exit"], "abandoned")
-            self.assertEqual("lost" in self.world.run("history", "w").out,
-                             verb != "lock")
+            self.assertIn("lost", self.world.run("history", "w").out)
         return was_in_time
 
     def test_run_exits_with_79_and_keeps_the_last_state(self):

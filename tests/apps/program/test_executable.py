@@ -91,6 +91,6 @@ class Executable(worlds.ProgramTest):
         got = self.world.run("lock", "x", "--ttl", "1h", "--", "true",
                              env={"LD_PRELOAD": shim})
         self.assertEqual(got.err.count("<open>"), 1, got.err)
-        # One update is for the token, and one for the release.
-        self.assertEqual(got.err.count("<update>"), 2, got.err)
+        # The update is for the token, since the release is a deletion.
+        self.assertEqual(got.err.count("<update>"), 1, got.err)
         self.assertEqual(glob.glob(self.world.path("*-wal")), [])
