@@ -249,8 +249,9 @@ def break_lock(stage):
     shown = subprocess.run([own, "show", "archive", "-o", "json", "-s",
                             stage.url], capture_output=True, text=True)
     if token := re.search(r'"token": *"?(\d+)', shown.stdout):
-        stage.start(own, "break", "archive", "--token", token[1], "--reason",
-                    "storm", "--yes", "--wait", "-qs", stage.url).wait()
+        stage.start(own, "break", "archive", "--expect-token", token[1],
+                    "--reason", "storm", "--yes", "--wait", "-qs",
+                    stage.url).wait()
 
 
 def is_at_work(process):

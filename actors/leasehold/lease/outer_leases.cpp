@@ -17,8 +17,11 @@ const std::vector<command_lease>& leases_of_ancestors() {
   static const auto* const all = [] {
     auto* result = new std::vector<command_lease>;
     for (auto pid = ::getpid(); pid > 0; pid = parent_of(pid))
-      if (auto found = lease_of_process(pid))
-        result->push_back(std::move(*found));
+      if (auto x = lease_of_process(pid)) {
+        if (!x->place.empty() && x->place != x->work_id)
+          result->push_back({x->place, x->holder_id, x->place_token});
+        result->push_back(std::move(*x));
+      }
     return result;
   }();
   return *all;

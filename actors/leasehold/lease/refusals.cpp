@@ -46,8 +46,8 @@ caf::error own_lock_refusal(const std::string& name) {
   return fail(ec::lease_held,
               printable(name)
                 + " is held by this thread, task or a command around it, which "
-                  "would wait for itself; leave out the inner lease or give it "
-                  "another name (a Python script under run has current_job())",
+                  "could wait for itself; leave out the inner lease or give it "
+                  "another name. For the outer one, Python has current_job()",
               ec::already_locked);
 }
 

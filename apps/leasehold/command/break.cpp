@@ -3,6 +3,7 @@
 #include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/fleet/line_records.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/process/at_work.hpp"
@@ -41,6 +42,14 @@ bool is_over(const backend::listing& got, std::int64_t number) {
              || got.rows.front().expires_us <= got.now_us);
 }
 
+std::vector<backend::row> held_places(backend::store& from, const std::string& name) {
+  const fleet::line_claim claim{name, 1};
+  auto got = from.list(fleet::line_query(claim));
+  auto held = fleet::held_places(claim, got);
+  std::erase_if(got.rows, [&held](auto& x) { return !held.contains(x.work_id); });
+  return std::move(got.rows);
+}
+
 /// Keeps a revoked lease unavailable until its work has stopped: until it
 /// expires or, without --wait, until no local process runs under it. Returns
 /// the record at that point, and sets `waited` if it had to wait.
@@ -52,9 +61,13 @@ backend::listing await_end(found_lease& found, const globals& flags,
   auto& before = found.lease();
   auto got = list_one(*found.session, before.work_id);
   auto number = got.rows.empty() ? 0 : got.rows.front().number;
+  // The commands that hold places of this name know only those.
+  auto leases = held_places(*found.session, before.work_id);
+  leases.push_back(before);
   while (!is_over(got, number)) {
-    auto at_work
-      = process::find_at_work(before.work_id, before.holder_id, before.number);
+    std::vector<pid_t> at_work;
+    for (const auto& x : leases)
+      at_work.append_range(process::find_at_work(x.work_id, x.holder_id, x.number));
     // A command that breaks its own lease must not wait for itself.
     if (std::find(at_work.begin(), at_work.end(), getpid()) != at_work.end())
       return got;
@@ -166,6 +179,7 @@ int break_lease(const globals& flags, const break_options& options) {
   if (later.code != ec::none)
     later.now_us = now;
   print_break(flags, found, later, options, by);
+  auto places = held_places(*found.session, x.work_id);
   // Without --wait, only the readers that are commands on this machine are
   // known to have ended.
   if (!flags.quiet && internal::is_joint_holder(x.holder_id))
@@ -178,9 +192,11 @@ int break_lease(const globals& flags, const break_options& options) {
   else if (!flags.quiet)
     print_stderr(fmt::format(
       "{} {}; its writes under token {} are refused from now on.\n"
-      "The next holder of {} sees the previous exit as expired and "
-      "resumes from the last checkpoint.",
-      holder, waited ? "has stopped" : "may still be running", x.number, work));
+      "The next holder of {} sees the previous exit as expired{}.",
+      holder, waited ? "has stopped" : "may still be running", x.number, work,
+      x.state_bytes ? " and resumes from the last checkpoint" : ""));
+  if (!flags.quiet && !places.empty())
+    print_stderr(fmt::format("Its places, such as {}, stay taken until they lapse or you break them.", internal::printable(places.front().work_id)));
   return exit_code::ok;
 }
 

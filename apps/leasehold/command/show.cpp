@@ -9,6 +9,7 @@
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/store/readers.hpp"
+#include "leasehold/support/shared_holder.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
@@ -76,13 +77,14 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
   }
   auto* ended = ended_run(unit);
   const auto& readers = unit.readers;
+  const std::string role = internal::is_shared_holder(x.holder_id) ? "reader" : "holder";
   line(x.exit == exit_mode::none ? "holder" : "last holder",
-       !readers.empty()   ? fmt::format("shared by {} reader{}", readers.size(),
+       !readers.empty()   ? fmt::format("shared by {} {}{}", readers.size(), role,
                                       readers.size() == 1 ? "" : "s")
        : ended != nullptr ? shown_id(ended->holder_id)
                           : shown_id(x.holder_id));
   for (const auto& holder_id : readers)
-    line("  reader", shown_id(holder_id));
+    line("  " + role, shown_id(holder_id));
   if (!x.details.contact.empty())
     line("contact", shown_id(x.details.contact));
   line("token", std::to_string(x.number));

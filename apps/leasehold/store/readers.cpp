@@ -12,7 +12,7 @@
 namespace leasehold::app {
 
 bool has_readers(const fleet::unit_report& x) {
-  return internal::is_shared_holder(x.holder_id);
+  return internal::is_joint_holder(x.holder_id);
 }
 
 void name_readers(backend::store& from, fleet::unit_report& x) {
@@ -31,7 +31,7 @@ void name_readers(backend::store& from, fleet::unit_report& x) {
   auto text = fmt::format("{}", fmt::join(first, " and "));
   if (all.size() > first.size())
     text += fmt::format(" and {} more", all.size() - first.size());
-  x.holder_id = internal::as_shared_holder(std::move(text));
+  x.holder_id = text.append(internal::is_shared_holder(x.holder_id) ? internal::shared_suffix : internal::places_suffix);
 }
 
 } // namespace leasehold::app

@@ -29,8 +29,11 @@ unended: dict[tuple[object, ...], dict[object, set[OwnRun]]] = {}
 
 
 class Link:
-    def __init__(self, run: OwnRun, before: "Link | None") -> None:
-        self.run, self.before = run, before
+    """`reads` has the process, the lock and the store of a reader."""
+
+    def __init__(self, run: OwnRun, reads: object,
+                 before: "Link | None") -> None:
+        self.run, self.reads, self.before = run, reads, before
 
 
 #: The runs that the present context has begun, the latest first.
@@ -116,13 +119,14 @@ class OwnRequest(Request):
         own = others.setdefault(task, set())
         step = Step(terms.grace)
         try:
-            terms.nested = (bool(own) or len(others) > 1) and is_nested(
-                others, task)
+            reads = (key[0], *key[2:]) if terms.shared else None
+            terms.nested = bool(reads and is_under_reader(reads)) or (
+                (bool(own) or len(others) > 1) and is_nested(others, task))
             own.add(run)
             before = begun.get()
             while before and before.run.has_ended:
                 before = before.before
-            begun.set(Link(run, before))
+            begun.set(Link(run, reads, before))
             client.runs[run] = _thread.get_ident()
             if not terms.lock and green.is_main_thread():
                 holds.add(run, partial(self._note_signal, run, bool(outer)),
@@ -157,6 +161,14 @@ class OwnRequest(Request):
         for run in list(self._clients.open().runs):
             if run.is_granted or (run is own and not is_spared):
                 run.stop()
+
+
+def is_under_reader(reads: object) -> bool:
+    """Whether a reader has started the caller, and may be waiting for it."""
+    link = begun.get()
+    while link and (link.reads != reads or link.run.has_ended):
+        link = link.before
+    return link is not None
 
 
 def is_nested(others: dict[object, set[OwnRun]], task: object) -> bool:

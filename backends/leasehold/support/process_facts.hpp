@@ -19,13 +19,17 @@ struct command_lease {
   std::string holder_id;
   /// Empty on a table of locks, which has neither tokens nor holder IDs.
   std::string token;
+  /// The place under which the command runs, and its token; else empty.
+  std::string place{};
+  std::string place_token{};
 
   /// The holder must match too, because another store may have issued the same
   /// token for the same work ID. The record of a shared lock names only one of
   /// its readers, so there any holder matches.
   bool is(const std::string& work, const std::string& holder,
           std::int64_t number) const {
-    return work == work_id && std::to_string(number) == token
+    auto text = std::to_string(number);
+    return ((work == work_id && text == token) || (work == place && text == place_token))
            && (holder == holder_id || is_shared_holder(holder));
   }
 };

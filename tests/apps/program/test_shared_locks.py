@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Many readers or one writer: `leasehold lock --shared`."""
 
+import json
 import os
 import re
 import subprocess
@@ -133,6 +134,23 @@ class OnSqlite(SharedLockTest):
         address = "http://" + re.search(r"127.0.0.1:\d+", line.decode())[0]
         self.assertIn("ann and 2 more (shared)", fetch(address))
         self.assertIn("ann, bob, cyd", fetch(address + "/unit?id=w"))
+
+    def test_a_break_of_a_name_waits_for_its_places_on_this_machine(self):
+        holder = self.hold("--places", "2", "--ttl", "3s", "--holder", "ann",
+                           "w")
+        self.assertRegex(self.world.run("show", "w").out, r"\n  holder +ann\n")
+        self.assertIn("waiting for it to stop", self.world.run(
+            "break", "w", "--expect-token", str(self.world.show()["token"]),
+            "--reason", "test", "--yes").err)
+        self.assertEqual(self.end_of(holder).code, 79)
+
+    def test_a_pool_refuses_to_list_the_name_of_its_semaphore(self):
+        config = self.world.write("pool.yaml", json.dumps({
+            "version": 1, "store": {"url": self.world.url}, "pools": [{
+                "name": "db", "semaphore": 2, "run": {"command": ["true"]},
+                "work": {"command": ["echo", "db"]}}]}))
+        said = self.world.pool(config).await_event("work_list_failed")
+        self.assertIn("another name in semaphore.name", said["detail"])
 
     def test_a_reader_that_asks_to_write_is_refused(self):
         self.read("opener")

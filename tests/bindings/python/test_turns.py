@@ -92,6 +92,26 @@ class Turns(HolderTest):
                     nest(outer, inner)
 
     # contract 541
+    def test_the_task_of_a_reader_reads_past_a_waiting_writer(self):
+        async def read():
+            async with self.leases.lock("w", shared=True, timeout=0):
+                pass
+
+        def write():
+            with self.leases.lock("w"):
+                pass
+
+        async def main():
+            async with self.leases.lock("w", shared=True):
+                writer = meanwhile(write)
+                worlds.wait_for(lambda: "wait-" in self.command(
+                    "list", "--reserved", "-o", "name").out, LONG, "a writer")
+                await asyncio.gather(read())
+            return writer
+
+        asyncio.run(main()).result()
+
+    # contract 541
     def test_a_thread_that_serves_another_caller_waits(self):
         lock = self.leases.lock("w")
         contextvars.copy_context().run(lock.__enter__)
