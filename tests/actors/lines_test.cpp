@@ -210,7 +210,7 @@ BOOST_AUTO_TEST_CASE(a_unit_with_single_attempts_gets_past_readers) {
   run_it(pool);
   BOOST_TEST(!gets_at_once(reads));
   leave(reader);
-  advance(next.timing.idle + 1s);
+  advance(200ms);
   BOOST_TEST(starts == 1);
   BOOST_TEST(waiters() == 0u);
 }
@@ -224,6 +224,52 @@ BOOST_AUTO_TEST_CASE(a_pool_that_has_stopped_lets_readers_in_again) {
   post_anon(pool, stop_pool{});
   advance(2 * next.timing.idle + 7s);
   BOOST_TEST(gets_at_once(reads));
+}
+
+// contract 501
+BOOST_AUTO_TEST_CASE(a_pool_that_ends_leaves_no_record) {
+  auto reader = start(reads);
+  next.max_held = 1;
+  auto pool = make(next);
+  run_it(pool);
+  BOOST_TEST(waiters() == 1u);
+  caf::anon_send_exit(pool, caf::exit_reason::user_shutdown);
+  run();
+  BOOST_TEST(waiters() == 0u);
+}
+
+// contract 465
+BOOST_AUTO_TEST_CASE(a_unit_gets_its_turn_beside_a_loop_of_locks) {
+  for (auto most : {0u, 1u}) {
+    auto loop = node("loop");
+    auto turn = start(loop, writes);
+    next.work_ids = {"w"};
+    next.max_held = most;
+    auto pool = make(next);
+    run_it(pool);
+    for (auto left = 3 * next.timing.idle; turn.is_inside() && left > 0s; left -= 50ms) {
+      advance(50ms);
+      leave(turn);
+      turn = start(loop, writes);
+    }
+    advance(next.timing.idle * 2);
+    BOOST_TEST_REQUIRE(starts == static_cast<int>(most) + 1);
+    post_anon(pool, stop_pool{});
+    advance(1min);
+    leave(turn);
+    data.execute(std::array{backend::operation::forget(acquire(a, "w").tok)});
+  }
+}
+
+// contract 465
+BOOST_AUTO_TEST_CASE(a_unit_that_other_runs_hold_keeps_no_record) {
+  acquire(node("b"), "w");
+  run_it(make(next));
+  for (int i = 0; i < 5; ++i) {
+    steal("w");
+    advance(2 * next.timing.idle);
+    BOOST_TEST(waiters() == 0u);
+  }
 }
 
 // contract 502

@@ -37,12 +37,11 @@ duration settle_limit(duration ttl, duration store_timeout) {
 } // namespace
 
 acquirer::acquirer(lease_impl::base* self, outbox& out, repeater& again,
-                   pending_releases& releases, state_fetcher& states,
-                   lines& all, const lease_options& options, installer install)
+                   pending_releases& releases, state_fetcher& states, share_calls& calls, lines& all, const lease_options& options, installer install)
   : self_(self), outbox_(out), repeater_(again), releases_(releases),
     states_(states), lines_(all), options_(options),
     install_(std::move(install)),
-    terms_(std::make_shared<lease_terms>(default_terms(options))) {
+    terms_(std::make_shared<lease_terms>(default_terms(options))), turns_(self, calls, all, std::bind_front(&acquirer::on_look, this)) {
   // nop
 }
 
@@ -124,10 +123,17 @@ void acquirer::on_look(const std::string& work_id,
     else if (first_holder.empty())
       attempt_now(id);
     else if (!pos->second.request.wait)
-      refuse(id, refusal_by_waiter(work_id, first_holder));
+      refuse_as_held(id, describe_waiter(work_id, first_holder));
     else
       pos->second.outage.on_answer();
   }
+}
+
+void acquirer::refuse_as_held(std::uint64_t id, std::string detail) {
+  const auto& request = acquisitions_.at(id).request;
+  auto is_next = request.style == wait_style::standby && turns_.expects_turn(request.work_id);
+  refuse(id, request.is_nested ? own_lock_refusal(request.work_id)
+                               : fail(ec::lease_held, std::move(detail), is_next ? ec::busy : ec::none));
 }
 
 void acquirer::leave_line(const std::string& work_id) {
@@ -353,15 +359,13 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
     time_out(id);
   } else if (got.code == ec::lease_held && x.freed_meanwhile) {
     x.freed_meanwhile = false;
-    turns_.on_refusal(x.request, got.holder_id, false);
+    turns_.on_refusal(x.request, got);
     attempt(id);
   } else if (got.code == ec::lease_held && x.request.wait) {
     wait_behind(id, got, sent);
   } else if (got.code == ec::lease_held) {
-    turns_.on_refusal(x.request, got.holder_id, false);
-    refuse(id, x.request.is_nested
-                 ? own_lock_refusal(work_id)
-                 : fail(ec::lease_held, describe_holder(work_id, got)));
+    turns_.on_refusal(x.request, got);
+    refuse_as_held(id, describe_holder(work_id, got));
   } else {
     // `not_due` means that the lease is free, so the next waiter need not wait
     // for its poll.

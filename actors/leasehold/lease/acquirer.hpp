@@ -36,7 +36,7 @@ public:
 
   /// All that it gets by reference must outlive the acquirer.
   acquirer(lease_impl::base* self, outbox& out, repeater& again,
-           pending_releases& releases, state_fetcher& states, lines& all,
+           pending_releases& releases, state_fetcher& states, share_calls& calls, lines& all,
            const lease_options& options, installer install);
 
   void start(grant_call wanted);
@@ -59,6 +59,11 @@ public:
   /// it in the same store request, unless this process has passed the lease on
   /// within itself for longer than `local_turn`.
   void hand_off(const std::string& work_id);
+
+  /// Called when a pool or a client ends.
+  void end_unattended_waits() {
+    turns_.end_unattended_waits();
+  }
 
   void on_wake();
 
@@ -152,6 +157,10 @@ private:
   /// See writer_turns::on_look.
   void on_look(const std::string& work_id, const std::string& first_holder);
 
+  /// Refuses a call that does not wait. The second code `busy` tells a pool that
+  /// its unit stands in line, and should soon try again.
+  void refuse_as_held(std::uint64_t id, std::string detail);
+
   void leave_line(const std::string& work_id);
 
   /// Plans the next attempt of a call that waits for the holder in `got`.
@@ -233,7 +242,7 @@ private:
   std::unordered_map<std::string, wait_queue> queues_;
   std::set<std::pair<std::string, std::uint64_t>> in_line_;
   jump_watch jumps_;
-  writer_turns turns_{self_, lines_, std::bind_front(&acquirer::on_look, this)};
+  writer_turns turns_;
   /// Maps the ticket of a request to the ID of its acquisition, for `cancel`.
   std::unordered_multimap<std::uint64_t, std::uint64_t> tickets_;
   /// Scheduled poll times, which waiters with a `spread` may join.

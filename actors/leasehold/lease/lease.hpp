@@ -37,7 +37,7 @@ public:
       repeater_(this, outbox_, releases_, options_),
       share_calls_(this, outbox_, options_),
       lines_(this, share_calls_, repeater_, releases_),
-      acquirer_(this, outbox_, repeater_, releases_, states_, lines_, options_,
+      acquirer_(this, outbox_, repeater_, releases_, states_, share_calls_, lines_, options_,
                 std::bind_front(&lease::install, this)),
       watches_(this), readers_(this, releases_, watches_, renewal_, options_,
                                std::bind_front(&lease::wake_waiters, this)),

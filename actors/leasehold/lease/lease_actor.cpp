@@ -266,6 +266,8 @@ void lease::wind_down(const caf::error& reason) {
 }
 
 void lease::await(const await_releases& which, std::function<void()> then) {
+  if (which.work_id.empty())
+    acquirer_.end_unattended_waits();
   auto these = releases_.select(which);
   if (which.gives_up)
     give_up(std::exchange(these, {}));

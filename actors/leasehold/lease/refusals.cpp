@@ -51,16 +51,14 @@ caf::error own_lock_refusal(const std::string& name) {
               ec::already_locked);
 }
 
-caf::error refusal_by_waiter(const std::string& name,
-                             const std::string& first) {
-  return fail(ec::lease_held, printable(name) + " is held or promised: "
-                                + printable(first) + " waits for it");
+std::string describe_waiter(const std::string& name, const std::string& first) {
+  return printable(name) + " is held or promised: " + printable(first) + " waits for it";
 }
 
 caf::error refusal_by_line(const fleet::line_claim& claim,
                            const fleet::line_view& seen) {
   if (claim.reads)
-    return refusal_by_waiter(claim.name, seen.first_holder);
+    return fail(ec::lease_held, describe_waiter(claim.name, seen.first_holder));
   return fail(ec::lease_held,
               "semaphore " + printable(claim.name) + " has no free place"
                 + (seen.waiters == 0

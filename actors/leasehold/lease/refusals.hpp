@@ -23,7 +23,7 @@ caf::error cancelled_acquire(const std::string& work_id);
 caf::error own_lock_refusal(const std::string& name);
 
 /// For a caller that does not wait, while the holder `first` waits in the line.
-caf::error refusal_by_waiter(const std::string& name, const std::string& first);
+std::string describe_waiter(const std::string& name, const std::string& first);
 
 /// For a reader or a caller of a place, whose turn it is not.
 caf::error refusal_by_line(const fleet::line_claim& claim,

@@ -17,6 +17,12 @@ constexpr duration race_time = 100ms;
 // The least time between the looks of a process that loops over many names.
 constexpr duration look_spacing = 4ms;
 
+// The least time between the checks of a process whose standbys are overtaken.
+constexpr duration check_spacing = 50ms;
+
+// Units leave their pools unannounced, so their refusals are forgotten in bulk.
+constexpr std::size_t most_refusals = 100'000;
+
 /// Whether it is the attempt with which a command begins its wait.
 bool is_probe_of_waiter(const acquire_request& x) {
   return !x.wait && x.style != wait_style::standby;
@@ -102,17 +108,44 @@ bool writer_turns::lets_try(const acquire_request& request) {
   return false;
 }
 
+bool writer_turns::has_changed_hands(const std::string& name, std::int64_t number) {
+  if (refused_by_.size() >= most_refusals)
+    refused_by_.clear();
+  // A store cannot name a rival whose acquire is not committed yet.
+  return number != 0 && std::exchange(refused_by_.try_emplace(name, number).first->second, number) != number;
+}
+
+void writer_turns::join_behind_locks(const acquire_request& request) {
+  auto now = self_->clock().now();
+  if (now < next_check_)
+    return;
+  next_check_ = now + check_spacing;
+  auto then = [this, request](const backend::listing& got) {
+    auto is_run = [](auto& x) { return x.details.reason != release_reason::unused; };
+    if (got.code != ec::none || std::ranges::any_of(got.rows, is_run)
+        || !refused_by_.contains(request.work_id))
+      return;
+    auto& x = wait_for(request);
+    x.holds_others_up = true;
+    x.join_at = self_->clock().now();
+    lines_.look(x.at);
+  };
+  calls_.list({.work_id = request.work_id, .with_details = true}, [](auto&) { return false; }, then);
+}
+
 writer_turns::standing writer_turns::on_refusal(const acquire_request& request,
-                                                const std::string& holder_id,
-                                                bool is_overtaken) {
+                                                const backend::outcome& got) {
   if (!takes_part(request) || is_probe_of_waiter(request))
     return {};
   const auto& name = request.work_id;
-  auto is_joint = is_joint_holder(holder_id);
-  auto races = !is_joint && request.style != wait_style::plain;
+  auto is_joint = is_joint_holder(got.holder_id);
+  auto is_standby = request.style == wait_style::standby;
+  auto races = !is_joint && !is_standby && request.style != wait_style::plain;
+  auto is_overtaken = !is_joint && !races && has_changed_hands(name, got.number);
   auto is_new = !waits_.contains(name);
-  if (is_joint
-      || (races ? request.style != wait_style::standby : is_overtaken)) {
+  if (is_overtaken && is_standby && is_new)
+    join_behind_locks(request);
+  if (is_joint || races || (is_overtaken && !is_standby)) {
     auto& x = wait_for(request);
     auto now = self_->clock().now();
     x.holds_others_up = x.holds_others_up || is_joint;
@@ -127,6 +160,12 @@ writer_turns::standing writer_turns::on_refusal(const acquire_request& request,
   }
   auto& x = waits_.at(name);
   return {!x.at->records.empty(), x.holds_others_up};
+}
+
+bool writer_turns::expects_turn(const std::string& name) const {
+  auto pos = waits_.find(name);
+  return pos != waits_.end() && (pos->second.at->records.empty()
+         || self_->clock().now() < pos->second.at->moved_at + fleet::waiter_ttl);
 }
 
 void writer_turns::on_list(const std::string& name,
@@ -172,6 +211,8 @@ void writer_turns::on_failure(const std::string& name, ec code) {
 }
 
 void writer_turns::end_wait(const std::string& name) {
+  if (!refused_by_.empty())
+    refused_by_.erase(name);
   if (waits_.empty())
     return;
   auto node = waits_.extract(name);
@@ -185,7 +226,20 @@ void writer_turns::end_wait(const std::string& name) {
   lines_.close(node.mapped().at);
 }
 
+void writer_turns::end_unattended_waits() {
+  refused_by_.clear();
+  std::vector<std::string> names;
+  for (const auto& [name, x] : waits_)
+    if (!x.wanted.wait && x.wanted.style == wait_style::standby)
+      names.push_back(name);
+  for (const auto& name : names) {
+    end_wait(name);
+    tell_(name, {});
+  }
+}
+
 void writer_turns::close() {
+  refused_by_.clear();
   while (!waits_.empty())
     end_wait(std::string{waits_.begin()->first});
 }

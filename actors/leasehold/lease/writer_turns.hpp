@@ -25,24 +25,28 @@ public:
     bool holds_others_up = false;
   };
 
-  writer_turns(lease_impl::base* self, lines& all, on_look tell)
-    : self_(self), lines_(all), tell_(std::move(tell)) {
+  writer_turns(lease_impl::base* self, share_calls& calls, lines& all, on_look tell)
+    : self_(self), calls_(calls), lines_(all), tell_(std::move(tell)) {
     // nop
   }
 
   /// Whether the request may be sent now. If not, `on_look` will decide.
   bool lets_try(const acquire_request& request);
 
-  /// Call it when `holder_id` has refused an attempt. `is_overtaken` says that
-  /// the call has seen another holder before.
-  standing on_refusal(const acquire_request& request,
-                      const std::string& holder_id, bool is_overtaken);
+  /// Call it when a holder has refused an attempt.
+  standing on_refusal(const acquire_request& request, const backend::outcome& got);
+
+  /// Whether this process stands in a line that has moved of late.
+  bool expects_turn(const std::string& name) const;
 
   /// Leaves the line, after a grant or when nobody waits any more.
   void end_wait(const std::string& name);
 
   /// Call it when a release is sent, and when it is confirmed.
   void on_release(const std::string& name, time_point granted_at);
+
+  /// Leaves the lines in which no call waits, but only a pool between attempts.
+  void end_unattended_waits();
 
   void close();
 
@@ -74,18 +78,28 @@ private:
   /// Opens or extends the wait for the request's name.
   wait& wait_for(const acquire_request& request);
 
+  /// Whether the name had another holder at the last refusal.
+  bool has_changed_hands(const std::string& name, std::int64_t number);
+
+  /// Lets a standby join if it is losing to locks, and not to runs of its unit.
+  void join_behind_locks(const acquire_request& request);
+
   void on_list(const std::string& name, const backend::listing& got);
 
   /// Lets the callers poll as if there were no line.
   void on_failure(const std::string& name, ec code);
 
   lease_impl::base* self_;
+  share_calls& calls_;
   lines& lines_;
   const on_look tell_;
   std::unordered_map<std::string, wait> waits_;
   /// The names released in the present period and in the one before.
   std::array<std::unordered_map<std::string, use>, 2> uses_;
+  /// The token that has last refused a bare acquire or a standby.
+  std::unordered_map<std::string, std::int64_t> refused_by_;
   time_point period_end_;
+  time_point next_check_;
   time_point next_look_;
   /// The store has refused the line for good, so it is not tried until then.
   time_point unusable_until_;

@@ -384,7 +384,9 @@ private:
     if (request.poll <= duration::zero())
       request.poll = policy_.slowest_poll;
     request.wait = request.wait && !is_probe(x);
-    request.timeout = is_probe(x) ? duration::zero() : timeout;
+    // Only a reader or a place may have to wait even in a probe.
+    auto is_joint = options_->terms.is_reader || request.places != 0;
+    request.timeout = is_probe(x) && !is_joint ? duration::zero() : timeout;
     x.number = 0;
     x.actor = spawn<slot>(request.work_id, x.id, slot_keeper{},
                           poller_ ? slot_admission{runner_impl{this}}

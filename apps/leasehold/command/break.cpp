@@ -42,11 +42,13 @@ bool is_over(const backend::listing& got, std::int64_t number) {
              || got.rows.front().expires_us <= got.now_us);
 }
 
-std::vector<backend::row> held_places(backend::store& from, const std::string& name) {
+std::vector<backend::row> held_places(backend::store& from,
+                                      const std::string& name) {
   const fleet::line_claim claim{name, 1};
   auto got = from.list(fleet::line_query(claim));
   auto held = fleet::held_places(claim, got);
-  std::erase_if(got.rows, [&held](auto& x) { return !held.contains(x.work_id); });
+  std::erase_if(got.rows,
+                [&held](auto& x) { return !held.contains(x.work_id); });
   return std::move(got.rows);
 }
 
@@ -67,7 +69,8 @@ backend::listing await_end(found_lease& found, const globals& flags,
   while (!is_over(got, number)) {
     std::vector<pid_t> at_work;
     for (const auto& x : leases)
-      at_work.append_range(process::find_at_work(x.work_id, x.holder_id, x.number));
+      at_work.append_range(
+        process::find_at_work(x.work_id, x.holder_id, x.number));
     // A command that breaks its own lease must not wait for itself.
     if (std::find(at_work.begin(), at_work.end(), getpid()) != at_work.end())
       return got;
@@ -196,7 +199,9 @@ int break_lease(const globals& flags, const break_options& options) {
       holder, waited ? "has stopped" : "may still be running", x.number, work,
       x.state_bytes ? " and resumes from the last checkpoint" : ""));
   if (!flags.quiet && !places.empty())
-    print_stderr(fmt::format("Its places, such as {}, stay taken until they lapse or you break them.", internal::printable(places.front().work_id)));
+    print_stderr(fmt::format(
+      "Its places, such as {}, stay taken until they lapse or you break them.",
+      internal::printable(places.front().work_id)));
   return exit_code::ok;
 }
 

@@ -64,7 +64,7 @@ CLI::Option* add_places(CLI::App& cmd, run_words& words) {
       "--places", words.settings.places,
       "Let this many commands run under the name at once; each holds a lease "
       "NAME#1, NAME#2 and so on, and those that wait are served in order. "
-      "A plain lock or run of the same name is separate, and runs beside them")
+      "They exclude a plain lock or run of the same name")
     ->check(CLI::Range(1u, internal::max_places));
 }
 
@@ -229,9 +229,8 @@ record that only locks have used.
 With --shared, the command is a reader. Readers run together, have no
 checkpoint, and wait behind a writer that waits. -s names the store.
 
-Waiters of a plain lock keep no order; with --places 1 they do. A plain lock
-and a semaphore (--places) of one name are separate, and do not exclude each
-other. The records of places stay.)");
+Plain locks, readers and places (--places) of one name wait for each other, and
+get their turns in order. The records of places stay.)");
   auto& words
     = add_command_options(cmd, flags, run, "name", "The name of the lock");
   words.settings.is_lock = true;

@@ -77,9 +77,10 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
   }
   auto* ended = ended_run(unit);
   const auto& readers = unit.readers;
-  const std::string role = internal::is_shared_holder(x.holder_id) ? "reader" : "holder";
+  const std::string role
+    = internal::is_shared_holder(x.holder_id) ? "reader" : "holder";
   line(x.exit == exit_mode::none ? "holder" : "last holder",
-       !readers.empty()   ? fmt::format("shared by {} {}{}", readers.size(), role,
+       !readers.empty() ? fmt::format("shared by {} {}{}", readers.size(), role,
                                       readers.size() == 1 ? "" : "s")
        : ended != nullptr ? shown_id(ended->holder_id)
                           : shown_id(x.holder_id));

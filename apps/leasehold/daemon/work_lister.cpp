@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/daemon/work_lister.hpp"
 
-#include "leasehold/fleet/places.hpp"
 #include "leasehold/child_worker/child_environment.hpp"
 #include "leasehold/child_worker/child_worker.hpp"
 #include "leasehold/config/load_part.hpp"
 #include "leasehold/daemon/problem_board.hpp"
+#include "leasehold/fleet/places.hpp"
 #include "leasehold/log/repeat_filter.hpp"
 
 #include <fmt/format.h>
@@ -149,7 +149,8 @@ private:
       if (auto why = config::work_id_problem(id); !why.empty())
         got.problem = fmt::format("with work.prefix, work {} {}",
                                   internal::printable(id), why);
-      if (pool_.places != 0 && id == (pool_.semaphore.empty() ? pool_.name : pool_.semaphore))
+      if (pool_.places != 0
+          && id == (pool_.semaphore.empty() ? pool_.name : pool_.semaphore))
         got.problem = fleet::own_semaphore_problem(id) + " in semaphore.name";
     }
   }

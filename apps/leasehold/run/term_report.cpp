@@ -154,8 +154,8 @@ void print_outcome(const term_report& x, const run_settings& settings,
     print_diagnostic(x.child->detail);
   } else if (cause == "timed_out") {
     print_diagnostic(work + " was stopped: " + x.detail);
-  } else if (cause == "state_file" || cause == "left_over"
-             || cause == "refused" || x.also == ec::already_locked) {
+  } else if (cause == "state_file" || cause == "left_over" || cause == "refused"
+             || x.also == ec::already_locked) {
     print_diagnostic(x.detail);
   } else if (cause == "store") {
     if (x.child && x.recorded == exit_mode::none)

@@ -31,7 +31,9 @@ void name_readers(backend::store& from, fleet::unit_report& x) {
   auto text = fmt::format("{}", fmt::join(first, " and "));
   if (all.size() > first.size())
     text += fmt::format(" and {} more", all.size() - first.size());
-  x.holder_id = text.append(internal::is_shared_holder(x.holder_id) ? internal::shared_suffix : internal::places_suffix);
+  x.holder_id = text.append(internal::is_shared_holder(x.holder_id)
+                              ? internal::shared_suffix
+                              : internal::places_suffix);
 }
 
 } // namespace leasehold::app

@@ -45,7 +45,8 @@ std::optional<command_lease> lease_of_process(pid_t pid) {
   return command_lease{*work_id,
                        variable_in(all, "LEASEHOLD_HOLDER_ID").value_or(""),
                        variable_in(all, "LEASEHOLD_TOKEN").value_or(""),
-variable_in(all, "LEASEHOLD_PLACE").value_or(""), variable_in(all, "LEASEHOLD_PLACE_TOKEN").value_or("")};
+                       variable_in(all, "LEASEHOLD_PLACE").value_or(""),
+                       variable_in(all, "LEASEHOLD_PLACE_TOKEN").value_or("")};
 }
 
 pid_t parent_of(pid_t pid) {

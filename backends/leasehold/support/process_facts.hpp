@@ -29,7 +29,8 @@ struct command_lease {
   bool is(const std::string& work, const std::string& holder,
           std::int64_t number) const {
     auto text = std::to_string(number);
-    return ((work == work_id && text == token) || (work == place && text == place_token))
+    return ((work == work_id && text == token)
+            || (work == place && text == place_token))
            && (holder == holder_id || is_shared_holder(holder));
   }
 };
