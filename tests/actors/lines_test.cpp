@@ -247,7 +247,8 @@ BOOST_AUTO_TEST_CASE(a_unit_gets_its_turn_beside_a_loop_of_locks) {
     next.max_held = most;
     auto pool = make(next);
     run_it(pool);
-    for (auto left = 3 * next.timing.idle; turn.is_inside() && left > 0s; left -= 50ms) {
+    for (auto left = 3 * next.timing.idle; turn.is_inside() && left > 0s;
+         left -= 50ms) {
       advance(50ms);
       leave(turn);
       turn = start(loop, writes);

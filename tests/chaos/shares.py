@@ -5,8 +5,8 @@
   faults   20 readers and 3 writers, one of them of the program --old, go
            through kills and freezes, and through switchovers of a group
   writer   a writer waits behind six readers that always overlap
-  storm    readers, writers and holders of two or three places go through kills,
-           freezes and breaks; before those, nobody waits long for its turn
+  storm    readers, writers and holders of places go through kills, freezes
+           and breaks; before those, nobody waits long for its turn
   hundred  100 readers enter together, and stay for several renewals
 
 The kernel is the judge: each command takes `flock` on one file without

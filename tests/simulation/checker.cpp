@@ -53,6 +53,8 @@ struct surroundings {
   std::unordered_map<std::string, instant> gone;
   std::vector<const mark*> sweeps;
   std::vector<instant> steps;
+  /// The names that readers or places have shared.
+  std::set<std::string> shared;
 
   /// The latest time at which `by` may do what is due at `when`.
   instant excused(const std::string& by, instant when) const {
@@ -404,7 +406,9 @@ private:
                  name_of(*c) + " found the lease expired, which had another "
                    + ago(expiry - all_.time_of(*c)) + " left");
       }
+      // Who joins a share renews its token to find out whether that is gone.
       if (c->op == op_kind::renew && c->by == x.won->by && c->begin > given_up
+          && !all_.shared.contains(work_)
           && c->begin > all_.excused(c->by, given_up) - all_.options.slack)
         report("stray-renewal", c->begin,
                name_of(*c) + " came after the lease was given up at "
@@ -621,6 +625,8 @@ std::vector<violation> check(const history& what, check_options options) {
   std::map<std::string, parts> by_work;
   for (auto& x : what.calls) {
     by_work[x.work].calls.push_back(&x);
+    if (auto end = x.work.find("#share#"); end != std::string::npos)
+      all.shared.insert(x.work.substr(0, end));
     all.last = std::max({all.last, x.begin, x.end == never ? 0 : x.end});
   }
   for (auto& x : what.marks) {

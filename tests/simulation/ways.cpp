@@ -359,6 +359,7 @@ public:
   static void with_places(pool_options& x) {
     hourly(x);
     x.fleet.places = 2;
+    x.fleet.semaphore = "places-limit";
   }
 
 private:
@@ -640,7 +641,7 @@ std::span<const way> all_ways() {
      once,
      used_by<pool_way, pool_way::with_places>,
      "places",
-     {"places#1", "places#2"}},
+     {"places-limit#1", "places-limit#2"}},
     {"runner", once, used_by<runner_way>, "runner", {"runner"}},
     {"leader", in_turn, used_by<leader_way>, "leader", {"leader"}},
     {"entity", server, used_by<entity_way>, "entity#0", {"entity#0"}},

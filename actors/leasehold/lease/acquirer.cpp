@@ -25,23 +25,17 @@ constexpr duration caller_retry_time = 2s;
 // next, before other processes get a chance.
 constexpr caf::actor_clock::duration_type local_turn = 10ms;
 
-// How long after an unanswered attempt an ending LEASE may wait to learn its
-// result. An attempt that leaves just before the end of an outage can take the
-// whole timeout to fail, and only the next one gets an answer.
-duration settle_limit(duration ttl, duration store_timeout) {
-  auto most = std::min(ttl, longest_release_wait);
-  return std::min(outage_wait::doubt_limit(ttl) + std::min(store_timeout, most),
-                  most);
-}
-
 } // namespace
 
 acquirer::acquirer(lease_impl::base* self, outbox& out, repeater& again,
-                   pending_releases& releases, state_fetcher& states, share_calls& calls, lines& all, const lease_options& options, installer install)
+                   pending_releases& releases, state_fetcher& states,
+                   share_calls& calls, lines& all, const lease_options& options,
+                   installer install)
   : self_(self), outbox_(out), repeater_(again), releases_(releases),
     states_(states), lines_(all), options_(options),
     install_(std::move(install)),
-    terms_(std::make_shared<lease_terms>(default_terms(options))), turns_(self, calls, all, std::bind_front(&acquirer::on_look, this)) {
+    terms_(std::make_shared<lease_terms>(default_terms(options))),
+    turns_(self, calls, all, std::bind_front(&acquirer::on_look, this)) {
   // nop
 }
 
@@ -131,9 +125,11 @@ void acquirer::on_look(const std::string& work_id,
 
 void acquirer::refuse_as_held(std::uint64_t id, std::string detail) {
   const auto& request = acquisitions_.at(id).request;
-  auto is_next = request.style == wait_style::standby && turns_.expects_turn(request.work_id);
+  auto is_next = request.style == wait_style::standby
+                 && turns_.expects_turn(request.work_id);
   refuse(id, request.is_nested ? own_lock_refusal(request.work_id)
-                               : fail(ec::lease_held, std::move(detail), is_next ? ec::busy : ec::none));
+                               : fail(ec::lease_held, std::move(detail),
+                                      is_next ? ec::busy : ec::none));
 }
 
 void acquirer::leave_line(const std::string& work_id) {
@@ -189,7 +185,7 @@ void acquirer::submit(std::uint64_t id, const std::string& work_id,
   if (resolves_doubt)
     settle_by_ = std::max(
       settle_by_, attempted.doubt_since.value_or(self_->clock().now())
-                    + settle_limit(attempted.ttl, options_.store_timeout));
+                    + outage_wait::settle_limit(attempted.ttl, options_.store_timeout));
   auto conclude = [this, id, attempted, resolves_doubt](
                     const std::string& unit, backend::outcome& got,
                     const send_time& sent) mutable {

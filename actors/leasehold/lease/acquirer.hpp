@@ -36,8 +36,9 @@ public:
 
   /// All that it gets by reference must outlive the acquirer.
   acquirer(lease_impl::base* self, outbox& out, repeater& again,
-           pending_releases& releases, state_fetcher& states, share_calls& calls, lines& all,
-           const lease_options& options, installer install);
+           pending_releases& releases, state_fetcher& states,
+           share_calls& calls, lines& all, const lease_options& options,
+           installer install);
 
   void start(grant_call wanted);
 
@@ -157,8 +158,8 @@ private:
   /// See writer_turns::on_look.
   void on_look(const std::string& work_id, const std::string& first_holder);
 
-  /// Refuses a call that does not wait. The second code `busy` tells a pool that
-  /// its unit stands in line, and should soon try again.
+  /// Refuses a call that does not wait. The second code `busy` tells a pool
+  /// that its unit stands in line, and should soon try again.
   void refuse_as_held(std::uint64_t id, std::string detail);
 
   void leave_line(const std::string& work_id);

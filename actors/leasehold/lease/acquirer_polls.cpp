@@ -70,7 +70,8 @@ void acquirer::wait_behind(std::uint64_t id, const backend::outcome& got,
   auto stands = turns_.on_refusal(x.request, got);
   x.next_poll
     = next_poll_time(x.request, duration{got.expires_us - got.now_us});
-  if ((x.request.style == wait_style::quick || stands.holds_others_up) && !lines_.store_notifies())
+  if ((x.request.style == wait_style::quick || stands.holds_others_up)
+      && !lines_.store_notifies())
     poll_sooner(x, stands.has_record, sent);
   if (stands.holds_others_up)
     x.next_poll = std::min(x.next_poll, now + first_in_line_poll);

@@ -52,7 +52,8 @@ caf::error own_lock_refusal(const std::string& name) {
 }
 
 std::string describe_waiter(const std::string& name, const std::string& first) {
-  return printable(name) + " is held or promised: " + printable(first) + " waits for it";
+  return printable(name) + " is held or promised: " + printable(first)
+         + " waits for it";
 }
 
 caf::error refusal_by_line(const fleet::line_claim& claim,

@@ -414,8 +414,12 @@ void share_queues::answer(call& x, caf::expected<grant> what, duration limit) {
   if (!x.record.empty())
     lines_.erase(x.record);
   if (line.ids.empty()) {
-    if (auto own = line.asked.lock(); own && line.is_entering)
+    if (auto own = line.asked.lock(); own && line.is_entering) {
+      // A token that is left half opened keeps everybody out for its ttl.
+      if (at.claim.places != 0 || own->lock.number() != 0)
+        limit = outage_wait::settle_limit(own->terms->ttl, options_.store_timeout);
       line.settle = readers_.owe(own, at.claim.name, limit);
+    }
     lines_.close(line.at);
     queues_.erase(at.claim);
   } else if (x.id <= line.front_end) {

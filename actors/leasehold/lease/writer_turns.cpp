@@ -108,11 +108,15 @@ bool writer_turns::lets_try(const acquire_request& request) {
   return false;
 }
 
-bool writer_turns::has_changed_hands(const std::string& name, std::int64_t number) {
+bool writer_turns::has_changed_hands(const std::string& name,
+                                     std::int64_t number) {
   if (refused_by_.size() >= most_refusals)
     refused_by_.clear();
   // A store cannot name a rival whose acquire is not committed yet.
-  return number != 0 && std::exchange(refused_by_.try_emplace(name, number).first->second, number) != number;
+  return number != 0
+         && std::exchange(refused_by_.try_emplace(name, number).first->second,
+                          number)
+              != number;
 }
 
 void writer_turns::join_behind_locks(const acquire_request& request) {
@@ -121,7 +125,8 @@ void writer_turns::join_behind_locks(const acquire_request& request) {
     return;
   next_check_ = now + check_spacing;
   auto then = [this, request](const backend::listing& got) {
-    auto is_run = [](auto& x) { return x.details.reason != release_reason::unused; };
+    auto is_run
+      = [](auto& x) { return x.details.reason != release_reason::unused; };
     if (got.code != ec::none || std::ranges::any_of(got.rows, is_run)
         || !refused_by_.contains(request.work_id))
       return;
@@ -130,7 +135,9 @@ void writer_turns::join_behind_locks(const acquire_request& request) {
     x.join_at = self_->clock().now();
     lines_.look(x.at);
   };
-  calls_.list({.work_id = request.work_id, .with_details = true}, [](auto&) { return false; }, then);
+  calls_.list(
+    {.work_id = request.work_id, .with_details = true},
+    [](auto&) { return false; }, then);
 }
 
 writer_turns::standing writer_turns::on_refusal(const acquire_request& request,
@@ -141,7 +148,8 @@ writer_turns::standing writer_turns::on_refusal(const acquire_request& request,
   auto is_joint = is_joint_holder(got.holder_id);
   auto is_standby = request.style == wait_style::standby;
   auto races = !is_joint && !is_standby && request.style != wait_style::plain;
-  auto is_overtaken = !is_joint && !races && has_changed_hands(name, got.number);
+  auto is_overtaken
+    = !is_joint && !races && has_changed_hands(name, got.number);
   auto is_new = !waits_.contains(name);
   if (is_overtaken && is_standby && is_new)
     join_behind_locks(request);
@@ -164,8 +172,10 @@ writer_turns::standing writer_turns::on_refusal(const acquire_request& request,
 
 bool writer_turns::expects_turn(const std::string& name) const {
   auto pos = waits_.find(name);
-  return pos != waits_.end() && (pos->second.at->records.empty()
-         || self_->clock().now() < pos->second.at->moved_at + fleet::waiter_ttl);
+  return pos != waits_.end()
+         && (pos->second.at->records.empty()
+             || self_->clock().now()
+                  < pos->second.at->moved_at + fleet::waiter_ttl);
 }
 
 void writer_turns::on_list(const std::string& name,

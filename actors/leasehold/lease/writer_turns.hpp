@@ -25,7 +25,8 @@ public:
     bool holds_others_up = false;
   };
 
-  writer_turns(lease_impl::base* self, share_calls& calls, lines& all, on_look tell)
+  writer_turns(lease_impl::base* self, share_calls& calls, lines& all,
+               on_look tell)
     : self_(self), calls_(calls), lines_(all), tell_(std::move(tell)) {
     // nop
   }
@@ -34,7 +35,8 @@ public:
   bool lets_try(const acquire_request& request);
 
   /// Call it when a holder has refused an attempt.
-  standing on_refusal(const acquire_request& request, const backend::outcome& got);
+  standing on_refusal(const acquire_request& request,
+                      const backend::outcome& got);
 
   /// Whether this process stands in a line that has moved of late.
   bool expects_turn(const std::string& name) const;

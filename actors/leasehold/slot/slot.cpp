@@ -353,7 +353,10 @@ void slot::perform(unit_effect effect, const run_report& cause,
       return sleep(0s, ec::lease_held);
     case unit_effect::wait_while_held:
       // Others wait for a unit that stands in the line of its name.
-      return sleep(jittered(cause.also == ec::busy ? std::min<duration>(timing.idle, 100ms) : timing.idle, options_->random->fraction()),
+      return sleep(jittered(cause.also == ec::busy
+                              ? std::min<duration>(timing.idle, 100ms)
+                              : timing.idle,
+                            options_->random->fraction()),
                    ec::lease_held);
     case unit_effect::wait_until_due:
       return rest(due_in);

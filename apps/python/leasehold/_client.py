@@ -100,6 +100,9 @@ class Clients:
     def __init__(self, url: str, options: c.Options) -> None:
         self.url, self._options = url, options
         self.is_in_memory = split_url(url)[0] == "memory"
+        # Those with the same identity count as one holder of one store.
+        self.identity = (id(self) if self.is_in_memory
+                         else (url, options.holder))
         self.is_stopped = self.is_closed = False
         # The process in which a signal has ended all holds.
         self.terminated_in = 0

@@ -86,9 +86,9 @@ def give_up(call: c_void_p) -> None:
 class OwnRun:
     """Implements the protocol `Run` with a job of the C library."""
 
-    def __init__(self, handle: c_void_p, is_place: bool) -> None:
+    def __init__(self, handle: c_void_p, is_run: bool) -> None:
         self._handle, self.is_released = handle, False
-        self._is_place = is_place
+        self._is_run = is_run
         # Unlike `is_released`, this stays false if an interrupt cuts the
         # release short.
         self.has_ended = False
@@ -167,8 +167,8 @@ class OwnRun:
         self._call("leasehold_await", byref(found),
                    deadline_exceeded="lease_held")
         self.is_granted = True
-        if self._is_place:
-            # The warning about a plain lock of this name precedes the block.
+        if self._is_run:
+            # A warning about the checkpoint precedes the block.
             follow_library(os.getpid())()
         x, due = found.contents, c_int64()
         self._call("leasehold_due", byref(due))

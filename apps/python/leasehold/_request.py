@@ -103,7 +103,7 @@ class OwnRequest(Request):
     @contextmanager
     def begin(self, task: object = None) -> Iterator[OwnRun]:
         clients, terms, outer = self._clients, self._terms, self._step()
-        run = OwnRun(job := c_void_p(), self.is_place)
+        run = OwnRun(job := c_void_p(), not terms.lock)
         if (clients.is_stopped and clients.is_closed) or (
                 clients.terminated_in == os.getpid()
                 and not (terms.lock or outer)):
@@ -114,7 +114,7 @@ class OwnRequest(Request):
         # A request that times out may leave a grant to be given back.
         c.await_releases_in_child(os.getpid())
         key = (os.getpid(), _thread.get_ident(), self.name,
-               id(clients) if clients.is_in_memory else clients.url)
+               clients.identity)
         others = unended.setdefault(key, {})
         own = others.setdefault(task, set())
         step = Step(terms.grace)
@@ -178,6 +178,7 @@ def is_nested(others: dict[object, set[OwnRun]], task: object) -> bool:
         return any(others.values())
     # A pool of threads may have begun a run for another of its callers.
     link = begun.get()
-    while link and not any(link.run in others.get(x, ()) for x in (task, None)):
+    runs = {*others.get(task, ()), *others.get(None, ())}
+    while link and link.run not in runs:
         link = link.before
     return link is not None

@@ -112,24 +112,26 @@ class Services(HolderTest):
                 self.assertIn('leasehold: "w" could not be', got.stderr)
 
     def test_only_a_wait_for_oneself_is_named_as_such(self):
+        said = []
+
         async def wait(**terms):
-            with contextlib.suppress(leasehold.LeaseHeld):
+            try:
                 async with self.leases.hold("w", timeout=0.2, **terms):
                     pass
+            except leasehold.LeaseHeld as why:
+                said.append("itself" in str(why))
 
         async def main():
             async with self.leases.hold("w"):
                 await asyncio.create_task(wait())
                 await wait()
-                with contextlib.suppress(leasehold.LeaseHeld):
+                with self.assertRaisesRegex(leasehold.LeaseHeld, "itself"):
                     self.open().hold("w", timeout=0.2).__enter__()
             async with self.leases.hold("w", places=2):
                 await wait(places=2)
 
-        with self.assertLogs("leasehold", "WARNING") as log:
-            asyncio.run(main())
-        self.assertEqual([x.args[0] for x in log.records if "itself" in x.msg],
-                         ["task", "thread"])
+        asyncio.run(main())
+        self.assertEqual(said, [False, True])
 
     def test_green_threads_run_while_others_wait_for_the_store(self):
         self.addCleanup(self.server, "thaw")
