@@ -184,8 +184,9 @@ void acquirer::submit(std::uint64_t id, const std::string& work_id,
   ++in_flight_;
   if (resolves_doubt)
     settle_by_ = std::max(
-      settle_by_, attempted.doubt_since.value_or(self_->clock().now())
-                    + outage_wait::settle_limit(attempted.ttl, options_.store_timeout));
+      settle_by_,
+      attempted.doubt_since.value_or(self_->clock().now())
+        + outage_wait::settle_limit(attempted.ttl, options_.store_timeout));
   auto conclude = [this, id, attempted, resolves_doubt](
                     const std::string& unit, backend::outcome& got,
                     const send_time& sent) mutable {

@@ -142,7 +142,8 @@ void lines::keep(const position_ptr& x, std::size_t count) {
     return write(x, std::move(ops));
   // A writer can do without a record, and must not leave one behind. So it
   // first finds out whether its database user may delete any.
-  auto none = token_access::make(fleet::waiter_work_id(x->claim.name, 0), holder, 1, 0);
+  auto none
+    = token_access::make(fleet::waiter_work_id(x->claim.name, 0), holder, 1, 0);
   calls_.execute(
     {backend::operation::forget(none)}, [](auto&) { return false; },
     in_round(x, [this, x, ops](share_calls::outcomes& got, window_time) {
@@ -178,8 +179,9 @@ void lines::write(const position_ptr& x, std::vector<backend::operation> ops) {
       deletions.push_back(backend::operation::forget(record));
     if (deletions.empty())
       return releases_.remove(x->debt);
-    calls_.execute(deletions, [](auto&) { return false; },
-                   [this, x](auto&, auto) { releases_.remove(x->debt); });
+    calls_.execute(
+      deletions, [](auto&) { return false; },
+      [this, x](auto&, auto) { releases_.remove(x->debt); });
   };
   x->is_writing = true;
   calls_.execute(

@@ -68,6 +68,9 @@ public:
   /// Ends before the token or the mark does.
   lease_window_ptr window;
   const lease_terms_ptr terms;
+  /// The caller waits out outages, so each step of entering is repeated for a
+  /// ttl. A new attempt would find the token of this one in its way.
+  bool outlasts_outages = false;
   const fleet::line_claim claim;
 
 private:

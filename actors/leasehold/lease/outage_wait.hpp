@@ -31,8 +31,8 @@ public:
   }
 
   /// How long after an unanswered attempt an ending LEASE may wait to learn its
-  /// result. An attempt that leaves just before the end of an outage can take the
-  /// whole timeout to fail, and only the next one gets an answer.
+  /// result. An attempt that leaves just before the end of an outage can take
+  /// the whole timeout to fail, and only the next one gets an answer.
   static duration settle_limit(duration ttl, duration store_timeout) {
     auto most = std::min(ttl, longest_release_wait);
     return std::min(doubt_limit(ttl) + std::min(store_timeout, most), most);

@@ -200,6 +200,7 @@ void share_queues::on_list(const queue_ptr& line, backend::listing& got) {
     share = std::make_shared<lock_share>(store_calls_, at.claim,
                                          front.front()->terms);
   line->asked = share;
+  share->outlasts_outages = front.front()->request.repeats > acquire_repeats::in_doubt;
   line->is_entering ? share->enter(*rows, line->barred, then)
                     : share->admit(then);
 }
@@ -417,7 +418,8 @@ void share_queues::answer(call& x, caf::expected<grant> what, duration limit) {
     if (auto own = line.asked.lock(); own && line.is_entering) {
       // A token that is left half opened keeps everybody out for its ttl.
       if (at.claim.places != 0 || own->lock.number() != 0)
-        limit = outage_wait::settle_limit(own->terms->ttl, options_.store_timeout);
+        limit
+          = outage_wait::settle_limit(own->terms->ttl, options_.store_timeout);
       line.settle = readers_.owe(own, at.claim.name, limit);
     }
     lines_.close(line.at);
