@@ -216,24 +216,13 @@ BOOST_AUTO_TEST_CASE(a_unit_with_single_attempts_gets_past_readers) {
 }
 
 // contract 501
-BOOST_AUTO_TEST_CASE(a_pool_that_has_stopped_lets_readers_in_again) {
-  auto reader = start(reads);
-  next.max_held = 1;
-  auto pool = make(next);
-  run_it(pool);
-  post_anon(pool, stop_pool{});
-  advance(2 * next.timing.idle + 7s);
-  BOOST_TEST(gets_at_once(reads));
-}
-
-// contract 501
 BOOST_AUTO_TEST_CASE(a_pool_that_ends_leaves_no_record) {
   auto reader = start(reads);
   next.max_held = 1;
   auto pool = make(next);
   run_it(pool);
   BOOST_TEST(waiters() == 1u);
-  caf::anon_send_exit(pool, caf::exit_reason::user_shutdown);
+  post_anon(pool, stop_pool{});
   run();
   BOOST_TEST(waiters() == 0u);
 }
@@ -253,7 +242,7 @@ BOOST_AUTO_TEST_CASE(a_unit_gets_its_turn_beside_a_loop_of_locks) {
       leave(turn);
       turn = start(loop, writes);
     }
-    advance(next.timing.idle * 2);
+    advance(300ms);
     BOOST_TEST_REQUIRE(starts == static_cast<int>(most) + 1);
     post_anon(pool, stop_pool{});
     advance(1min);

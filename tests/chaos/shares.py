@@ -92,10 +92,10 @@ class Stage:
             r"node_listening.*?(127.0.0.1:\d+)\D", self.text("log")))
         self.url = "leasehold://" + found[1]
 
-    def start(self, *words):
+    def start(self, *words, stdout=None):
         with open(self.folder / "log", "a") as log:
             return subprocess.Popen(words, cwd=self.folder, stderr=log,
-                                    stdin=subprocess.DEVNULL)
+                                    stdin=subprocess.DEVNULL, stdout=stdout)
 
     def lock(self, role, work, *flags):
         program, url = ((self.options.old, self.direct_url) if role == "old"
@@ -251,7 +251,7 @@ def break_lock(stage):
     if token := re.search(r'"token": *"?(\d+)', shown.stdout):
         stage.start(own, "break", "archive", "--expect-token", token[1],
                     "--reason", "storm", "--yes", "--wait", "-qs",
-                    stage.url).wait()
+                    stage.url, stdout=subprocess.DEVNULL).wait()
 
 
 def is_at_work(process):

@@ -50,7 +50,10 @@ void lock_share::abandon(share_calls::patience repeats) {
 share_calls::patience lock_share::patience() {
   const auto* clock = calls_.options.clock;
   return [self = shared_from_this(), clock,
-          until = clock->now() + (outlasts_outages && on_verdict_ ? terms->ttl : outage_wait::doubt_limit(terms->ttl))](
+          until = clock->now()
+                  + (outlasts_outages && on_verdict_
+                       ? terms->ttl
+                       : outage_wait::doubt_limit(terms->ttl))](
            const caf::error& why) {
     self->has_met_outage_ = true;
     return self->patience_ ? self->patience_(why) : clock->now() < until;

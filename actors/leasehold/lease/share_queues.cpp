@@ -200,7 +200,8 @@ void share_queues::on_list(const queue_ptr& line, backend::listing& got) {
     share = std::make_shared<lock_share>(store_calls_, at.claim,
                                          front.front()->terms);
   line->asked = share;
-  share->outlasts_outages = front.front()->request.repeats > acquire_repeats::in_doubt;
+  share->outlasts_outages
+    = front.front()->request.repeats > acquire_repeats::in_doubt;
   line->is_entering ? share->enter(*rows, line->barred, then)
                     : share->admit(then);
 }

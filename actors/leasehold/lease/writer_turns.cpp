@@ -124,6 +124,7 @@ void writer_turns::join_behind_locks(const acquire_request& request) {
   if (now < next_check_)
     return;
   next_check_ = now + check_spacing;
+  checked_ = request.work_id;
   auto then = [this, request](const backend::listing& got) {
     auto is_run
       = [](auto& x) { return x.details.reason != release_reason::unused; };
@@ -171,6 +172,8 @@ writer_turns::standing writer_turns::on_refusal(const acquire_request& request,
 }
 
 bool writer_turns::expects_turn(const std::string& name) const {
+  if (name == checked_ && self_->clock().now() < next_check_)
+    return true;
   auto pos = waits_.find(name);
   return pos != waits_.end()
          && (pos->second.at->records.empty()

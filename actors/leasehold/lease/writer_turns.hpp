@@ -38,7 +38,7 @@ public:
   standing on_refusal(const acquire_request& request,
                       const backend::outcome& got);
 
-  /// Whether this process stands in a line that has moved of late.
+  /// Whether this process is joining the line, or stands in one that has moved of late.
   bool expects_turn(const std::string& name) const;
 
   /// Leaves the line, after a grant or when nobody waits any more.
@@ -101,6 +101,8 @@ private:
   /// The token that has last refused a bare acquire or a standby.
   std::unordered_map<std::string, std::int64_t> refused_by_;
   time_point period_end_;
+  /// The name of the last check for locks, and when the next may follow.
+  std::string checked_;
   time_point next_check_;
   time_point next_look_;
   /// The store has refused the line for good, so it is not tried until then.

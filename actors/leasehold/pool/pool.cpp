@@ -192,6 +192,7 @@ void pool::begin_run() {
   running_ = has_run_ = true;
   stopping_ = false;
   place_repeats_ = make_repeats();
+  has_left_lines_ = false;
   alarms_.clear();
   if (agent_ && !std::exchange(subscribed_, true))
     post(this, watch_freed{freed_sink{pool_impl{this}}}).send(io_->store());
@@ -330,6 +331,14 @@ void pool::vacate(semaphore_place& place) {
           [go_on](const caf::error&) { go_on(); });
 }
 
+void pool::leave_lines() {
+  ++vacating_;
+  after_releases(this, shared_->lease, {.covers = fleet::is_waiter_id}, [this] {
+    --vacating_;
+    finish_if_all_ended();
+  });
+}
+
 void pool::request_place() {
   if (place_request_.ticket != 0)
     return;
@@ -413,6 +422,8 @@ void pool::finish_if_all_ended() {
   auto awaits_units = outlives_units_ || permits_.index_of.empty();
   if (!running_ || alive_ > 0 || (awaits_units && !stopping_))
     return;
+  if (!std::exchange(has_left_lines_, true) && !is_hurried())
+    leave_lines();
   if (place_request_.ticket != 0 || vacating_ > 0 || awaits_releases()
       || (agent_
           && !agent_->finish(is_hurried(), has_unreleased(shared_->lease))))

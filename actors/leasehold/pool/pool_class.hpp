@@ -103,6 +103,9 @@ private:
   /// release, since its process may exit with it.
   void vacate(semaphore_place& place);
 
+  /// Has the LEASE delete the waiter records of the units, and waits for that.
+  void leave_lines();
+
   void request_place();
   void on_place(std::shared_ptr<semaphore_place> place);
 
@@ -172,6 +175,7 @@ private:
   /// request is in flight, or has failed and waits for its retry.
   acquire_request place_request_;
   bool is_place_delayed_ = false;
+  bool has_left_lines_ = false;
   std::size_t vacating_ = 0;
   /// Controls the retries of the releases of places, which stop_mode::now gives
   /// up. Null before the pool's first run.
