@@ -305,8 +305,8 @@ BUGS = {
         "if (BUG || x.holder_id == self_.holder_id)\n    return"),
     "loop_ignores_the_line": (
         "actors/leasehold/lease/writer_turns.cpp",
-        "if (last == nullptr || now >= last->released",
-        "if (BUG || last == nullptr || now >= last->released"),
+        "&& !request.is_nested",
+        "&& !BUG && !request.is_nested"),
     "closing_mark_is_ignored": (
         "actors/leasehold/lease/lock_share.cpp",
         "if (seen.is_closing ||",

@@ -73,7 +73,8 @@ void acquirer::wait_behind(std::uint64_t id, const backend::outcome& got,
   if ((x.request.style == wait_style::quick || stands.holds_others_up)
       && !lines_.store_notifies())
     poll_sooner(x, stands.has_record, sent);
-  if (x.request.style == wait_style::standby && turns_.expects_turn(x.request.work_id))
+  if (x.request.style == wait_style::standby
+      && turns_.expects_turn(x.request.work_id))
     x.next_poll = std::min(x.next_poll, now + 2 * shortest_poll);
   if (stands.holds_others_up)
     x.next_poll = std::min(x.next_poll, now + first_in_line_poll);

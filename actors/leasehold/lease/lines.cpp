@@ -34,7 +34,8 @@ void lines::close(const position_ptr& x) {
   rounds_.clear(x->key);
   open_.erase(x->key);
   if (x->is_writing)
-    releases_.add(x->debt = new_debt(), fleet::waiter_work_id(x->claim.name, 0), nullptr);
+    releases_.add(x->debt = new_debt(), fleet::waiter_work_id(x->claim.name, 0),
+                  nullptr);
   for (const auto& record : std::exchange(x->records, {}))
     erase(record);
 }

@@ -38,7 +38,8 @@ public:
   standing on_refusal(const acquire_request& request,
                       const backend::outcome& got);
 
-  /// Whether this process is joining the line, or stands in one that has moved of late.
+  /// Whether this process is joining the line, or stands in one that has moved
+  /// of late.
   bool expects_turn(const std::string& name) const;
 
   /// Leaves the line, after a grant or when nobody waits any more.
