@@ -47,6 +47,13 @@ void lock_share::abandon(share_calls::patience repeats) {
   patience_ = std::move(repeats);
 }
 
+void lock_share::drop_callbacks() {
+  on_verdict_ = nullptr;
+  on_left_ = nullptr;
+  confirming_.clear();
+  unconfirmed_.clear();
+}
+
 share_calls::patience lock_share::patience() {
   const auto* clock = calls_.options.clock;
   return [self = shared_from_this(), clock,

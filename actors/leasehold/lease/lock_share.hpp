@@ -61,6 +61,9 @@ public:
   /// now on, `repeats` decides whether a call is repeated in an outage.
   void abandon(share_calls::patience repeats);
 
+  /// Drops the callbacks that wait for the store, which may own this object.
+  void drop_callbacks();
+
   /// The token of the lock's own record. Its holder has opened the lock.
   token lock;
   /// Empty for a single place.

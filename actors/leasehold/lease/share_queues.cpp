@@ -140,6 +140,12 @@ void share_queues::close() {
            fail(ec::cancelled, "the lease actor ended"));
 }
 
+void share_queues::drop_shares() {
+  for (const auto& x : std::exchange(shares_, {}))
+    if (auto own = x.lock())
+      own->drop_callbacks();
+}
+
 // -- rounds -------------------------------------------------------------------
 
 std::vector<share_queues::call*>
@@ -196,9 +202,13 @@ void share_queues::on_list(const queue_ptr& line, backend::listing& got) {
       });
   auto share = readers_.open_share(at.claim);
   line->is_entering = !share;
-  if (!share)
+  if (!share) {
     share = std::make_shared<lock_share>(store_calls_, at.claim,
                                          front.front()->terms);
+    if (shares_.size() == shares_.capacity())
+      std::erase_if(shares_, [](auto& x) { return x.expired(); });
+    shares_.push_back(share);
+  }
   line->asked = share;
   share->outlasts_outages
     = front.front()->request.repeats > acquire_repeats::in_doubt;
