@@ -38,7 +38,8 @@ def follow_library(process: int) -> Callable[[], bool]:
     """Starts the one thread of a process that reads the warnings. Returns a
     function that logs those which have come so far."""
     descriptor, is_reading = c_int(), _thread.allocate_lock()
-    is_logging = _thread.allocate_lock()
+    # An interrupt may leave it taken, which must not delay later holds.
+    is_logging = _thread.RLock()  # type: ignore[attr-defined]
 
     def catch_up() -> bool:
         """Returns whether more may come."""

@@ -126,7 +126,7 @@ class Services(HolderTest):
                 await asyncio.create_task(wait())
                 await wait()
                 with self.assertRaisesRegex(leasehold.LeaseHeld, "itself"):
-                    self.open().hold("w", timeout=0.2).__enter__()
+                    self.open(holder="a").hold("w", timeout=0.2).__enter__()
             async with self.leases.hold("w", places=2):
                 await wait(places=2)
 
