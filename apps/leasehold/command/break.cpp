@@ -4,6 +4,7 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/line_records.hpp"
+#include "leasehold/fleet/options.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/process/at_work.hpp"
@@ -42,11 +43,14 @@ bool is_over(const backend::listing& got, std::int64_t number) {
              || got.rows.front().expires_us <= got.now_us);
 }
 
+/// The places that the holder of the record `of` has. A unit whose work ID
+/// looks like that of a place is none.
 std::vector<backend::row> held_places(backend::store& from,
-                                      const std::string& name) {
-  const fleet::line_claim claim{name, 1};
-  auto got = from.list(fleet::line_query(claim));
-  auto held = fleet::held_places(claim, got);
+                                      const backend::row& of) {
+  auto got = from.list(fleet::line_query({of.work_id, 1}));
+  auto is_semaphore = of.holder_id.ends_with(internal::places_suffix);
+  auto held = fleet::held_places(
+    {of.work_id, is_semaphore ? internal::max_places : 0}, got);
   std::erase_if(got.rows,
                 [&held](auto& x) { return !held.contains(x.work_id); });
   return std::move(got.rows);
@@ -64,7 +68,7 @@ backend::listing await_end(found_lease& found, const globals& flags,
   auto got = list_one(*found.session, before.work_id);
   auto number = got.rows.empty() ? 0 : got.rows.front().number;
   // The commands that hold places of this name know only those.
-  auto leases = held_places(*found.session, before.work_id);
+  auto leases = held_places(*found.session, before);
   leases.push_back(before);
   while (!is_over(got, number)) {
     std::vector<pid_t> at_work;
@@ -182,23 +186,24 @@ int break_lease(const globals& flags, const break_options& options) {
   if (later.code != ec::none)
     later.now_us = now;
   print_break(flags, found, later, options, by);
-  auto places = held_places(*found.session, x.work_id);
+  if (flags.quiet)
+    return exit_code::ok;
   // Without --wait, only the readers that are commands on this machine are
   // known to have ended.
-  if (!flags.quiet && internal::is_joint_holder(x.holder_id))
+  if (internal::is_joint_holder(x.holder_id))
     print_stderr(fmt::format(
       "The {} of {} {}.",
       internal::is_shared_holder(x.holder_id) ? "readers" : "holders of places",
       work,
       options.waits ? "have stopped"
                     : "may be running until their next renewal"));
-  else if (!flags.quiet)
+  else
     print_stderr(fmt::format(
       "{} {}; its writes under token {} are refused from now on.\n"
       "The next holder of {} sees the previous exit as expired{}.",
       holder, waited ? "has stopped" : "may still be running", x.number, work,
       x.state_bytes ? " and resumes from the last checkpoint" : ""));
-  if (!flags.quiet && !places.empty())
+  if (auto places = held_places(*found.session, x); !places.empty())
     print_stderr(fmt::format(
       "Its places, such as {}, stay taken until they lapse or you break them.",
       internal::printable(places.front().work_id)));

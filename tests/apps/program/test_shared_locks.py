@@ -144,6 +144,20 @@ class OnSqlite(SharedLockTest):
             "--reason", "test", "--yes").err)
         self.assertEqual(self.end_of(holder).code, 79)
 
+    def test_a_break_takes_no_unit_for_a_place(self):
+        unit = self.start("w#1", "--", *HOLD, verb="run",
+                          stdin=subprocess.PIPE)
+        wait_for(lambda: self.world.lines("inside"), 10, "the unit")
+        dead = self.hold("w")
+        dead.kill()
+        self.end_of(dead)
+        got = self.world.run(
+            "break", "w", "--expect-token", str(self.world.show()["token"]),
+            "--reason", "test", "--yes")
+        self.assertEqual(got.code, 0, got.err)
+        self.assertNotRegex(got.err, "waiting for it|places")
+        self.finish(unit)
+
     def test_a_pool_refuses_to_list_the_name_of_its_semaphore(self):
         config = self.world.write("pool.yaml", json.dumps({
             "version": 1, "store": {"url": self.world.url}, "pools": [{
