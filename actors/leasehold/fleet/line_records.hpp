@@ -7,6 +7,7 @@
 
 #include "leasehold/backend/catalogue.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <set>
 
@@ -27,6 +28,11 @@ struct line_claim {
   /// Whether it takes the name together with others.
   bool is_joint() const {
     return places > 1 || reads;
+  }
+
+  /// It has no turn before fewer than this number of records are ahead.
+  std::size_t room() const {
+    return std::max(places, 1u);
   }
 
   friend auto operator<=>(const line_claim&, const line_claim&) = default;

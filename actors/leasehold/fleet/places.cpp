@@ -26,8 +26,7 @@ std::string semaphore_problem(const std::string& name, std::uint32_t places) {
 std::string own_semaphore_problem(const std::string& name) {
   return "work " + internal::printable(name)
          + " has the name of its pool's semaphore, so it would wait for its "
-           "own "
-           "place; give the semaphore another name";
+           "own place; give the semaphore another name";
 }
 
 semaphore_sizes semaphores_of(const view& all) {

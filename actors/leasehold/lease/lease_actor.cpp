@@ -147,7 +147,6 @@ void lease::on_exit() {
   releases_.close();
   outbox_.close();
   repeater_.close();
-  shares_.drop_shares();
   renewal_ = nullptr;
 }
 

@@ -15,11 +15,6 @@ using namespace std::chrono_literals;
 // still, if the store sends no notifications. Later ones poll less often.
 constexpr duration standing_line_poll = 100ms;
 
-/// Nobody has its turn before fewer than this number of records are ahead.
-std::size_t room_for(const fleet::line_claim& claim) {
-  return std::max(claim.places, 1u);
-}
-
 } // namespace
 
 lines::position_ptr lines::open(fleet::line_claim claim) {
@@ -70,12 +65,11 @@ void lines::proceed(const position_ptr& x) {
   x->next_round = now + default_poll;
   if (x->before_list)
     x->before_list();
-  calls_.list(
-    fleet::line_query(x->claim), [](auto&) { return false; },
-    in_round(x, [x](backend::listing& got) {
-      if (!x->is_over)
-        x->on_list(got);
-    }));
+  calls_.list(fleet::line_query(x->claim), share_calls::never,
+              in_round(x, [x](backend::listing& got) {
+                if (!x->is_over)
+                  x->on_list(got);
+              }));
 }
 
 fleet::line_view lines::judge(position& x, const std::vector<token>& own,
@@ -102,10 +96,10 @@ void lines::plan(const position_ptr& x, const fleet::line_view& seen,
     = wanted.poll > 0s ? std::min(wanted.poll, default_poll) : default_poll;
   // Records expire often if the store is overloaded, so only the first waiters
   // poll at an expiry.
-  if (seen.ahead.size() <= room_for(x->claim))
+  if (seen.ahead.size() <= x->claim.room())
     poll = std::min(poll, seen.left + 1ms);
   if (!store_notifies_) {
-    auto rank = static_cast<int>(1 + seen.rank / room_for(x->claim));
+    auto rank = static_cast<int>(1 + seen.rank / x->claim.room());
     if (!x->claim.is_writer())
       poll = std::min(poll, rank * standing_line_poll);
     // With the square, the quick polls of all processes have a bounded sum.
@@ -146,7 +140,7 @@ void lines::keep(const position_ptr& x, std::size_t count) {
   auto none
     = token_access::make(fleet::waiter_work_id(x->claim.name, 0), holder, 1, 0);
   calls_.execute(
-    {backend::operation::forget(none)}, [](auto&) { return false; },
+    {backend::operation::forget(none)}, share_calls::never,
     in_round(x, [this, x, ops](share_calls::outcomes& got, window_time) {
       may_delete_ = is_released(got.front().code);
       if (!x->is_over)
@@ -180,13 +174,11 @@ void lines::write(const position_ptr& x, std::vector<backend::operation> ops) {
       deletions.push_back(backend::operation::forget(record));
     if (deletions.empty())
       return releases_.remove(x->debt);
-    calls_.execute(
-      deletions, [](auto&) { return false; },
-      [this, x](auto&, auto) { releases_.remove(x->debt); });
+    calls_.execute(deletions, share_calls::never,
+                   [this, x](auto&, auto) { releases_.remove(x->debt); });
   };
   x->is_writing = true;
-  calls_.execute(
-    ops, [](auto&) { return false; }, in_round(x, then));
+  calls_.execute(ops, share_calls::never, in_round(x, then));
 }
 
 void lines::put_back(position& x, token record) {
@@ -229,7 +221,7 @@ void lines::on_free(const std::string& work_id) {
       auto is_news = name == of_waiter
                        ? x.ahead.erase(work_id) > 0 || x.pending > 0
                        : !x.claim.is_writer();
-      if (is_news && (x.ahead.size() < room_for(x.claim) || x.pending > 0))
+      if (is_news && (x.ahead.size() < x.claim.room() || x.pending > 0))
         look(pos->second);
     }
   }

@@ -47,13 +47,6 @@ void lock_share::abandon(share_calls::patience repeats) {
   patience_ = std::move(repeats);
 }
 
-void lock_share::drop_callbacks() {
-  on_verdict_ = nullptr;
-  on_left_ = nullptr;
-  confirming_.clear();
-  unconfirmed_.clear();
-}
-
 share_calls::patience lock_share::patience() {
   const auto* clock = calls_.options.clock;
   return [self = shared_from_this(), clock,
@@ -191,7 +184,7 @@ void lock_share::conclude_entry(const caf::error& why) {
 void lock_share::turn_back(share_verdict why) {
   // The call that has just failed has used up the time for an outage.
   if (is_outage(code_of(why.why)))
-    patience_ = [](auto&) { return false; };
+    patience_ = share_calls::never;
   leave([then = std::exchange(on_verdict_, nullptr),
          why = std::move(why)](const caf::error&) { then(why); });
 }
@@ -206,14 +199,17 @@ void lock_share::admit(on_verdict then) {
 }
 
 void lock_share::confirm(on_end then) {
-  unconfirmed_.push_back(std::move(then));
-  if (confirming_.empty())
-    send_confirmation();
+  if (auto later = unconfirmed_.lock())
+    later->push_back(std::move(then));
+  else
+    send_confirmation({std::move(then)});
 }
 
-void lock_share::send_confirmation() {
-  confirming_ = std::exchange(unconfirmed_, {});
-  auto then = [this, self = shared_from_this()](auto& got, window_time sent) {
+void lock_share::send_confirmation(std::vector<on_end> callers) {
+  auto later = std::make_shared<std::vector<on_end>>();
+  unconfirmed_ = later;
+  auto then = [this, self = shared_from_this(), callers = std::move(callers),
+               later](auto& got, window_time sent) {
     auto& worst = got.front().ok() ? got.back() : got.front();
     auto why = worst.ok() ? caf::error{} : to_error(worst);
     if (why == ec::fenced)
@@ -225,10 +221,10 @@ void lock_share::send_confirmation() {
                  "the share of " + printable(name_)
                    + " was confirmed after its window had closed; use a "
                      "longer ttl");
-    auto answered = std::exchange(confirming_, {});
-    if (!unconfirmed_.empty())
-      send_confirmation();
-    for (auto& each : answered)
+    unconfirmed_.reset();
+    if (!later->empty())
+      send_confirmation(std::move(*later));
+    for (const auto& each : callers)
       each(why);
   };
   std::vector ops{operation::renew(lock, terms->ttl)};

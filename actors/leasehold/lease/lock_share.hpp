@@ -51,7 +51,7 @@ public:
   void confirm(on_end then);
 
   /// Deletes the mark, and releases the token if it was the last. The error is
-  /// `fenced` if the token was gone already.
+  /// `fenced` if the token was gone already. `then` must not own this object.
   void leave(on_end then);
 
   /// Deletes the mark alone, since the readers of a lost share may still work.
@@ -60,9 +60,6 @@ public:
   /// Says that nobody wants the share any more, so an attempt turns back. From
   /// now on, `repeats` decides whether a call is repeated in an outage.
   void abandon(share_calls::patience repeats);
-
-  /// Drops the callbacks that wait for the store, which may own this object.
-  void drop_callbacks();
 
   /// The token of the lock's own record. Its holder has opened the lock.
   token lock;
@@ -110,7 +107,7 @@ private:
   /// Leaves, and then reports the verdict.
   void turn_back(share_verdict why);
 
-  void send_confirmation();
+  void send_confirmation(std::vector<on_end> callers);
 
   // -- the steps of leaving, in order -----------------------------------------
 
@@ -138,9 +135,9 @@ private:
   on_end on_left_;
   bool is_opener_ = false;
   bool has_met_outage_ = false;
-  /// Those who wait for the confirmation in flight, and for the one after it.
-  std::vector<on_end> confirming_;
-  std::vector<on_end> unconfirmed_;
+  /// Those who wait for the confirmation after the one in flight. That call
+  /// owns them, because they may own this object.
+  std::weak_ptr<std::vector<on_end>> unconfirmed_;
   token closing_mark_;
   /// The exit that the lock's record gets back; `none` deletes the record.
   exit_mode exit_ = exit_mode::none;

@@ -68,8 +68,7 @@ void outer_leases::check_from(std::size_t index, grant_call x) {
     else
       check_from(index + 1, std::move(call));
   };
-  calls_.list(
-    {.work_id = all[index].work_id}, [](auto&) { return false; }, then);
+  calls_.list({.work_id = all[index].work_id}, share_calls::never, then);
 }
 
 void outer_leases::cancel(std::uint64_t ticket) {

@@ -150,17 +150,18 @@ void readers::release(const token& tok, exit_mode exit,
   auto x = readers_.extract(key_of(tok)).mapped();
   auto debt
     = std::make_shared<lease_window>(*options_.clock, x->own->window->end());
-  auto conclude = [=, this](const caf::error& why) {
-    auto detail = detail_of(why);
-    if (x->own->claim.reads)
-      options_.observer->on_event(
-        {.kind = event_kind::release,
-         .tok = tok,
-         .result = {code_of(why), also_of(why), detail},
-         .exit = exit});
-    releases_.remove(debt);
-    then(why);
-  };
+  auto conclude
+    = [=, this, reads = x->own->claim.reads](const caf::error& why) {
+        auto detail = detail_of(why);
+        if (reads)
+          options_.observer->on_event(
+            {.kind = event_kind::release,
+             .tok = tok,
+             .result = {code_of(why), also_of(why), detail},
+             .exit = exit});
+        releases_.remove(debt);
+        then(why);
+      };
   auto patience = await(debt, tok.work_id(), repeats);
   if (x->members == 1)
     return withdraw(x, conclude, patience);
@@ -178,9 +179,9 @@ void readers::withdraw(const group_ptr& x, const lock_share::on_end& then,
   if (--x->members > 0)
     return then({});
   x->own->abandon(repeats);
-  x->own->leave([this, x, then](const caf::error& why) {
+  x->own->leave([this, name = x->own->claim.name, then](const caf::error& why) {
     then(why);
-    on_free_(x->own->lock.work_id());
+    on_free_(name);
   });
 }
 

@@ -16,6 +16,11 @@ public:
   /// again.
   using patience = std::function<bool(const caf::error&)>;
 
+  /// The patience of a call that is not repeated.
+  static bool never(const caf::error&) {
+    return false;
+  }
+
   /// All arguments must outlive this object.
   share_calls(lease_impl::base* self, outbox& out,
               const lease_options& options);

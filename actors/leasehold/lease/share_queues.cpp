@@ -73,7 +73,7 @@ void share_queues::start(grant_call wanted) {
   if (x.request.timeout > 0s)
     deadlines_.set(x.id, x.began + std::min(x.request.timeout, max_duration));
   deadlines_.arm(self_, lease_impl{self_});
-  if (!x.request.wait || line->ids.size() <= std::max(claim.places, 1u)
+  if (!x.request.wait || line->ids.size() <= claim.room()
       || (claim.reads && line->at->records.empty()))
     lines_.look(line->at);
 }
@@ -140,12 +140,6 @@ void share_queues::close() {
            fail(ec::cancelled, "the lease actor ended"));
 }
 
-void share_queues::drop_shares() {
-  for (const auto& x : std::exchange(shares_, {}))
-    if (auto own = x.lock())
-      own->drop_callbacks();
-}
-
 // -- rounds -------------------------------------------------------------------
 
 std::vector<share_queues::call*>
@@ -202,13 +196,9 @@ void share_queues::on_list(const queue_ptr& line, backend::listing& got) {
       });
   auto share = readers_.open_share(at.claim);
   line->is_entering = !share;
-  if (!share) {
+  if (!share)
     share = std::make_shared<lock_share>(store_calls_, at.claim,
                                          front.front()->terms);
-    if (shares_.size() == shares_.capacity())
-      std::erase_if(shares_, [](auto& x) { return x.expired(); });
-    shares_.push_back(share);
-  }
   line->asked = share;
   share->outlasts_outages
     = front.front()->request.repeats > acquire_repeats::in_doubt;
@@ -311,9 +301,7 @@ void share_queues::end_round(const queue_ptr& line,
                                       : refusal_by_line(at->claim, seen));
   std::size_t records = 0;
   // The pause for a change is too short to be worth a record.
-  auto room = verdict.is_changing && at->records.empty()
-                ? 0
-                : std::max(at->claim.places, 1u);
+  auto room = verdict.is_changing && at->records.empty() ? 0 : at->claim.room();
   for (auto pos = line->ids.begin(); pos != line->ids.end() && room > 0;
        ++pos) {
     const auto& x = calls_.at(*pos);

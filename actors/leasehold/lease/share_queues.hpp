@@ -37,9 +37,6 @@ public:
   /// Fails all calls with `cancelled`.
   void close();
 
-  /// Call it once the store's answers no longer reach the shares.
-  void drop_shares();
-
 private:
   using time_point = caf::actor_clock::time_point;
 
@@ -139,7 +136,6 @@ private:
   std::set<std::pair<std::uint64_t, std::uint64_t>> tickets_;
   /// The ID of the call for the ticket of each attempt in flight.
   std::unordered_map<std::uint64_t, std::uint64_t> attempts_;
-  std::vector<readers::share_ptr::weak_type> shares_;
   std::uint64_t last_id_ = 0;
   alarms<std::uint64_t> deadlines_;
 };

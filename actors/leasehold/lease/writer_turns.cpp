@@ -136,9 +136,8 @@ void writer_turns::join_behind_locks(const acquire_request& request) {
     x.join_at = self_->clock().now();
     lines_.look(x.at);
   };
-  calls_.list(
-    {.work_id = request.work_id, .with_details = true},
-    [](auto&) { return false; }, then);
+  calls_.list({.work_id = request.work_id, .with_details = true},
+              share_calls::never, then);
 }
 
 writer_turns::standing writer_turns::on_refusal(const acquire_request& request,

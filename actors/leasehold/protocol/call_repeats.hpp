@@ -80,7 +80,8 @@ enum class wait_style : std::uint8_t {
   /// Like `takes_turns`, but it polls sooner behind a holder that is new to it.
   quick,
   /// A pool's unit, a candidate or an entity may never be needed. So it stands
-  /// in line only behind readers, places and other waiters.
+  /// in line only behind readers, places, other waiters, and locks that have
+  /// overtaken it.
   standby,
 };
 
