@@ -286,7 +286,8 @@ reply postgres_connection::exchange(const std::string& sql,
 }
 
 // Flushes the output buffer and collects the results of the statement.
-reply postgres_connection::finish(limit_clock::time_point end) {
+reply postgres_connection::finish(limit_clock::time_point end,
+                                  const prepared_statement* prepares) {
   auto wait = [&](short events) {
     return wait_for_socket(PQsocket(conn()), events, end) == readiness::ready;
   };
@@ -324,6 +325,10 @@ reply postgres_connection::finish(limit_clock::time_point end) {
     auto status = PQresultStatus(next.get());
     if (status == PGRES_PIPELINE_SYNC)
       continue;
+    // The statement stays prepared even if its first use fails.
+    if (const auto* stmt = std::exchange(prepares, nullptr);
+        stmt != nullptr && status == PGRES_COMMAND_OK)
+      prepared_.insert(stmt->name);
     if (status != PGRES_TUPLES_OK && status != PGRES_COMMAND_OK
         && result.state == reply::status::ok) {
       result.state = reply::status::refused;
@@ -360,19 +365,6 @@ reply postgres_connection::finish(limit_clock::time_point end) {
   return result;
 }
 
-reply postgres_connection::prepare(const prepared_statement& stmt,
-                                   limit_clock::time_point end) {
-  if (PQsendPrepare(conn(), stmt.name.c_str(), (to_primary + stmt.text).c_str(),
-                    0, nullptr)
-      == 0)
-    return lost(false, PQerrorMessage(conn()));
-  auto result = finish(end);
-  result.sent = false;
-  if (result.ok())
-    prepared_.insert(stmt.name);
-  return result;
-}
-
 reply postgres_connection::run(const prepared_statement& stmt,
                                std::span<const parameter> params,
                                limit_clock::time_point end) {
@@ -397,9 +389,6 @@ reply postgres_connection::run_once(const prepared_statement& stmt,
   conversation whole{*this};
   if (auto state = begin_call(end); !state.ok())
     return state;
-  if (!is_pooled_ && !prepared_.contains(stmt.name))
-    if (auto state = prepare(stmt, end); !state.ok())
-      return state;
   std::vector<const char*> values;
   std::vector<int> lengths;
   std::vector<int> formats(params.size(), 1);
@@ -408,11 +397,18 @@ reply postgres_connection::run_once(const prepared_statement& stmt,
     lengths.push_back(param ? static_cast<int>(param->size()) : 0);
   }
   auto count = static_cast<int>(params.size());
-  auto is_sent = false;
+  auto is_new = !is_pooled_ && !prepared_.contains(stmt.name);
+  auto is_pipeline = is_pooled_ || is_new;
+  auto is_sent = !is_pipeline || PQenterPipelineMode(conn()) != 0;
+  if (is_new)
+    is_sent = is_sent
+              && PQsendPrepare(conn(), stmt.name.c_str(),
+                               (to_primary + stmt.text).c_str(), 0, nullptr)
+                   != 0;
   if (is_pooled_)
     // All commands before a sync form one transaction, so the settings apply to
     // this statement alone.
-    is_sent = PQenterPipelineMode(conn()) != 0
+    is_sent = is_sent
               && PQsendQueryParams(
                    conn(), (to_primary + settings(left_until(end))).c_str(), 0,
                    nullptr, nullptr, nullptr, nullptr, 1)
@@ -420,16 +416,16 @@ reply postgres_connection::run_once(const prepared_statement& stmt,
               && PQsendQueryParams(conn(), (to_primary + stmt.text).c_str(),
                                    count, nullptr, values.data(),
                                    lengths.data(), formats.data(), 1)
-                   != 0
-              && PQpipelineSync(conn()) != 0;
+                   != 0;
   else
     is_sent
-      = PQsendQueryPrepared(conn(), stmt.name.c_str(), count, values.data(),
-                            lengths.data(), formats.data(), 1)
-        != 0;
-  if (!is_sent)
+      = is_sent
+        && PQsendQueryPrepared(conn(), stmt.name.c_str(), count, values.data(),
+                               lengths.data(), formats.data(), 1)
+             != 0;
+  if (!is_sent || (is_pipeline && PQpipelineSync(conn()) == 0))
     return lost(false, PQerrorMessage(conn()));
-  return finish(end);
+  return finish(end, is_new ? &stmt : nullptr);
 }
 
 reply postgres_connection::run_text(const std::string& sql,

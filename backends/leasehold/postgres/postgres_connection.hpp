@@ -239,9 +239,10 @@ private:
 
   reply exchange(const std::string& sql, limit_clock::time_point end);
 
-  reply finish(limit_clock::time_point end);
-
-  reply prepare(const prepared_statement& stmt, limit_clock::time_point end);
+  /// With `prepares`, the first command of the pipeline prepares that
+  /// statement.
+  reply finish(limit_clock::time_point end,
+               const prepared_statement* prepares = nullptr);
 
   connection_options options_;
 

@@ -6,6 +6,7 @@
 #include "leasehold/sql/batch_store.hpp"
 
 #include <algorithm>
+#include <array>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -185,14 +186,16 @@ private:
     auto is_plain = !has_rule && std::ranges::all_of(chunk, [this](auto i) {
       return ops_[i].contact.empty();
     });
-    auto retakes = is_first_attempt && !has_rule
-                   && (expects_released_ || (is_plain && chunk.size() == 1));
+    // Most locks leave no record, and runs do, so each kind has its own guess.
+    auto& expects_released = expects_released_.at(
+      ops_[chunk.front()].reason == release_reason::unused ? 1 : 0);
+    auto retakes = is_first_attempt && !has_rule && expects_released;
     auto res = retakes ? retake(chunk, incomplete)
                        : claim_any(chunk, is_plain, incomplete);
     if (!res.ok())
       return sql_.fault_of(res, op_kind::acquire);
     if (is_first_attempt)
-      expects_released_ = std::ranges::all_of(
+      expects_released = std::ranges::all_of(
         chunk, [this](auto i) { return follows_release(results_[i]); });
     return {};
   }
@@ -618,8 +621,9 @@ private:
 
   /// Whether every acquire of the last batch got a lease that its previous
   /// holder had released after a success or with a reason. The next batch then
-  /// first tries `retake`, the fast statement for released leases.
-  bool expects_released_ = false;
+  /// first tries `retake`, the fast statement for released leases. The first
+  /// entry is for runs, and the second for other grants.
+  std::array<bool, 2> expects_released_{};
 };
 
 } // namespace
