@@ -185,16 +185,15 @@ BOOST_AUTO_TEST_CASE(a_lost_request_is_never_applied) {
   BOOST_TEST(proxy.lost() == 7u);
 }
 
-BOOST_AUTO_TEST_CASE(what_is_lost_while_it_is_prepared_was_surely_not_applied) {
-  for (auto& x : samples("job/")) {
-    BOOST_TEST_CONTEXT(x.name) {
-      auto st = source().open();
-      proxy.lose_reply("parse " + statement_of(x.op));
-      BOOST_TEST(run(*st, x.op).code == ec::unavailable);
-      BOOST_TEST(!x.applied());
-      BOOST_TEST(run(*st, x.op).code == ec::none);
-    }
-  }
+BOOST_AUTO_TEST_CASE(a_statement_whose_first_use_fails_stays_prepared) {
+  auto op = operation::acquire("job", "ann", 60s, 4711);
+  auto st = source().open();
+  side.run(
+    "alter table faults add constraint no_ann check (holder_id <> 'ann')");
+  BOOST_TEST(run(*st, op).code == ec::store_failed);
+  side.run("alter table faults drop constraint no_ann");
+  BOOST_TEST(run(*st, op).code == ec::none);
+  BOOST_TEST(proxy.accepted() == 1u);
 }
 
 BOOST_AUTO_TEST_CASE(a_repeat_that_meets_its_own_first_call_gets_its_grant) {

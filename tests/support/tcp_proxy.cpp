@@ -143,10 +143,6 @@ public:
       switch (message[0]) {
         case 'Q':
           return done(body.substr(0, body.find('\0')));
-        case 'P':
-          if (name_.empty())
-            name_ = "parse " + body.substr(0, body.find('\0'));
-          break;
         case 'B':
           body.erase(0, body.find('\0') + 1);
           name_ = body.substr(0, body.find('\0'));

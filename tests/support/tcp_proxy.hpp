@@ -19,7 +19,7 @@ enum class flow : std::uint8_t { to_server, to_client };
 ///
 /// A *request* is what PostgreSQL's protocol calls a simple query, named by
 /// its text, or everything up to a Sync, named by the prepared statement that
-/// it binds (if it binds none, by "parse " and the name of the one it makes).
+/// it binds.
 /// Other protocols have no requests, but pass all the same.
 class tcp_proxy {
 public:
