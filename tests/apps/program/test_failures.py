@@ -72,6 +72,11 @@ class OnEveryStore(fleets.FleetTest):
         self.assertEqual(len(self.world.lines("began")), 2)
         first.kill()
         self.await_text("began", "b db#1")
+        # On etcd a new process learns of a lapse later than one that watches.
+        # Until then it must leave the name held for the holder that has died.
+        wait_for(lambda: "db#share#" in self.call(
+            "list", "--reserved", "--state", "lapsed", "-o", "name").out,
+            10, "the lapse of the first holder's mark")
         self.world.write("go", "")
         self.call("lock", *places, "--", "true")
         self.assertEqual(pool.stop(), 0)

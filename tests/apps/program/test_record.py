@@ -171,7 +171,10 @@ class Tokens(RecordTest):
     def test_a_counter_stays_small(self):
         self.add_parameter("tokens=counter")
         if worlds.STORE != "redis":
-            self.assertEqual([self.token(), self.token()], [1, 2])
+            self.assertEqual(self.token(), 1)
+            # PostgreSQL may draw one number in vain.
+            self.assertIn(self.token(),
+                          (2, 3) if worlds.STORE == "postgres" else (2,))
 
 
 class EarlierFormat(RecordTest):
