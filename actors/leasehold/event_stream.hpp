@@ -186,8 +186,9 @@ using event_reader = std::function<void(const event_view&)>;
 /// An observer: passes each event to its readers, in their order.
 class event_stream {
 public:
-  explicit event_stream(std::vector<event_reader> readers)
-    : readers_(std::move(readers)) {
+  /// With `is_own`, all readers are the library's.
+  explicit event_stream(std::vector<event_reader> readers, bool is_own = false)
+    : readers_(std::move(readers)), is_own_(is_own) {
     // nop
   }
 
@@ -200,8 +201,13 @@ public:
     return !readers_.empty();
   }
 
+  bool runs_user_code() const noexcept {
+    return has_readers() && !is_own_;
+  }
+
 private:
   const std::vector<event_reader> readers_;
+  const bool is_own_;
 };
 
 using event_stream_ptr = std::shared_ptr<event_stream>;

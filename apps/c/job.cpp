@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/blocking/open_lock.hpp"
 #include "leasehold/blocking/open_run.hpp"
+#include "leasehold/caf_extensions/lent_thread.hpp"
 
 #include "job_event.hpp"
 #include "log.hpp"
@@ -10,6 +11,7 @@
 
 using namespace leasehold;
 using namespace leasehold::c;
+using leasehold::internal::lent_thread;
 
 namespace {
 
@@ -119,7 +121,8 @@ struct job_state {
                       run_options_of(terms, stop.own.get_token()))),
       run(*own), table(owner.table), store(owner.store),
       max_state_bytes(owner.max_state_bytes), stops(owner.stops),
-      tells_token(terms.lock == 0 || owner.has_tokens) {
+      tells_token(terms.lock == 0 || owner.has_tokens),
+      is_lock(terms.lock != 0) {
     // nop
   }
 
@@ -158,6 +161,7 @@ struct job_state {
     job_event{run.decided()}, job_event{run.stopping()}, job_event{run.ended()},
     job_event{run.overdue()}};
   bool tells_token;
+  bool is_lock;
   std::once_flag described;
   leasehold_grant grant{};
   /// Set for a job that a thread has waited for in one call.
@@ -196,11 +200,13 @@ call_state begin_checkpoint(leasehold_job* job, const void* state,
   if (state == nullptr && size != 0)
     refuse("state is NULL, but has a size; pass 0 to clear the checkpoint");
   auto* bytes = static_cast<const char*>(state);
+  const lent_thread scope{own_step};
   return {x, x->run.checkpoint({bytes, bytes + size})};
 }
 
 call_state begin_renew(leasehold_job* job) {
   auto x = jobs::get(job);
+  const lent_thread scope{own_step};
   return {x, x->run.renew(), [run = &x->run](auto& got) {
             if (got)
               run->check().value();
@@ -219,6 +225,7 @@ call_state begin_read(leasehold_job* job, const char** state, size_t* size) {
     *size = last ? last->size() : 0;
   };
   auto x = jobs::get(job);
+  const lent_thread scope{own_step};
   return {x, x->run.read(), show};
 }
 
@@ -227,6 +234,8 @@ call_state begin_release(leasehold_job* job, int mode, const char* failure) {
   auto outcome = outcome_of(mode, text("failure", failure));
   auto x = jobs::take(job);
   x->own_hold = nullptr;
+  // The end of a run passes through actors that call the user's code.
+  const lent_thread scope{x->is_lock ? own_step : duration::zero()};
   auto call = x->run.finish(std::move(outcome), mode != LEASEHOLD_RETURNED);
   auto give_up = [call, from = clock::now() + open_call::signal_echo] {
     if (clock::now() > from)
@@ -242,25 +251,49 @@ call_state begin_release(leasehold_job* job, int mode, const char* failure) {
   return {{x.get(), unlist}, call};
 }
 
+/// Lends this thread to the actors for about the time `limit`.
+std::shared_ptr<job_state> request(leasehold_client* client,
+                                   const char* work_id,
+                                   const leasehold_terms* terms,
+                                   leasehold_job** job, duration limit) {
+  auto& handle = output("job", job);
+  auto owner = clients::get(client);
+  auto own = sized("terms", terms, offsetof(leasehold_terms, afresh));
+  const lent_thread scope{own.lock != 0 ? limit : duration::zero()};
+  auto x = std::make_shared<job_state>(*owner, text("work_id", work_id), own);
+  handle = jobs::add(x);
+  return x;
+}
+
+const leasehold_grant* grant_of(job_state& x) {
+  x.run.begin().value();
+  std::call_once(x.described, &job_state::describe_grant, x);
+  return &x.grant;
+}
+
 } // namespace
 
 int leasehold_request(leasehold_client* client, const char* work_id,
                       const leasehold_terms* terms, leasehold_job** job) {
+  return guarded([&] { request(client, work_id, terms, job, {}); });
+}
+
+int leasehold_begin_acquire(leasehold_client* client, const char* work_id,
+                            const leasehold_terms* terms, leasehold_job** job,
+                            const leasehold_grant** grant) {
   return guarded([&] {
-    auto& handle = output("job", job);
-    handle = jobs::add(std::make_shared<job_state>(
-      *clients::get(client), text("work_id", work_id),
-      sized("terms", terms, offsetof(leasehold_terms, afresh))));
+    auto& out = output("grant", grant);
+    auto x = request(client, work_id, terms, job, own_step);
+    sleep_until_event(x->run.decided(), own_step);
+    if (x->run.decided().stop_requested() && x->run.begin().ok())
+      out = grant_of(*x);
   });
 }
 
 int leasehold_await(leasehold_job* job, const leasehold_grant** grant) {
   return guarded([&] {
     auto& out = output("grant", grant);
-    auto x = jobs::get(job);
-    x->run.begin().value();
-    std::call_once(x->described, &job_state::describe_grant, x);
-    out = &x->grant;
+    out = grant_of(*jobs::get(job));
   });
 }
 
@@ -280,7 +313,8 @@ int leasehold_acquire(leasehold_client* client, const char* work_id,
           = own.nested != 0 || holds->has(text("work_id", work_id)) ? 1 : 0;
       }))
     return code;
-  if (auto code = leasehold_request(client, work_id, &own, job))
+  if (auto code
+      = guarded([&] { request(client, work_id, &own, job, own_step); }))
     return code;
   auto code = leasehold_await(*job, grant);
   if (code == LEASEHOLD_OK)

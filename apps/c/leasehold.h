@@ -157,7 +157,8 @@ typedef struct leasehold_terms {
   int64_t once;      /* succeed one time, also across sweeps */
   /* The caller holds this name already. It may read again or take a free place;
    * a wait for itself fails with LEASE_HELD. leasehold_acquire and the calls
-   * built on it set this for a thread that has got the name from one of them. */
+   * built on it set this for a thread that has got the name from one of them.
+   */
   int64_t nested;
 } leasehold_terms;
 
@@ -281,6 +282,13 @@ int leasehold_begin_read(leasehold_job* job, const char** state, size_t* size,
 int leasehold_begin_release(leasehold_job* job, int exit_mode,
                             const char* failure, leasehold_call** call);
 int leasehold_begin_close(leasehold_client* client, leasehold_call** call);
+
+/** Calls leasehold_request, and waits for about 20 ms at most. If the lease is
+ * granted by then, it sets `*grant`. Otherwise that is NULL, and
+ * leasehold_await has the answer once LEASEHOLD_ON_ANSWER has come. */
+int leasehold_begin_acquire(leasehold_client* client, const char* work_id,
+                            const leasehold_terms* terms, leasehold_job** job,
+                            const leasehold_grant** grant);
 
 /** Sets how long the "begin" functions and leasehold_continue wait on the
  * calling thread, instead of 20 ms. With 0 they never wait for the store, which

@@ -57,12 +57,13 @@ event_stream_ptr c::make_log() {
   }});
   // Log only outages, pauses, and problems with keeping a lease. The caller
   // learns of every other problem from the result of its call.
-  return stream_events_to({[lines](const event_view& x) {
+  event_reader filter = [lines](const event_view& x) {
     if (is_outage(x.result.code) || x.result.code == ec::paused
         || x.kind == event_kind::renew || x.kind == event_kind::window_low
         || x.kind == event_kind::lost)
       lines->on_event(x);
-  }});
+  };
+  return std::make_shared<event_stream>(std::vector{filter}, true);
 }
 
 blocking::open_run::wait_observer c::log_waits(event_stream_ptr log) {

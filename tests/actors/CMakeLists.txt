@@ -4,7 +4,6 @@ leasehold_add_test(actors
     burst_test.cpp
     batches_test.cpp
     callbacks_test.cpp
-    caller_runs_test.cpp
     codec_test.cpp
     events_test.cpp
     gate_test.cpp
@@ -47,15 +46,7 @@ leasehold_add_test(entities
   LINK leasehold::testing
   LABELS unit)
 
-# Callers run actors only on CAF 0.17. These cases disable themselves elsewhere,
-# but naming their suite on the command line enables them again.
-if(CAF_VERSION VERSION_GREATER_EQUAL 1)
-  set_tests_properties(actors.caller_runs_suite PROPERTIES DISABLED ON)
-  set(unsupported "--run_test=!lock_suite/a_free_lock_is_taken_without_*")
-endif()
-
 leasehold_add_test(actors_threads
-  ARGS ${unsupported}
   SOURCES blocking_test.cpp busy_children_test.cpp busy_scheduler_test.cpp
           embedding_test.cpp grouped_wakes_test.cpp
           fleet_calls_test.cpp function_worker_test.cpp lease_config_test.cpp
@@ -75,6 +66,20 @@ leasehold_add_test(actors_wake
   LINK leasehold::actors leasehold::sql SOCI::postgresql
   LABELS sql realtime
   WRAPPER "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run)
+
+leasehold_add_test(actors_lone
+  SOURCES lone_caller_test.cpp
+  LINK leasehold::actors leasehold::sql
+  LABELS sql realtime
+  WRAPPER "${PROJECT_SOURCE_DIR}/tests/support/postgres_server" run)
+target_sources(actors_lone_test PRIVATE ../support/tcp_proxy.cpp)
+foreach(server etcd mariadb redis)
+  leasehold_test(actors_lone.${server}
+    COMMAND "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run
+            $<TARGET_FILE:actors_lone_test>)
+  set_tests_properties(actors_lone.${server} PROPERTIES
+    LABELS "sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
+endforeach()
 
 leasehold_add_test(actors_middleman
   SOURCES middleman_test.cpp

@@ -436,9 +436,7 @@ BOOST_AUTO_TEST_CASE(the_default_manager_is_set_once_and_before_its_first_use) {
   BOOST_TEST(rows().size() == 1u);
 }
 
-BOOST_AUTO_TEST_CASE(
-  a_free_lock_is_taken_without_waking_another_thread,
-  *boost::unit_test::enable_if<internal::caller_runs::is_supported>()) {
+BOOST_AUTO_TEST_CASE(a_free_lock_is_taken_without_waking_another_thread) {
   std::atomic<bool> used{false};
   lock_manager own{[&] { return std::make_unique<homely_store>(used); }};
   named_lock l{own, "l"};

@@ -10,6 +10,7 @@
 #include "leasehold/backend/store_requests.hpp"
 #include "leasehold/caf_extensions/placement.hpp"
 #include "leasehold/protocol/run_end.hpp"
+#include "leasehold/support/lent_call.hpp"
 
 #include <algorithm>
 #include <exception>
@@ -131,6 +132,8 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
       return promise;
     },
     [this](const list_request& request) -> caf::result<backend::listing> {
+      if (!is_at_home())
+        return post(this, request).delegate(backend_actor{this});
       if (is_late(limit_here(this, request.not_after)))
         return failed_with<backend::listing>(ec::deadline_exceeded, late_text);
       return guarded<backend::listing>([&] {
@@ -140,13 +143,20 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
       });
     },
     [this](const sweep_request& request) -> caf::result<backend::sweep_result> {
+      if (!is_at_home())
+        return post(this, request).delegate(backend_actor{this});
       if (is_late(limit_here(this, request.not_after)))
         return failed_with<backend::sweep_result>(ec::deadline_exceeded,
                                                   late_text);
       return guarded<backend::sweep_result>(
         [&] { return store_->sweep(request.query); });
     },
-    [this](const watch_freed& request) { subscribe(request); },
+    [this](const watch_freed& request) {
+      if (is_at_home())
+        subscribe(request);
+      else
+        post(this, request).send(backend_actor{this});
+    },
     [this](const flush&) { on_flush(); },
     [this](const wake&) {
       if (!queue_.empty())
@@ -155,7 +165,30 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
   };
 }
 
+bool backend_serializer::is_at_home() {
+  if (auto* lent = lent_thread::current();
+      lent != nullptr && store_->may_wait()) {
+    lent->send_home();
+    return false;
+  }
+  if (auto call = std::exchange(left_, std::nullopt))
+    answer(*call, execute(call->ops));
+  return true;
+}
+
+bool backend_serializer::fits_lent_thread() const {
+  if (lent_thread::current() == nullptr || !store_->may_wait()
+      || queue_.size() != 1 || queue_.front().request.ops.size() != 1)
+    return false;
+  // Sending a large state may have to wait.
+  const auto& op = queue_.front().request.ops.front();
+  return (!op.state || op.state->size() <= backend::small_state_bytes)
+         && (op.kind != backend::op_kind::acquire
+             || (op.request != 0 && !spent_requests_.contains(op.request)));
+}
+
 void backend_serializer::on_exit() {
+  is_at_home();
   for (auto& item : queue_)
     item.promise.deliver(store_reply{all_failed(
       item.request.ops.size(), ec::unavailable, "the store was shut down")});
@@ -210,7 +243,7 @@ std::size_t backend_serializer::put_acquires_last() {
 
 std::vector<backend_serializer::waiting>
 backend_serializer::take_batch(std::size_t spared) {
-  std::vector<waiting> batch;
+  std::vector<waiting> taken;
   for (std::size_t total = 0; queue_.size() > spared; queue_.pop_front()) {
     auto& item = queue_.front();
     auto count = item.request.ops.size();
@@ -222,10 +255,10 @@ backend_serializer::take_batch(std::size_t spared) {
       break;
     } else {
       total += count;
-      batch.push_back(std::move(item));
+      taken.push_back(std::move(item));
     }
   }
-  return batch;
+  return taken;
 }
 
 void backend_serializer::plan_flush() {
@@ -235,6 +268,8 @@ void backend_serializer::plan_flush() {
 
 void backend_serializer::on_flush() {
   expects_flush_ = false;
+  if (!fits_lent_thread() && !is_at_home())
+    return plan_flush();
   std::size_t queued = 0;
   auto is_urgent = false;
   for (auto x = queue_.begin(); x != queue_.end() && queued < statement_rows;
@@ -257,24 +292,40 @@ void backend_serializer::on_flush() {
 }
 
 void backend_serializer::run_batch(std::size_t spared) {
-  auto batch = take_batch(spared);
-  if (batch.empty())
+  batch call{.requests = take_batch(spared)};
+  if (call.requests.empty())
     return;
-  // Join the operations of all requests. Most batches have only one request,
-  // and the loop then does nothing.
-  std::vector<std::size_t> counts;
-  auto ops = std::move(batch.front().request.ops);
-  counts.push_back(ops.size());
-  for (std::size_t i = 1; i < batch.size(); ++i) {
-    auto& more = batch[i].request.ops;
-    std::move(more.begin(), more.end(), std::back_inserter(ops));
-    counts.push_back(more.size());
+  // Join the operations of all requests. Most batches have only one request.
+  for (auto& x : call.requests) {
+    auto& own = x.request.ops;
+    call.counts.push_back(own.size());
+    if (call.ops.empty())
+      call.ops = std::move(own);
+    else
+      std::ranges::move(own, std::back_inserter(call.ops));
   }
-  for (auto& op : ops)
+  for (auto& op : call.ops)
     if (op.request != 0 && spent_requests_.contains(op.request))
       op.request = 0;
-  auto began = clock().now();
-  auto outcomes = execute(ops);
+  call.began = clock().now();
+  auto* lent = store_->may_wait() ? lent_thread::current() : nullptr;
+  if (lent == nullptr)
+    return answer(call, execute(call.ops));
+  // The thread is lent for one call.
+  lent->send_home();
+  std::optional<lent_call> scope{std::in_place, lent->store_deadline()};
+  auto outcomes = execute(call.ops);
+  if (lent_call::was_left()) {
+    left_ = std::move(call);
+    return plan_flush();
+  }
+  scope.reset();
+  answer(call, std::move(outcomes));
+}
+
+void backend_serializer::answer(batch& call,
+                                std::vector<backend::outcome> outcomes) {
+  auto& [requests, ops, counts, began] = call;
   auto now = clock().now();
   // If a wait for the next batch to fill begins, send `flush` to this actor
   // before the replies go out. It then arrives ahead of the callers' next
@@ -285,15 +336,15 @@ void backend_serializer::run_batch(std::size_t spared) {
     plan_flush();
   std::size_t next_op = 0;
   std::size_t next_outcome = 0;
-  for (std::size_t i = 0; i < batch.size(); ++i) {
-    auto& request = batch[i].request;
+  for (std::size_t i = 0; i < requests.size(); ++i) {
+    auto& request = requests[i].request;
     request.ops = take(ops, next_op, counts[i]);
     store_reply reply{take(outcomes, next_outcome, counts[i])};
     if (is_late(request.not_after))
       undo_late_grants(request, reply);
-    if (batch[i].remote_sender)
+    if (requests[i].remote_sender)
       drop_reasons(reply);
-    batch[i].promise.deliver(std::move(reply));
+    requests[i].promise.deliver(std::move(reply));
   }
 }
 
@@ -344,6 +395,10 @@ backend_actor spawn_backend(caf::actor_system& sys, backend::store_ptr store) {
   if (!store->may_wait())
     return spawn_placed<backend_serializer>(sys, senders_thread,
                                             std::move(store));
+  if (const auto* x = dynamic_cast<const lendable_store*>(store.get());
+      x != nullptr && x->is_lendable())
+    return spawn_lendable<backend_serializer>(
+      sys, own_thread, lending::for_store_calls, std::move(store));
   return sys.spawn<backend_serializer, caf::detached>(std::move(store));
 }
 

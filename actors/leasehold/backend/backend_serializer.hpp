@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <set>
 #include <vector>
 
@@ -33,8 +34,8 @@ class freed_hub;
 ///     flush   <---------------------------------------------'
 ///        '--> store.execute(all of queue_) --> answers
 ///
-/// This actor blocks while the store works, so spawn it detached unless the
-/// store never waits.
+/// This actor blocks while the store works, so it needs a thread of its own
+/// unless the store never waits. A lone call may run on a lent thread.
 class backend_serializer : public backend_impl::base,
                            public shares<const store_facts> {
 public:
@@ -57,6 +58,23 @@ private:
     bool was_put_last = false;
   };
 
+  /// One call of the store.
+  struct batch {
+    std::vector<waiting> requests;
+    /// The operations of all requests, and how many each has.
+    std::vector<backend::operation> ops{};
+    std::vector<std::size_t> counts{};
+    caf::actor_clock::time_point began{};
+  };
+
+  /// Call it before a handler uses the store. On a lent thread it returns
+  /// false, and this actor goes on at its own thread. There it first completes
+  /// a call that the lent thread has left.
+  bool is_at_home();
+
+  /// Whether a lent thread may make the call for all that is queued.
+  bool fits_lent_thread() const;
+
   bool is_late(actor_time not_after);
 
   /// Moves the requests that only acquire to the end of the queue, if a release
@@ -75,6 +93,8 @@ private:
 
   void run_batch(std::size_t spared);
 
+  void answer(batch& call, std::vector<backend::outcome> outcomes);
+
   std::vector<backend::outcome>
   execute(const std::vector<backend::operation>& ops);
 
@@ -87,6 +107,8 @@ private:
   /// Declared after `store_`, so that it is destroyed before the store.
   std::unique_ptr<backend::listener> listener_;
   std::deque<waiting> queue_;
+  /// See lent_call.
+  std::optional<batch> left_;
   bool expects_flush_ = false;
   batch_wait wait_;
   alarms<int> alarm_;

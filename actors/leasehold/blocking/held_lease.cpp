@@ -24,7 +24,7 @@ failure no_lease() {
 /// Tells waiting threads whether and why a lease's HOLD has ended. The HOLD is
 /// an actor that lives as long as the lease is held. It shares ownership of
 /// this object, which may therefore outlive the held_lease.
-class hold_state {
+class hold_state : public std::enable_shared_from_this<hold_state> {
 public:
   explicit hold_state(std::function<void(const failure&)> on_lost)
     : on_lost_(std::move(on_lost)) {
@@ -33,7 +33,7 @@ public:
 
   /// Called when the HOLD has ended. If the lease was lost or has expired, this
   /// records why and calls `on_lost_`.
-  void end(const caf::error& reason) {
+  void end(caf::actor_system& sys, const caf::error& reason) {
     std::function<void(const failure&)> notify;
     {
       std::lock_guard guard{mtx_};
@@ -46,6 +46,18 @@ public:
       }
       changed_.notify_all();
     }
+    // The thread of a caller must not run the user's callbacks.
+    if (leasehold::internal::lent_thread::current() != nullptr
+        && (notify || !over.stop_requested()))
+      sys.spawn([self = shared_from_this(),
+                 kept = std::make_shared<decltype(notify)>(std::move(notify))] {
+        self->tell(std::move(*kept));
+      });
+    else
+      tell(std::move(notify));
+  }
+
+  void tell(std::function<void(const failure&)> notify) {
     over.request_stop();
     if (!notify)
       return;
@@ -120,7 +132,9 @@ public:
     // `won.hold` is an actor that ends with the lease. If it has ended already,
     // the functor runs at once.
     won.hold->attach_functor(
-      [out = hold](const caf::error& reason) { out->end(reason); });
+      [out = hold, &sys = owner->system()](const caf::error& reason) {
+        out->end(sys, reason);
+      });
     // A lease that is not renewed lapses, so its own thread may wait for it.
     if (options.managed)
       own_hold_ = owner->holds->add(
@@ -329,7 +343,7 @@ result<held_lease> client::acquire(std::string_view work_id,
   caf_scope scope;
   // No timeout: a LEASE answers each call, even when the LEASE ends, and a call
   // that waits for a lease may wait for days.
-  auto answer = owner->begin_call<grant>(std::move(request));
+  auto answer = host::begin_call<grant>(owner->lease(), std::move(request));
   // Register the callback only after the acquire is sent. Otherwise a stop
   // could send its `cancel_acquire` before there is an acquire to cancel.
   std::stop_callback on_stop{

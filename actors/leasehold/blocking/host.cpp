@@ -15,6 +15,9 @@ constexpr auto answer_slack = std::chrono::seconds{2};
 // The sessions that spawn_backends opens for renewals and sweeps.
 constexpr std::size_t extra_sessions = 2;
 
+// Each thread or task that locks needs one LOCK at a time.
+constexpr std::size_t most_idle_locks = 256;
+
 thread_local const host* running_host = nullptr;
 
 } // namespace
@@ -60,12 +63,17 @@ host::host(lease_options options, std::vector<backend::store_ptr> sessions)
 }
 
 host::~host() {
+  const caf_scope scope;
+  for (const auto& x : std::exchange(idle_locks_, {}))
+    caf::anon_send_exit(x, caf::exit_reason::user_shutdown);
   if (begin_end())
     (void)open_call::for_releases(*this)->wait();
 }
 
 void host::destroy(host* whom) {
-  if (whom != running_host && whom->process_ == ::getpid())
+  if (whom != running_host
+      && leasehold::internal::lent_thread::current() == nullptr
+      && whom->process_ == ::getpid())
     delete whom;
 }
 
@@ -87,6 +95,23 @@ bool host::begin_end() {
 void host::end() {
   if (process_ == ::getpid() && begin_end() && is_worth_awaiting(*this))
     (void)open_call::for_releases(*this)->wait();
+}
+
+lock_actor host::take_idle_lock() {
+  const std::lock_guard guard{idle_mtx_};
+  if (idle_locks_.empty())
+    return {};
+  auto result = std::move(idle_locks_.back());
+  idle_locks_.pop_back();
+  return result;
+}
+
+bool host::keep_idle_lock(const lock_actor& idle) {
+  const std::lock_guard guard{idle_mtx_};
+  if (idle_locks_.size() == most_idle_locks)
+    return false;
+  idle_locks_.push_back(idle);
+  return true;
 }
 
 failure host::stop_renewal(const token& tok) {

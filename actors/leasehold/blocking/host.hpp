@@ -8,6 +8,7 @@
 #include "leasehold/blocking/exit_wait.hpp"
 #include "leasehold/blocking/thread_holds.hpp"
 #include "leasehold/caf_extensions/callbacks.hpp"
+#include "leasehold/caf_extensions/lent_thread.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/messages.hpp"
 
@@ -17,6 +18,7 @@
 #include <chrono>
 #include <future>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -70,8 +72,8 @@ public:
   virtual ~host();
 
   /// Deletes a host, or leaks it if its threads could never be joined. That
-  /// happens when `exit` destroys a static client in a callback or a forked
-  /// child.
+  /// happens when `exit` destroys a static client in a callback, in a signal
+  /// handler during a call, or in a forked child.
   static void destroy(host* whom);
 
   /// The host whose scheduler runs on the calling thread, or null.
@@ -108,18 +110,14 @@ public:
     return store_;
   }
 
-  /// Lets the calling thread run the actors. Only for requests that involve no
-  /// user code, which might need a mutex that the thread holds.
-  leasehold::internal::caller_runs& callers() {
-    return callers_;
-  }
-
-  /// Sends a request to the LEASE. Needs a caf_scope.
-  template <class Answer, class Request>
-  auto begin_call(Request request) {
+  /// Sends a request to the LEASE or a LOCK, and lends the calling thread to
+  /// the actors that work on it. Needs a caf_scope.
+  template <class Answer, class Handle, class Request>
+  static auto begin_call(const Handle& whom, Request request) {
     auto slot = std::make_shared<answer_slot<caf::expected<Answer>>>();
+    const leasehold::internal::lent_thread scope;
     leasehold::internal::ask_then<Answer>(
-      lease_, std::move(request),
+      whom, std::move(request),
       [slot](auto got) { slot->set(std::move(got)); });
     return slot;
   }
@@ -139,7 +137,8 @@ public:
   template <class Answer, class Request>
   result<Answer> ask(Request request) {
     caf_scope scope;
-    return end_call(*begin_call<Answer>(std::move(request)), answer_limit_);
+    return end_call(*begin_call<Answer>(lease_, std::move(request)),
+                    answer_limit_);
   }
 
   template <class Request>
@@ -186,6 +185,13 @@ public:
   /// Returns once the LEASE has stopped renewing.
   failure stop_renewal(const token& tok);
 
+  /// Returns a LOCK that `keep_idle_lock` has got, or else null.
+  lock_actor take_idle_lock();
+
+  /// Keeps a LOCK that holds nothing, so that the next lock spawns none.
+  /// Returns false if there are enough.
+  bool keep_idle_lock(const lock_actor& idle);
+
   const random_source_ptr random;
   const std::shared_ptr<thread_holds> holds = std::make_shared<thread_holds>();
 
@@ -200,10 +206,11 @@ private:
   duration answer_limit_;
   std::atomic<bool> closed_{false};
   config cfg_;
-  leasehold::internal::caller_runs callers_{&sys_};
   caf::actor_system sys_;
   backend_actor store_;
   lease_actor lease_;
+  std::mutex idle_mtx_;
+  std::vector<lock_actor> idle_locks_;
 };
 
 class client::impl : public host {

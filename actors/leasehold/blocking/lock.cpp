@@ -403,9 +403,12 @@ public:
       return held_by_this_thread();
     if (notifier)
       notifier->start();
-    return call(
-      lock_request{wait, owner->new_ticket(), owner->holds->has(name)}, stop,
-      [this](lock_grant& won) { keep(won); });
+    const blocking::caf_scope scope;
+    auto won = call<lock_grant>(
+      lock_request{wait, owner->new_ticket(), owner->holds->has(name)}, stop);
+    if (won.ok())
+      keep(*won);
+    return won.why();
   }
 
   void keep(const lock_grant& won) {
@@ -422,12 +425,10 @@ public:
   }
 
   /// Asks the LOCK, which answers each call. `stop` cancels a lock_request.
-  template <class Request, class F>
-  result<void> call(Request request, const std::stop_token& stop, F on_answer) {
+  template <class Answer, class Request>
+  result<Answer> call(Request request, const std::stop_token& stop) {
     blocking::caf_scope scope;
-    borrowed_actor self{*this};
-    internal::caller_runs::turn turn{owner->callers(), self.get()};
-    auto answer = post(self.get(), request).request(actor, caf::infinite);
+    auto answer = blocking::host::begin_call<Answer>(actor, request);
     // Must follow the request, or there would be nothing to cancel.
     std::stop_callback on_stop{stop, [&] {
                                  blocking::caf_scope callback_scope;
@@ -435,13 +436,11 @@ public:
                                    post_anon(actor,
                                              cancel_lock{request.ticket});
                                }};
-    turn.run(follow_up);
-    failure why;
-    // NOLINTNEXTLINE(*-move-const-arg): CAF 1.x needs the move.
-    std::move(answer).receive(on_answer, [&](const caf::error& err) {
-      why = blocking::to_failure(err);
-    });
-    return why;
+    auto got = answer->take(internal::max_duration,
+                            caf::error{caf::sec::request_timeout});
+    if (!got)
+      return blocking::to_failure(got.error());
+    return std::move(*got);
   }
 
   /// Releases the lock, and reports a loss to `on_lost` or else to the log.
@@ -473,7 +472,7 @@ public:
       std::lock_guard guard{mtx_};
       std::erase_if(to_unlock_, [&](auto& x) { return x.second.view == seen; });
     }
-    return call(unlock_request{}, {}, [](const unlocked&) {});
+    return call<unlocked>(unlock_request{}, {}).why();
   }
 
   result<void> take_share(std::optional<duration> wait,
@@ -525,43 +524,9 @@ public:
   latest_view view;
 
 private:
-  /// Enough messages to pass the lock to the next waiter without waking a CAF
-  /// thread. No user code runs in them, so this cannot deadlock.
-  static constexpr int follow_up = 64;
-
   struct acquisition {
     lock_view_ptr view;
     blocking::thread_holds::entry own_hold;
-  };
-
-  /// The scoped actor for one call. One is cached, since creating it costs as
-  /// much as the call; concurrent calls create their own.
-  class borrowed_actor {
-  public:
-    explicit borrowed_actor(impl& owner) : owner_(owner) {
-      std::lock_guard guard{owner_.mtx_};
-      if (owner_.spare_)
-        self_ = std::move(owner_.spare_);
-      else
-        self_ = std::make_unique<caf::scoped_actor>(owner_.owner->system());
-    }
-
-    borrowed_actor(const borrowed_actor&) = delete;
-    borrowed_actor& operator=(const borrowed_actor&) = delete;
-
-    ~borrowed_actor() {
-      std::lock_guard guard{owner_.mtx_};
-      if (!owner_.spare_)
-        owner_.spare_ = std::move(self_);
-    }
-
-    caf::scoped_actor& get() {
-      return *self_;
-    }
-
-  private:
-    impl& owner_;
-    std::unique_ptr<caf::scoped_actor> self_;
   };
 
   std::shared_ptr<impl> own_reader() const {
@@ -596,7 +561,6 @@ private:
   mutable std::mutex mtx_;
   /// For each thread, the readers that it has yet to unlock, the latest last.
   std::multimap<std::thread::id, std::shared_ptr<impl>> readers_;
-  std::unique_ptr<caf::scoped_actor> spare_;
   /// For each thread, the acquisition that it has yet to unlock.
   std::map<std::thread::id, acquisition> to_unlock_;
   lock_actor actor;

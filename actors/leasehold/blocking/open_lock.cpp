@@ -2,7 +2,7 @@
 #include "leasehold/blocking/open_lock.hpp"
 
 #include "leasehold/blocking/token_call.hpp"
-#include "leasehold/lock_actor.hpp"
+#include "leasehold/lock/lock_subject.hpp"
 
 #include <functional>
 
@@ -25,6 +25,8 @@ struct lock_signals {
   std::promise<void> has_ended;
   std::promise<result<lock_view_ptr>> answer;
   std::promise<failure> release;
+  /// The LOCK has released its lock, and may serve another.
+  std::atomic<bool> is_idle{false};
 };
 
 failure refusal_of_lock(const caf::error& why) {
@@ -37,7 +39,7 @@ failure refusal_of_lock(const caf::error& why) {
 class lock_job final : public open_job {
 public:
   lock_job(std::shared_ptr<host> owner, lock_actor actor, std::stop_token stop,
-           bool is_nested)
+           lock_request request)
     : owner_(std::move(owner)), actor_(std::move(actor)),
       stop_(std::move(stop)) {
     auto on_answer = [to = signals_](caf::expected<lock_grant> got) {
@@ -55,8 +57,8 @@ public:
     if (stop_.stop_requested())
       on_answer(fail(ec::cancelled, "stopped before the work began"));
     else
-      leasehold::internal::ask_then<lock_grant>(
-        actor_, lock_request{.is_nested = is_nested}, on_answer);
+      leasehold::internal::ask_then<lock_grant>(actor_, std::move(request),
+                                                on_answer);
     // This must follow the request, or there would be nothing to cancel.
     on_stop_.emplace(stop_, [this] {
       const caf_scope scope;
@@ -68,8 +70,11 @@ public:
   ~lock_job() override {
     on_stop_.reset();
     const caf_scope scope;
-    if (!is_finished_)
+    // After a failed release, `close_lock` would begin another.
+    if (!signals_->released.stop_requested())
       post_anon(actor_, close_lock{true});
+    else if (!signals_->is_idle || !owner_->keep_idle_lock(actor_))
+      caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown);
     actor_ = nullptr;
   }
 
@@ -145,11 +150,16 @@ public:
     const caf_scope scope;
     auto result = std::make_shared<release_call>(*this);
     is_finished_ = true;
-    leasehold::internal::ask_then<unlocked>(
-      actor_, close_lock{true}, [to = signals_](caf::expected<unlocked> got) {
-        to->release.set_value(got ? failure{} : to_failure(got.error()));
-        to->released.request_stop();
-      });
+    auto stays = is_granted();
+    auto then = [to = signals_, stays](auto got) {
+      to->is_idle = stays && got;
+      to->release.set_value(got ? failure{} : to_failure(got.error()));
+      to->released.request_stop();
+    };
+    if (stays)
+      leasehold::internal::ask_then<unlocked>(actor_, unlock_request{}, then);
+    else
+      leasehold::internal::ask_then<unlocked>(actor_, close_lock{true}, then);
     return result;
   }
 
@@ -236,7 +246,9 @@ std::unique_ptr<open_job> open_lock(std::shared_ptr<host> owner,
                                     const std::string& name,
                                     const open_lock_options& options) {
   const caf_scope scope;
-  lock_settings settings;
+  auto subject = std::make_shared<leasehold::internal::lock_subject>(name);
+  subject->is_reader = options.is_shared;
+  auto& settings = subject->settings;
   settings.expiration = options.ttl;
   settings.acquire_timeout = options.timeout;
   settings.no_wait = !options.wait;
@@ -245,12 +257,14 @@ std::unique_ptr<open_job> open_lock(std::shared_ptr<host> owner,
     settings.poll = options.poll;
   settings.random = owner->random;
   settings.ends_with_caller = false;
-  auto* spawn = options.is_shared ? spawn_shared_lock : spawn_lock;
-  auto got = spawn(owner->system(), owner->lease(), name, settings);
-  if (!got)
-    throw error{{ec::invalid_argument, ec::none, detail_of(got.error())}};
-  return std::make_unique<lock_job>(std::move(owner), std::move(*got),
-                                    options.stop, options.is_nested);
+  if (auto err = complete(*subject, owner->lease()))
+    throw error{{ec::invalid_argument, ec::none, detail_of(err)}};
+  auto actor = owner->take_idle_lock();
+  if (!actor)
+    actor = spawn_lock_for(owner->system(), owner->lease(), *subject);
+  return std::make_unique<lock_job>(
+    std::move(owner), std::move(actor), options.stop,
+    lock_request{.is_nested = options.is_nested, .subject = subject});
 }
 
 } // namespace leasehold::blocking

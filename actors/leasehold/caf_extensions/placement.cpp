@@ -11,18 +11,6 @@ namespace leasehold::internal {
 
 namespace {
 
-thread_local bool is_thread_lent = false;
-
-/// Returns an execution context that hands every actor which a job wakes to
-/// CAF's scheduler.
-executor* scheduler_of(caf::actor_system& sys) {
-#if LEASEHOLD_CAF_017
-  return sys.dummy_execution_unit();
-#else
-  return &sys.scheduler();
-#endif
-}
-
 void run_until_idle(caf::resumable* job, executor* context) {
   while (job->resume(context, std::numeric_limits<std::size_t>::max())
          == caf::resumable::resume_later)
@@ -36,9 +24,8 @@ public:
     // nop
   }
 
-  void run(caf::resumable* job, executor* sender) override {
-    run_until_idle(job, caller_runs::takes_jobs(sender) ? sender
-                                                        : scheduler_of(sys_));
+  void run(caf::resumable* job) override {
+    run_until_idle(job, scheduler_of(sys_));
   }
 
 private:
@@ -73,7 +60,7 @@ class on_own_thread : public placement {
 public:
   /// `wakes` may be null.
   on_own_thread(caf::actor_system& sys, std::shared_ptr<wake_collector> wakes)
-    : sys_(sys), wakes_(std::move(wakes)) {
+    : wakes_(std::move(wakes)) {
     // Run the loop in a detached actor, so that the actor system knows the
     // thread and waits for it.
     sys.spawn<caf::detached + caf::hidden>(
@@ -92,17 +79,10 @@ public:
     slot_->close();
   }
 
-  void run(caf::resumable* job, executor* sender) override {
-    if (caller_runs::takes_jobs(sender)) {
-      caller_runs::add(job, this);
-      return;
-    }
+  void run(caf::resumable* job) override {
     // Copy `slot_`, because the actor may end, and destroy this object, before
     // this call returns.
     auto slot = slot_;
-    if (std::exchange(is_thread_lent, false)
-        && job->resume(scheduler_of(sys_), 1) != caf::resumable::resume_later)
-      return caf::intrusive_ptr_release(job);
     {
       std::lock_guard guard{slot->mtx};
       slot->job = job;
@@ -115,7 +95,6 @@ public:
   }
 
 private:
-  caf::actor_system& sys_;
   /// Keeps the collector alive after the thread has ended, because the actor
   /// still points to it as its execution context.
   std::shared_ptr<wake_collector> wakes_;
@@ -131,12 +110,12 @@ bool has_virtual_time(caf::actor_system& sys) {
   return shown < before || shown > real_clock::now();
 }
 
-lent_thread::lent_thread() noexcept {
-  is_thread_lent = true;
-}
-
-lent_thread::~lent_thread() {
-  is_thread_lent = false;
+executor* scheduler_of(caf::actor_system& sys) {
+#if LEASEHOLD_CAF_017
+  return sys.dummy_execution_unit();
+#else
+  return &sys.scheduler();
+#endif
 }
 
 placement::~placement() = default;

@@ -4,7 +4,9 @@
 // busy. In tests with a virtual clock, they are scheduled like all others.
 #pragma once
 
-#include "leasehold/caf_extensions/threads.hpp"
+#include "leasehold/caf_extensions/job_group.hpp"
+#include "leasehold/caf_extensions/lent_thread.hpp"
+#include "leasehold/compat/version.hpp"
 
 #include <memory>
 #include <utility>
@@ -16,14 +18,17 @@ using detail::executor;
 /// Whether the clock of `sys` is that of a test.
 bool has_virtual_time(caf::actor_system& sys);
 
+/// An execution context that hands each actor which a job wakes to CAF's
+/// scheduler.
+executor* scheduler_of(caf::actor_system& sys);
+
 /// Decides on which thread one actor runs, in place of CAF's scheduler.
 class placement {
 public:
   virtual ~placement();
 
-  /// Runs the actor `job`, and takes over one reference to it. `sender` is the
-  /// context of the actor that has woken it, or null.
-  virtual void run(caf::resumable* job, executor* sender) = 0;
+  /// Runs the actor `job`, and takes over one reference to it.
+  virtual void run(caf::resumable* job) = 0;
 
   /// Called when the actor has ended.
   virtual void close();
@@ -45,18 +50,6 @@ placement_ptr own_thread_with_grouped_wakes(caf::actor_system& sys);
 /// Runs an actor on the thread that sends it a message. Use it only for actors
 /// that never wait, call no observer and set no timer.
 placement_ptr senders_thread(caf::actor_system& sys);
-
-/// While this object exists, the first `own_thread` actor that the current
-/// thread wakes handles that one message at once, on the current thread. Use it
-/// only for messages that run no code of the user.
-class lent_thread {
-public:
-  lent_thread() noexcept;
-  ~lent_thread();
-
-  lent_thread(const lent_thread&) = delete;
-  lent_thread& operator=(const lent_thread&) = delete;
-};
 
 /// Stands in for CAF's scheduler, and gets each job that CAF would schedule.
 class job_receiver : public executor {
@@ -116,9 +109,9 @@ class placed final : public Impl, public placement_tag {
 public:
   template <class... Ts>
   placed(caf::actor_config& cfg, placement_tag tag, placement_ptr where,
-         Ts&&... xs)
+         lending kind, Ts&&... xs)
     : Impl(cfg, std::forward<Ts>(xs)...), placement_tag(tag),
-      where_(std::move(where)) {
+      where_(std::move(where)), kind_(kind) {
     if (where_)
       this->attach_functor([own = where_] { own->close(); });
   }
@@ -145,26 +138,39 @@ public:
 private:
   template <class F>
   void redirect(executor* from, F schedule) {
-    if (!where_)
+    auto* lent = kind_ != lending::never ? lent_thread::current() : nullptr;
+    if (!where_ && lent == nullptr)
       return schedule(from);
-    job_catcher caught{&this->home_system()};
+    auto& sys = this->home_system();
+    job_catcher caught{&sys};
     schedule(&caught);
-    if (caught.job != nullptr)
-      where_->run(caught.job, from);
+    if (caught.job == nullptr
+        || (lent != nullptr && lent->take(sys, caught.job, kind_, where_)))
+      return;
+    where_ ? where_->run(caught.job) : schedule_job(sys, caught.job);
   }
 
   placement_ptr where_;
+  const lending kind_;
 };
 
 /// Spawns an actor on the placement that `make_where` returns, or on CAF's
-/// scheduler if `make_where` is null.
+/// scheduler if `make_where` is null. It runs on a lent thread as `kind` says.
+template <class Impl, class... Ts>
+auto spawn_lendable(caf::actor_system& sys, make_placement make_where,
+                    lending kind, Ts&&... xs) {
+  auto is_real = !has_virtual_time(sys);
+  return sys.spawn<placed<Impl>>(
+    placement_tag{make_where == nullptr},
+    make_where != nullptr && is_real ? make_where(sys) : nullptr,
+    is_real ? kind : lending::never, std::forward<Ts>(xs)...);
+}
+
 template <class Impl, class... Ts>
 auto spawn_placed(caf::actor_system& sys, make_placement make_where,
                   Ts&&... xs) {
-  auto where = make_where != nullptr && !has_virtual_time(sys) ? make_where(sys)
-                                                               : nullptr;
-  return sys.spawn<placed<Impl>>(placement_tag{make_where == nullptr},
-                                 std::move(where), std::forward<Ts>(xs)...);
+  return spawn_lendable<Impl>(sys, make_where, lending::never,
+                              std::forward<Ts>(xs)...);
 }
 
 } // namespace leasehold::internal

@@ -2,10 +2,10 @@
 #pragma once
 
 #include "leasehold/entities.hpp"
-#include "leasehold/entities/batch_queue.hpp"
 #include "leasehold/entities/flush_timer.hpp"
 #include "leasehold/entities/routes.hpp"
 #include "leasehold/entities/trouble_reporter.hpp"
+#include "leasehold/protocol/batch_queue.hpp"
 
 #include <cstdint>
 #include <list>

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/entities/batch_queue.hpp"
 #include "leasehold/entities/host_context.hpp"
+#include "leasehold/protocol/batch_queue.hpp"
 
 #include <atomic>
 #include <map>

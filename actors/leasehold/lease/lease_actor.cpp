@@ -313,12 +313,12 @@ void lease::prune() {
 }
 
 void lease::send_keep(const held& x) {
-  lent_thread scope;
+  const auto scope = lent_thread::for_one_message();
   post(this, keep{x.tok, x.hold, x.window, x.terms, x.managed}).send(renewal_);
 }
 
 void lease::send_drop(const held& x) {
-  lent_thread scope;
+  const auto scope = lent_thread::for_one_message();
   post(this, drop_hold{x.hold_id}).send(renewal_);
 }
 
@@ -326,8 +326,9 @@ void lease::spawn_renewal() {
   // RENEWAL does not use `own_thread_with_grouped_wakes`, which would delay the
   // down messages that it causes when a lease is lost.
   auto make_where = options_.own_threads ? own_thread : nullptr;
-  renewal_ = spawn_placed<renewal>(system(), make_where, outbox_.store(),
-                                   address(), options_);
+  renewal_
+    = spawn_lendable<renewal>(system(), make_where, lending::for_one_message,
+                              outbox_.store(), address(), options_);
   watches_.add(this, renewal_,
                [this](const caf::error&) { replace_renewal(); });
 }
@@ -375,9 +376,12 @@ spawned<lease_actor> spawn_lease(caf::actor_system& sys, backend_actor store,
     return err;
   auto make_where
     = options.own_threads ? internal::own_thread_with_grouped_wakes : nullptr;
-  return lease_actor{internal::spawn_placed<internal::lease>(
-    sys, make_where, std::move(store),
-    internal::filled_in(std::move(options)))};
+  auto stays = options.own_threads
+               || (options.observer && options.observer->runs_user_code());
+  return lease_actor{internal::spawn_lendable<internal::lease>(
+    sys, make_where,
+    stays ? internal::lending::never : internal::lending::for_calls,
+    std::move(store), internal::filled_in(std::move(options)))};
 }
 
 } // namespace leasehold

@@ -2,8 +2,10 @@
 #include "leasehold/lock_actor.hpp"
 
 #include "leasehold/backend/actor_port.hpp"
+#include "leasehold/caf_extensions/placement.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/lease_actor.hpp"
+#include "leasehold/lock/lock_subject.hpp"
 #include "leasehold/protocol/alarms.hpp"
 #include "leasehold/protocol/run_end.hpp"
 
@@ -61,10 +63,9 @@ using lock_impl = lock_actor::extend_with<actor_with<
 /// late operations of one cannot affect the next.
 class lock : public lock_impl::base {
 public:
-  lock(caf::actor_config& cfg, lease_actor lease, std::string name,
-       lock_settings settings, bool is_reader)
-    : lock_impl::base(cfg), lease_(std::move(lease)), name_(std::move(name)),
-      settings_(std::move(settings)), is_reader_(is_reader) {
+  lock(caf::actor_config& cfg, lease_actor lease, lock_subject subject)
+    : lock_impl::base(cfg), lease_(std::move(lease)),
+      subject_(std::move(subject)) {
     // nop
   }
 
@@ -174,6 +175,8 @@ private:
                                   + printable(name_) + " through this object")
                : fail(ec::already_locked,
                       "this object already holds " + printable(name_));
+    if (request.subject)
+      subject_ = *request.subject;
     phase_ = phase::locking;
     cancelled_with_ = ec::none;
     owned_ = token{};
@@ -200,7 +203,7 @@ private:
     locking_ = make_response_promise<lock_grant>();
     auto promise = locking_;
     ask_for_grant(
-      this, lease_, std::move(call), is_reader_,
+      this, lease_, std::move(call), subject_.is_reader,
       [this](grant& won) { on_grant(won); },
       [this](const caf::error& why) { on_refusal(why); });
     return promise;
@@ -348,9 +351,9 @@ private:
   }
 
   lease_actor lease_;
-  std::string name_;
-  lock_settings settings_;
-  const bool is_reader_;
+  lock_subject subject_;
+  const std::string& name_ = subject_.name;
+  const lock_settings& settings_ = subject_.settings;
   phase phase_ = phase::idle;
   bool closed_ = false;
   /// Quit as soon as nothing is held.
@@ -388,11 +391,8 @@ private:
   std::vector<caf::typed_response_promise<unlocked>> releasing_;
 };
 
-namespace {
-
-spawned<lock_actor> spawn_lock_as(bool is_reader, caf::actor_system& sys,
-                                  lease_actor lease, std::string name,
-                                  lock_settings settings) {
+caf::error complete(lock_subject& x, const lease_actor& lease) {
+  auto& [name, settings, is_reader] = x;
   if (!lease)
     return fail(ec::nil_backend, "a lock needs a lease actor",
                 ec::config_invalid);
@@ -411,8 +411,22 @@ spawned<lock_actor> spawn_lock_as(bool is_reader, caf::actor_system& sys,
   settings.release_timeout = std::min(settings.release_timeout, max_duration);
   if (!settings.random)
     settings.random = system_random();
-  return lock_actor{sys.spawn<internal::lock>(std::move(lease), std::move(name),
-                                              std::move(settings), is_reader)};
+  return {};
+}
+
+lock_actor spawn_lock_for(caf::actor_system& sys, lease_actor lease,
+                          lock_subject subject) {
+  return lock_actor{spawn_lendable<lock>(sys, nullptr, lending::for_calls,
+                                         std::move(lease), std::move(subject))};
+}
+
+namespace {
+
+spawned<lock_actor> spawn_lock_as(caf::actor_system& sys, lease_actor lease,
+                                  lock_subject subject) {
+  if (auto err = complete(subject, lease))
+    return err;
+  return spawn_lock_for(sys, std::move(lease), std::move(subject));
 }
 
 } // namespace
@@ -421,15 +435,15 @@ spawned<lock_actor> spawn_lock_as(bool is_reader, caf::actor_system& sys,
 
 spawned<lock_actor> spawn_lock(caf::actor_system& sys, lease_actor lease,
                                std::string name, lock_settings settings) {
-  return internal::spawn_lock_as(false, sys, std::move(lease), std::move(name),
-                                 std::move(settings));
+  return internal::spawn_lock_as(sys, std::move(lease),
+                                 {std::move(name), std::move(settings), false});
 }
 
 spawned<lock_actor> spawn_shared_lock(caf::actor_system& sys, lease_actor lease,
                                       std::string name,
                                       lock_settings settings) {
-  return internal::spawn_lock_as(true, sys, std::move(lease), std::move(name),
-                                 std::move(settings));
+  return internal::spawn_lock_as(sys, std::move(lease),
+                                 {std::move(name), std::move(settings), true});
 }
 
 } // namespace leasehold

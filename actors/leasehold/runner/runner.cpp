@@ -10,6 +10,7 @@
 #include "leasehold/fleet_actor/due_reading.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/protocol/alarms.hpp"
+#include "leasehold/protocol/batch_queue.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/runner/periods.hpp"
@@ -77,6 +78,10 @@ protected:
       },
       [this](const resign& x) { stop(x.ticket, x.how); },
       [this](const slot_asks& x) { on_grant(x); },
+      [this](const batch_ready& batch) {
+        for (auto& [id, got] : reports_.take(batch))
+          on_answer(calls_.at(id), std::move(got));
+      },
       [this](const wake&) {
         if (io_ && io_->on_wake() && poller_) {
           poller_->tick();
@@ -393,13 +398,19 @@ private:
                                   : slot_admission{},
                           x.options);
     // No timeout: work may take days, and a SLOT answers also when it fails.
-    post(this, run_once{std::move(request), style})
-      .request(x.actor, caf::infinite)
-      .then([this, &x](run_report& got) { on_report(x, std::move(got)); },
-            [this, &x](const caf::error& err) {
-              x.actor = nullptr;
-              end_run(x, failed_run(code_of(err), render(err)));
-            });
+    // It is no request of this actor, since CAF searches those one by one.
+    ask_then<run_report>(
+      x.actor, run_once{std::move(request), style},
+      [this, alive = runner_impl{this}, id = x.id](auto got) {
+        reports_.push(alive, {id, std::move(got)}, nullptr);
+      });
+  }
+
+  void on_answer(call& x, caf::expected<run_report> got) {
+    if (got)
+      return on_report(x, std::move(*got));
+    x.actor = nullptr;
+    end_run(x, failed_run(code_of(got.error()), render(got.error())));
   }
 
   void on_report(call& x, run_report got) {
@@ -618,6 +629,8 @@ private:
   /// Callbacks may keep a reference to a call, because no call is erased while
   /// it awaits a reply.
   std::unordered_map<std::uint32_t, call> calls_;
+  /// The answers of the SLOTs, with the IDs of their calls.
+  batch_queue<std::pair<std::uint32_t, caf::expected<run_report>>> reports_;
   /// The ticket and the ID of each call.
   std::set<std::pair<std::uint64_t, std::uint32_t>> tickets_;
   std::uint32_t last_id_ = 0;

@@ -13,9 +13,10 @@ using runner_impl
   = actor_with<caf::result<run_result>(run_work), caf::result<void>(stop_runs),
                // The requests that the actor serves as a LEADER.
                caf::result<run_result>(elect), caf::result<void>(resign),
-               // `slot_asks` comes from SLOTs, and `wake` from the actor
-               // itself.
-               caf::result<void>(slot_asks), caf::result<void>(wake)>;
+               // `slot_asks` and a batch of reports come from SLOTs, and `wake`
+               // from the actor itself.
+               caf::result<void>(slot_asks), caf::result<void>(batch_ready),
+               caf::result<void>(wake)>;
 
 /// A RUNNER that has this handler is a LEADER. The handler is called when a
 /// term as leader, or an attempt to be elected, has ended. It tells the

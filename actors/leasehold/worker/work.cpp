@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/work.hpp"
 
+#include "leasehold/caf_extensions/lent_thread.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/worker.hpp"
 #include "leasehold/worker/family.hpp"
@@ -129,11 +130,14 @@ caf::error
 internal::work_context::checkpoint(std::optional<std::string> state) {
   caf::error result;
   auto repeats = job_.control ? job_.control->repeats() : nullptr;
-  post(self_,
-       checkpoint_request{job_.tok, std::move(state), std::move(repeats)})
-    .request(job_.lease, caf::infinite)
-    .receive([](const confirmation&) {},
-             [&](caf::error& err) { result = std::move(err); });
+  auto ask = [&] {
+    const lent_thread scope;
+    return post(self_, checkpoint_request{job_.tok, std::move(state),
+                                          std::move(repeats)})
+      .request(job_.lease, caf::infinite);
+  };
+  ask().receive([](const confirmation&) {},
+                [&](caf::error& err) { result = std::move(err); });
   return result;
 }
 

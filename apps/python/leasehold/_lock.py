@@ -19,7 +19,9 @@ class Turn:
     cleanup: ExitStack
 
     def __init__(self, request: OwnRequest, run: OwnRun) -> None:
-        self._request, self._run, self._grant = request, run, run.grant()
+        run.await_grant()
+        self._request, self._run = request, run
+        self.token: int = run.found.contents.token
         self._loss: tuple[str, str] | None = None
         self.work_id, self.owner = request.name, caller()
         self.process = os.getpid()
@@ -70,7 +72,7 @@ class Lock:
         """The fencing token. It is None outside of a block, and with
         layout=locks."""
         turn = self._own_turn()
-        return turn._grant.token or None if turn else None
+        return turn.token or None if turn else None
 
     def locked(self) -> bool:
         """Whether the lock is still held. This only reads the clock."""
@@ -107,7 +109,8 @@ class Lock:
             request.prepare(Patience())
         with ExitStack() as cleanup:
             run = cleanup.enter_context(request.begin())
-            run.wait(ON_ANSWER)
+            if not run.found:
+                run.wait(ON_ANSWER)
             turn = Turn(request, run)
             turn.cleanup = cleanup.pop_all()
             self._turns.setdefault(turn.owner, []).append(turn)

@@ -86,13 +86,14 @@ def give_up(call: c_void_p) -> None:
 class OwnRun:
     """Implements the protocol `Run` with a job of the C library."""
 
-    def __init__(self, handle: c_void_p, is_run: bool) -> None:
+    def __init__(self, handle: c_void_p) -> None:
         self._handle, self.is_released = handle, False
-        self._is_run = is_run
         # Unlike `is_released`, this stays false if an interrupt cuts the
         # release short.
         self.has_ended = False
         self.is_granted = self.is_stopped = False
+        #: Null until the library has told of the grant.
+        self.found = POINTER(c.Grant)()
         if green.patcher():
             c.library().leasehold_set_step(0)
 
@@ -162,15 +163,17 @@ class OwnRun:
                                                 end - time.monotonic())
             green.yield_to_others(began)
 
-    def grant(self) -> Grant:
-        found = POINTER(c.Grant)()
-        self._call("leasehold_await", byref(found),
-                   deadline_exceeded="lease_held")
+    def await_grant(self) -> None:
+        if not self.found:
+            self._call("leasehold_await", byref(self.found),
+                       deadline_exceeded="lease_held")
         self.is_granted = True
-        if self._is_run:
-            # A warning about the checkpoint precedes the block.
-            follow_library(os.getpid())()
-        x, due = found.contents, c_int64()
+
+    def grant(self) -> Grant:
+        self.await_grant()
+        # A warning about the checkpoint precedes the block.
+        follow_library(os.getpid())()
+        x, due = self.found.contents, c_int64()
         self._call("leasehold_due", byref(due))
         prior = Prior(x.prior_exit.decode(), x.prior_reason.decode(),
                       x.prior_holder.decode())

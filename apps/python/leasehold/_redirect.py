@@ -198,7 +198,8 @@ class Redirect(hooks.Hooks):
         kind = (self._kinds.get(job._request._clients)
                 if isinstance(job._request, OwnRequest)
                 else refusing_kind(self._real_url))
-        job._grant = job._grant._replace(store=kind or job._grant.store)
+        if kind and isinstance(job, BaseJob):
+            job._grant = job._grant._replace(store=kind)
         if self._take_due("stop", job):
             self.stop(job.work_id)
 

@@ -103,7 +103,7 @@ class OwnRequest(Request):
     @contextmanager
     def begin(self, task: object = None) -> Iterator[OwnRun]:
         clients, terms, outer = self._clients, self._terms, self._step()
-        run = OwnRun(job := c_void_p(), not terms.lock)
+        run = OwnRun(job := c_void_p())
         if (clients.is_stopped and clients.is_closed) or (
                 clients.terminated_in == os.getpid()
                 and not (terms.lock or outer)):
@@ -131,8 +131,11 @@ class OwnRequest(Request):
             if not terms.lock and green.is_main_thread():
                 holds.add(run, partial(self._note_signal, run, bool(outer)),
                           task, terms.grace)
-            c.call("leasehold_request", client.handle, self._work,
-                   byref(terms), byref(job))
+            asked = client.handle, self._work, byref(terms), byref(job)
+            if terms.lock and not task:
+                c.call("leasehold_begin_acquire", *asked, byref(run.found))
+            else:
+                c.call("leasehold_request", *asked)
             if run.is_stopped:
                 run.stop()
             yield run

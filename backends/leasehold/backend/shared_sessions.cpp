@@ -4,6 +4,7 @@
 #include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/support/full_store.hpp"
+#include "leasehold/support/lent_call.hpp"
 #include "leasehold/support/threads.hpp"
 
 #include <algorithm>
@@ -89,23 +90,26 @@ public:
         x.prober.join();
   }
 
-  /// Waits for a session. Returns false if there is an `outage` instead.
+  /// Waits for a session. Returns false if there is an `outage` instead, or a
+  /// lent call would have to wait.
   bool take(claim& call) {
     std::unique_lock guard{mtx_};
     if (call.own.state != health::working || call.own.is_busy)
       start_probes(call);
-    if (!serve(call)) {
+    if (!serve(call) && !lent_call::leave()) {
       waiting_.push_back(&call);
       call.decided.wait(guard, [&] { return call.given || call.outage; });
     }
     return call.given != nullptr;
   }
 
-  /// Calls `fn` on a session that is marked as busy, and frees that session.
+  /// Calls `fn` on a session that is marked as busy, and frees that session
+  /// unless a lent call was left there.
   template <class F>
   auto use(session& x, F fn) try {
     auto result = fn(*x.store);
-    give_back(x, fault_in(result));
+    if (!lent_call::was_left())
+      give_back(x, fault_in(result));
     return result;
 
   } catch (const std::exception&) {
@@ -257,11 +261,16 @@ private:
 };
 
 /// The store that one BACKEND sees.
-class shared_session final : public backend::store {
+class shared_session final : public backend::store, public lendable_store {
 public:
   shared_session(std::shared_ptr<session_lender> lender, std::size_t index)
     : lender_(std::move(lender)), own_(lender_->sessions[index]) {
     // nop
+  }
+
+  bool is_lendable() const noexcept override {
+    const auto* x = dynamic_cast<const lendable_store*>(own_.store.get());
+    return x != nullptr && x->is_lendable();
   }
 
   std::vector<backend::outcome>
@@ -315,10 +324,13 @@ private:
     // gets no new one, the call moves to another session.
     for (auto is_first = true;; is_first = false) {
       session_lender::claim call{own_, is_heavy, has_checkpoint};
-      if (!lender_->take(call))
+      call.given = std::exchange(left_on_, nullptr);
+      if (call.given == nullptr && !lender_->take(call))
         return fail(call.outage.value_or(""));
       auto got = lender_->use(*call.given, fn);
-      if (!is_first || !is_turned_away(fault_in(got))
+      if (lent_call::was_left())
+        left_on_ = call.given;
+      if (left_on_ != nullptr || !is_first || !is_turned_away(fault_in(got))
           || !lender_->has_alternative_to(*call.given))
         return got;
     }
@@ -334,6 +346,8 @@ private:
 
   const std::shared_ptr<session_lender> lender_;
   session_lender::session& own_;
+  /// The session that stays busy for a lent call that was left.
+  session_lender::session* left_on_ = nullptr;
 };
 
 } // namespace

@@ -3,6 +3,7 @@
 
 #include "leasehold/postgres/binary.hpp"
 #include "leasehold/postgres/postgres_session.hpp"
+#include "leasehold/support/lent_call.hpp"
 
 #include <poll.h>
 #include <sys/socket.h>
@@ -88,6 +89,7 @@ PGconn* postgres_connection::conn() const noexcept {
 void postgres_connection::drop() noexcept {
   // Prepared statements end with the session.
   prepared_.clear();
+  unread_.clear();
   if (session_) {
     // The socket is shut down first, so that nothing more is sent or received,
     // and closing cannot block.
@@ -146,8 +148,10 @@ std::vector<std::string> postgres_connection::take_notifications() {
 
 reply postgres_connection::connect(limit_clock::time_point end) {
   conversation whole{*this};
-  if (session_ && is_alive())
+  if (has_unread_reply() || (session_ && is_alive()))
     return ok_reply<reply>();
+  if (lent_call::leave())
+    return {};
   drop();
   auto start = [&] {
     auto got = start_session(end);
@@ -210,7 +214,8 @@ duration postgres_connection::left_until(limit_clock::time_point end) const {
 // The server's timeouts are set again only if this call has already used part
 // of its time, or if the previous call has shortened them.
 reply postgres_connection::begin_call(limit_clock::time_point end) {
-  if (auto state = connect(end); !state.ok() || is_pooled_)
+  if (auto state = connect(end);
+      !state.ok() || is_pooled_ || has_unread_reply())
     return state;
   auto left = left_until(end);
   auto tolerance = options_.timeout / 10;
@@ -219,6 +224,8 @@ reply postgres_connection::begin_call(limit_clock::time_point end) {
                       && left > server_timeout_ + tolerance;
   if (!is_too_long && !is_too_short)
     return ok_reply<reply>();
+  if (lent_call::leave())
+    return {};
   auto result = exchange(settings(left), end);
   result.sent = false;
   return result;
@@ -302,6 +309,15 @@ reply postgres_connection::finish(limit_clock::time_point end,
     pollfd input{PQsocket(conn()), POLLIN, 0};
     if (::poll(&input, 1, 0) > 0 && PQconsumeInput(conn()) == 0)
       return lost(false, PQerrorMessage(conn()));
+  }
+  for (const auto* lent = lent_call::current();
+       lent != nullptr && PQisBusy(conn()) != 0;) {
+    if (wait_for_socket(PQsocket(conn()), POLLIN, lent->reply_by)
+          != readiness::ready
+        && lent_call::leave())
+      return {};
+    if (PQconsumeInput(conn()) == 0)
+      return lost(true, PQerrorMessage(conn()));
   }
   reply result;
   result.sent = true;
@@ -389,6 +405,14 @@ reply postgres_connection::run_once(const prepared_statement& stmt,
   conversation whole{*this};
   if (auto state = begin_call(end); !state.ok())
     return state;
+  const auto* prepares
+    = is_pooled_ || prepared_.contains(stmt.name) ? nullptr : &stmt;
+  if (has_unread_reply())
+    return std::exchange(unread_, {}) == stmt.name
+             ? finish(end, prepares)
+             : lost(true, "the call has changed while it was under way");
+  if (lent_call::leave_unless_first())
+    return {};
   std::vector<const char*> values;
   std::vector<int> lengths;
   std::vector<int> formats(params.size(), 1);
@@ -397,10 +421,9 @@ reply postgres_connection::run_once(const prepared_statement& stmt,
     lengths.push_back(param ? static_cast<int>(param->size()) : 0);
   }
   auto count = static_cast<int>(params.size());
-  auto is_new = !is_pooled_ && !prepared_.contains(stmt.name);
-  auto is_pipeline = is_pooled_ || is_new;
+  auto is_pipeline = is_pooled_ || prepares != nullptr;
   auto is_sent = !is_pipeline || PQenterPipelineMode(conn()) != 0;
-  if (is_new)
+  if (prepares != nullptr)
     is_sent = is_sent
               && PQsendPrepare(conn(), stmt.name.c_str(),
                                (to_primary + stmt.text).c_str(), 0, nullptr)
@@ -425,7 +448,10 @@ reply postgres_connection::run_once(const prepared_statement& stmt,
              != 0;
   if (!is_sent || (is_pipeline && PQpipelineSync(conn()) == 0))
     return lost(false, PQerrorMessage(conn()));
-  return finish(end, is_new ? &stmt : nullptr);
+  auto result = finish(end, prepares);
+  if (lent_call::was_left())
+    unread_ = stmt.name;
+  return result;
 }
 
 reply postgres_connection::run_text(const std::string& sql,

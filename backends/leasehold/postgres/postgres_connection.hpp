@@ -201,6 +201,11 @@ public:
     return sessions_;
   }
 
+  /// Whether a lent call has left its reply for the next call.
+  bool has_unread_reply() const noexcept {
+    return !unread_.empty();
+  }
+
   /// Closes the connection; the next call reconnects.
   void drop() noexcept;
 
@@ -259,6 +264,9 @@ private:
 
   /// The reason of the last refusal.
   refusal refusal_;
+
+  /// The name of the statement whose reply a lent call has left unread.
+  std::string unread_;
 
   /// Names of the statements that this session has prepared.
   std::set<std::string> prepared_;

@@ -9,7 +9,9 @@ failure postgres_sequence::prepare() {
   auto res = sql_.connect();
   if (!res.ok())
     return sql_.fault_of(res).why;
-  issued_before_ = options_.issued.get();
+  // Tokens that were issued since a statement was sent say nothing about it.
+  if (!sql_.connection().has_unread_reply())
+    issued_before_ = options_.issued.get();
   if (sql_.connection().sessions() != prepared_session_) {
     auto least = binary_bigint(issued_before_);
     res = sql_.run("find_sequence", {least});

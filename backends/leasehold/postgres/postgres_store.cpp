@@ -4,6 +4,7 @@
 #include "leasehold/backend/run_lines.hpp"
 #include "leasehold/postgres/postgres_sequence.hpp"
 #include "leasehold/sql/batch_store.hpp"
+#include "leasehold/support/lent_call.hpp"
 
 #include <algorithm>
 #include <array>
@@ -39,7 +40,9 @@ bool follows_release(const outcome& got) {
              || before.reason != release_reason::none);
 }
 
-class postgres_store final : public batch_store, public digest_source {
+class postgres_store final : public batch_store,
+                             public digest_source,
+                             public lendable_store {
 public:
   explicit postgres_store(const postgres_options& options)
     : batch_store("PostgreSQL", limits, options.connection.timeout,

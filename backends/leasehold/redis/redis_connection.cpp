@@ -3,6 +3,7 @@
 
 #include "leasehold/random.hpp"
 #include "leasehold/redis/redis_search.hpp"
+#include "leasehold/support/lent_call.hpp"
 
 #include <algorithm>
 #include <thread>
@@ -62,6 +63,7 @@ redis_connection::redis_connection(redis_group_ptr group,
 
 void redis_connection::drop() noexcept {
   session_.reset();
+  has_unread_reply_ = false;
 }
 
 redis_answer redis_connection::connect(limit_clock::time_point end) {
@@ -72,8 +74,16 @@ redis_answer redis_connection::connect(limit_clock::time_point end) {
              ? ok_reply<redis_answer>()
              : redis_loss("the server went away");
   };
-  if (session_ && check().ok())
+  // In a group or with replicas, a call may be more than its script.
+  auto is_plain = session_ && !session_->asks_first
+                  && !group_->has_discovery_nodes()
+                  && group_->settings.replicas == 0;
+  if (!is_plain && lent_call::leave())
+    return {};
+  if (has_unread_reply_ || (session_ && check().ok()))
     return ok_reply<redis_answer>();
+  if (lent_call::leave())
+    return {};
   drop();
   auto problem = opener_.connect(session_, end, check);
   if (problem.code == ec::unavailable)
@@ -291,7 +301,18 @@ void redis_connection::give_identity(limit_clock::time_point end) {
 
 redis_answer redis_connection::exchange(const redis_words& command,
                                         limit_clock::time_point end) {
-  auto result = session_->peer.wire.exchange(command, end);
+  if (lent_call::leave_unless_first())
+    return {};
+  const auto* lent = lent_call::current();
+  auto& wire = session_->peer.wire;
+  auto result
+    = std::exchange(has_unread_reply_, false)
+        ? wire.receive(end)
+        : wire.exchange(command, lent != nullptr ? lent->reply_by : end);
+  if (result.message == too_late && result.sent && lent_call::leave()) {
+    has_unread_reply_ = true;
+    return result;
+  }
   if (result.message == too_late)
     group_->note_silence(session_->peer.address.numeric, true);
   if (result.is_lost())

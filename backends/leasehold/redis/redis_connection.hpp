@@ -91,6 +91,8 @@ private:
   const std::optional<redis_endpoint> importer_;
   session_opener<redis_session> opener_;
   std::unique_ptr<redis_session> session_;
+  /// A lent call has left its reply for the next call.
+  bool has_unread_reply_ = false;
   std::shared_ptr<void> watch_;
   std::optional<window_time> denied_at_;
 

@@ -8,6 +8,7 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/session/replica_reconnect.hpp"
 #include "leasehold/sql/details.hpp"
+#include "leasehold/support/lent_call.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -64,7 +65,9 @@ std::string rule_of(const operation& op) {
          + word(due.at_us) + word(due.missed_us) + std::to_string(due.schedule);
 }
 
-class redis_store : public backend::store, public conflict_finder {
+class redis_store : public backend::store,
+                    public conflict_finder,
+                    public lendable_store {
 public:
   explicit redis_store(const redis_options& options)
     : options_(options), keys_(options),

@@ -1,0 +1,22 @@
+// SPDX-License-Identifier: Apache-2.0
+#pragma once
+
+#include "leasehold/lock_actor.hpp"
+
+namespace leasehold::internal {
+
+/// Which lock a LOCK serves, and how.
+struct lock_subject {
+  std::string name;
+  lock_settings settings;
+  bool is_reader = false;
+};
+
+/// Fills in the defaults for a LOCK over `lease`, and checks the result.
+caf::error complete(lock_subject& x, const lease_actor& lease);
+
+/// `subject` must be complete.
+lock_actor spawn_lock_for(caf::actor_system& sys, lease_actor lease,
+                          lock_subject subject);
+
+} // namespace leasehold::internal
