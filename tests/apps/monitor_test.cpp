@@ -510,7 +510,9 @@ BOOST_AUTO_TEST_CASE(hostile_text_stays_text_on_the_pages_of_the_fleet) {
   }
   fleet_snapshot seen{all, {ec::unavailable, ec::none, evil}, evil};
   http::holder_colors colors;
-  colors.update(*all);
+  seen.holders = std::make_shared<run_holders>(
+    run_holders{{evil, true}, {evil + "2", false}});
+  colors.update(seen);
   auto check = [](const std::string& page) {
     BOOST_TEST(contains(page, "&quot;&#39;&gt;&lt;script&gt;"));
     BOOST_TEST(!contains(page, "<script"));

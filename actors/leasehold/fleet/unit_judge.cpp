@@ -412,7 +412,8 @@ void unit_judge::decide(unit_report& x, const list_status& listed,
     x.condition = held ? unit_condition::running : unit_condition::idle;
 }
 
-unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
+unit_report unit_judge::judge(backend::row record, std::int64_t now_us,
+                              bool keeps_history) const {
   internal::undo_operator_lapse(record, now_us);
   unit_report result{record.work_id};
   result.runs = runs_of(record, now_us);
@@ -453,7 +454,8 @@ unit_report unit_judge::judge(backend::row record, std::int64_t now_us) const {
       = {report->entities,
          seconds > 0 ? static_cast<double>(report->recent) / seconds : 0};
   }
-  record.history.reset();
+  if (!keeps_history)
+    record.history.reset();
   if (is_held(record, now_us))
     result.holder_id = record.holder_id;
   if (!result.runs.empty() || !result.holder_id.empty()

@@ -31,7 +31,8 @@ public:
 
   /// Judges a row that was listed with details and history at `now_us`. If the
   /// row has its state, the progress is also read from that.
-  unit_report judge(backend::row record, std::int64_t now_us) const;
+  unit_report judge(backend::row record, std::int64_t now_us,
+                    bool keeps_history = false) const;
 
   /// Judges a unit that has no record.
   unit_report judge_absent(const std::string& work_id) const;

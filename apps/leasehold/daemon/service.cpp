@@ -186,7 +186,7 @@ struct service::impl {
               describe(checks, x.query.find("verbose") != std::string::npos)};
     }
     if (x.path == "/metrics") {
-      auto seen = fleet.get(fleet_metrics_age, fleet_read_timeout);
+      auto seen = fleet.get_counts(fleet_metrics_age, fleet_read_timeout);
       auto is_current = seen.is_known() && seen.failure.ok();
       return {200, "text/plain; version=0.0.4; charset=utf-8",
               watch.render_metrics(is_current ? seen.all.get() : nullptr)};
@@ -202,7 +202,7 @@ struct service::impl {
     if ((x.path == "/" || x.path == "/unit") && options.page) {
       auto seen = fleet.get({}, fleet_read_timeout);
       auto query = http::page_query::parse(x.query);
-      colors.update(*seen.all);
+      colors.update(seen);
       if (x.path == "/unit")
         return http::make_unit_page(watch.status(), seen, colors, query);
       return {200, http::html_text,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/fleet_json.hpp"
 
+#include "leasehold/overview/packed_runs.hpp"
 #include "leasehold/overview/summary.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/remedy.hpp"
@@ -76,7 +77,8 @@ response make_fleet_json(const fleet_snapshot& seen, const page_query& query) {
                                  {"crashed", x.has_crashed()}});
   for (std::size_t i = 0; i < units.size(); ++i)
     if (i / units_per_document + 1 == query.page)
-      result["units"].push_back(unit_json(*units[i], all));
+      result["units"].push_back(
+        unit_json(unpacked(*units[i], all.now_us), all));
   return {seen.is_known() ? 200 : 503, "application/json",
           to_json_text(result, -1) + '\n'};
 }

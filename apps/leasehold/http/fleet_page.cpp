@@ -5,12 +5,14 @@
 #include "leasehold/http/document.hpp"
 #include "leasehold/http/fleet_parts.hpp"
 #include "leasehold/http/timeline.hpp"
+#include "leasehold/overview/packed_runs.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/remedy.hpp"
 #include "leasehold/text/runs.hpp"
 
 #include <algorithm>
+#include <deque>
 #include <set>
 
 namespace leasehold::app::http {
@@ -193,9 +195,10 @@ private:
                         {.condition = to_string(condition)},
                         distinct});
     }
-    auto rows = items(std::move(groups), troubles_shown,
-                      [this](auto& x) { return trouble_of(x); })
-                + missing_members();
+    auto rows
+      = items(std::move(groups), troubles_shown,
+              [this](auto& x) { return trouble_of(unpacked(x, now_us_)); })
+        + missing_members();
     for (auto& [pool, text] : schedule_conflicts(all_.fleet))
       rows += item(badge("schedule", tone::attention), text);
     auto& wishes = all_.fleet.wishes;
@@ -359,10 +362,11 @@ private:
   html runs(const unit_refs& units) const {
     auto count = (units.size() + units_per_page - 1) / units_per_page;
     auto page = std::clamp<std::size_t>(count, 1, query_.page);
+    std::deque<unit_report> whole;
     unit_refs shown;
     for (auto i = (page - 1) * units_per_page;
          i < std::min(page * units_per_page, units.size()); ++i)
-      shown.push_back(units[i]);
+      shown.push_back(&whole.emplace_back(unpacked(*units[i], now_us_)));
     timeline axis{shown, query_, now_us_, colors_};
     html rows;
     if (query_.is_searching)

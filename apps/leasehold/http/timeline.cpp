@@ -37,14 +37,13 @@ duration fitting_span(const unit_refs& units, std::int64_t now_us) {
 
 } // namespace
 
-void holder_colors::update(const fleet::overview& all) {
+void holder_colors::update(const fleet_snapshot& seen) {
   std::set<std::string_view> present;
   std::set<std::string_view> former;
-  for (auto& x : all.fleet.members)
+  for (auto& x : seen.all->fleet.members)
     present.insert(x.holder_id);
-  for (auto& x : all.units)
-    for (auto& run : x.runs)
-      (run.ended_us == 0 ? present : former).insert(run.holder_id);
+  for (const auto& [holder, is_at_work] : *seen.holders)
+    (is_at_work ? present : former).insert(holder);
   std::erase_if(indexes_, [&](auto& x) {
     return !present.contains(x.first) && !former.contains(x.first);
   });

@@ -5,6 +5,7 @@
 
 #include "leasehold/http/html.hpp"
 #include "leasehold/http/page_query.hpp"
+#include "leasehold/overview/reader.hpp"
 #include "leasehold/overview/summary.hpp"
 
 #include <cstdint>
@@ -18,7 +19,7 @@ namespace leasehold::app::http {
 /// overview. Former holders are grey if no colour is free.
 class holder_colors {
 public:
-  void update(const fleet::overview& all);
+  void update(const fleet_snapshot& seen);
 
   /// Returns the CSS class that sets the variable `--c` to the holder's colour.
   std::string of(std::string_view holder) const;

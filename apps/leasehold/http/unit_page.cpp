@@ -5,6 +5,7 @@
 #include "leasehold/http/document.hpp"
 #include "leasehold/http/fleet_parts.hpp"
 #include "leasehold/http/timeline.hpp"
+#include "leasehold/overview/packed_runs.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"
@@ -71,13 +72,14 @@ response make_unit_page(const process_status& server,
   auto* x = find_unit(*seen.all, query.id);
   if (x != nullptr) {
     auto& all = seen.all->fleet;
-    timeline axis{{x}, query, all.now_us, colors};
+    auto whole = unpacked(*x, all.now_us);
+    timeline axis{{&whole}, query, all.now_us, colors};
     page.has_trouble = is_trouble(x->condition);
-    page.body += card("unit", name, unit_facts(*x, all));
+    page.body += card("unit", name, unit_facts(whole, all));
     page.body
       += card("timeline", "Last runs",
-              markup("<div class=row>{}{}</div>", axis.draw(*x), axis.axis())
-                + past_runs(*x, all.now_us, colors) + axis.legend({x}),
+              markup("<div class=row>{}{}</div>", axis.draw(whole), axis.axis())
+                + past_runs(whole, all.now_us, colors) + axis.legend({&whole}),
               axis.choices());
   } else if (seen.is_known()) {
     page.body

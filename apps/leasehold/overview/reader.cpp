@@ -6,6 +6,7 @@
 #include "leasehold/fleet/absent_units.hpp"
 #include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
+#include "leasehold/overview/packed_runs.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/store/readers.hpp"
@@ -62,24 +63,6 @@ bool shorten_histories(std::vector<backend::row>& rows, std::size_t count) {
   return result;
 }
 
-/// Keeps at most `most_overview_rows` of the units that have no record in the
-/// store, and returns how many it has dropped. The limit is needed because a
-/// member's list of units can name any number of them in a few bytes.
-std::size_t limit_absent_units(fleet::overview& all) {
-  std::size_t absent = 0;
-  auto dropped = std::erase_if(all.units, [&](auto& x) {
-    if (x.record || ++absent <= most_overview_rows)
-      return false;
-    ++all.omitted[x.pool].at(static_cast<std::size_t>(x.condition));
-    return true;
-  });
-  if (dropped > 0) {
-    all.units.shrink_to_fit();
-    all.is_complete = false;
-  }
-  return dropped;
-}
-
 struct overview_reading {
   fleet_snapshot found;
   /// The cost of the read in statements, for the rate limit. A listing counts
@@ -97,75 +80,139 @@ bool lacks_states(const backend::listing& records) {
   });
 }
 
-/// Reads the records beyond the first `most_overview_rows`, and adds the units
-/// that are in trouble or in use to `all`, so that a large fleet hides no
-/// trouble. It adds at most `most_overview_rows` units in trouble and as many
-/// others, and only counts the rest.
-backend::listing read_later_units(backend::store& from, fleet::overview& all,
-                                  backend::list_query query,
-                                  overview_reading& result) {
-  const fleet::unit_judge judge{all.fleet};
-  fleet::absent_units absent{judge, query.prefix, query.after};
-  auto room_for_trouble = most_overview_rows;
-  auto room_for_others = most_overview_rows;
-  std::size_t omitted = 0;
-  auto add = [&](fleet::unit_report x) {
+/// Judges records in the order of their work IDs, and adds their units to an
+/// overview, or only to its counts.
+///
+/// After the first `most_overview_rows` records it adds only the units that are
+/// in trouble or in use, so that a large fleet hides no trouble. It adds at
+/// most that many in trouble, as many others, and as many without a record: a
+/// member's list can name any number of those in a few bytes.
+class unit_collector {
+public:
+  unit_collector(fleet::overview& all, const std::string& prefix,
+                 bool only_counts)
+    : all_(all), judge_(all.fleet), absent_(judge_, prefix),
+      only_counts_(only_counts) {
+    // nop
+  }
+
+  void add(backend::listing& page) {
+    all_.fleet.now_us = page.now_us;
+    for (auto& x : page.rows) {
+      absent_.before(x.work_id, [this](auto& id) { add_absent(id); });
+      if (judge_.is_work(x))
+        add(judge_.judge(std::move(x), page.now_us, true));
+    }
+    page.rows = std::vector<backend::row>{};
+  }
+
+  void finish() {
+    absent_.rest([this](auto& id) { add_absent(id); });
+    all_.is_complete = left_out + never_run == 0;
+  }
+
+  bool is_past_first_rows = false;
+  std::size_t left_out = 0;
+  std::size_t never_run = 0;
+  run_holders holders;
+
+private:
+  void add_absent(const std::string& work_id) {
+    add(judge_.judge_absent(work_id));
+  }
+
+  bool has_room_for(const fleet::unit_report& x) {
+    if (!is_past_first_rows)
+      return true;
     auto needs_look = x.condition <= fleet::unit_condition::paused;
     auto is_in_use
       = x.condition == fleet::unit_condition::running
-        || judge.named().contains(x.work_id)
+        || judge_.named().contains(x.work_id)
         || (!x.pool.empty() && x.condition != fleet::unit_condition::retired);
-    auto& room = is_trouble(x.condition) ? room_for_trouble : room_for_others;
-    if ((needs_look || is_in_use) && room > 0) {
-      --room;
-      all.units.push_back(std::move(x));
-    } else {
-      ++all.omitted[x.pool].at(static_cast<std::size_t>(x.condition));
-      ++omitted;
-    }
-  };
-  auto add_absent = [&](auto& id) { add(judge.judge_absent(id)); };
-  std::size_t rows = 0;
-  auto take = [&](backend::listing& page) {
-    rows += page.rows.size();
-    shorten_histories(page.rows, backend::default_history_runs + 1);
-    all.fleet.now_us = page.now_us;
-    for (auto& x : page.rows) {
-      absent.before(x.work_id, add_absent);
-      if (judge.is_work(x))
-        add(judge.judge(std::move(x), page.now_us));
-    }
-    return true;
-  };
-  auto got = list_pages(from, std::move(query), take, {.fits_histories = true});
-  result.statements += static_cast<int>(rows / backend::history_page_rows) + 1;
-  absent.rest(add_absent);
-  all.is_complete = omitted == 0;
-  if (auto& caveat = result.found.caveat; omitted != 0 && caveat.empty())
+    return (needs_look || is_in_use)
+           && ++(is_trouble(x.condition) ? in_trouble_ : others_)
+                <= most_overview_rows;
+  }
+
+  void add(fleet::unit_report x) {
+    // The metrics show the load of each shard.
+    if ((only_counts_ && !x.shard) || !has_room_for(x))
+      return omit(x, left_out);
+    if (!x.record && ++without_record_ > most_overview_rows)
+      return omit(x, never_run);
+    for (const auto& run : x.runs)
+      holders[run.holder_id] |= run.ended_us == 0;
+    pack_runs(x);
+    all_.units.push_back(std::move(x));
+  }
+
+  void omit(const fleet::unit_report& x, std::size_t& count) {
+    ++all_.omitted[x.pool].at(static_cast<std::size_t>(x.condition));
+    ++count;
+  }
+
+  fleet::overview& all_;
+  const fleet::unit_judge judge_;
+  fleet::absent_units absent_;
+  const bool only_counts_;
+  std::size_t in_trouble_ = 0;
+  std::size_t others_ = 0;
+  std::size_t without_record_ = 0;
+};
+
+/// Adds the units of the first `records`, and reads the others from `rest`.
+backend::listing read_units(backend::store& from, fleet::overview& all,
+                            backend::listing records,
+                            const backend::list_query& rest, bool only_counts,
+                            overview_reading& result) {
+  unit_collector units{all, rest.prefix, only_counts};
+  units.add(records);
+  if (!rest.after.empty()) {
+    units.is_past_first_rows = true;
+    std::size_t rows = 0;
+    auto take = [&](backend::listing& page) {
+      rows += page.rows.size();
+      shorten_histories(page.rows, backend::default_history_runs + 1);
+      units.add(page);
+      return true;
+    };
+    records = list_pages(from, rest, take, {.fits_histories = true});
+    result.statements
+      += static_cast<int>(rows / backend::history_page_rows) + 1;
+  }
+  units.finish();
+  result.found.holders
+    = std::make_shared<run_holders>(std::move(units.holders));
+  if (auto& caveat = result.found.caveat; units.left_out != 0 && caveat.empty())
     caveat = fmt::format("After the first {} records, only units in trouble or "
                          "in use are shown; {} others are left out.",
-                         most_overview_rows, omitted);
-  return got;
+                         most_overview_rows, units.left_out);
+  else if (units.never_run != 0 && caveat.empty())
+    caveat = fmt::format("{} more units that have never run are not shown.",
+                         units.never_run);
+  return records;
 }
 
 overview_reading read_overview(const backend::store_source& source,
                                backend::store& from, const std::string& prefix,
-                               paging how) {
+                               paging how, bool only_counts) {
   overview_reading result;
+  // The fleet's own records are among the first rows, unless those are too few.
+  auto first_rows = only_counts ? std::size_t{backend::history_page_rows}
+                                : most_overview_rows;
   std::vector<backend::row> rows;
   auto take = [&](backend::listing& page) {
-    page.rows.resize(
-      std::min(page.rows.size(), most_overview_rows - rows.size()));
+    page.rows.resize(std::min(page.rows.size(), first_rows - rows.size()));
     std::ranges::move(page.rows, std::back_inserter(rows));
     if (shorten_histories(rows, runs_for_each(rows)))
       result.has_long_histories = true;
-    return rows.size() < most_overview_rows;
+    return rows.size() < first_rows;
   };
   auto got = list_pages(from, fleet::overview_query(prefix), take, how);
   result.statements
     = std::min(static_cast<int>(rows.size() / backend::history_page_rows) + 1,
                most_overview_pages);
-  auto is_complete = rows.size() < most_overview_rows;
+  auto is_complete = rows.size() < first_rows;
   got.rows = std::move(rows);
   auto view = fleet::to_view(got);
   if (got.code == ec::none && has_fencing_tokens(source)
@@ -191,16 +238,14 @@ overview_reading read_overview(const backend::store_source& source,
   if (!is_complete)
     rest.after = got.rows.back().work_id;
   auto all
-    = fleet::to_overview(std::move(got), std::move(view), prefix, is_complete);
-  if (!is_complete)
-    if (auto why = read_later_units(from, all, std::move(rest), result);
-        why.code != ec::none) {
-      result.found.failure = {why.code, why.also, why.detail};
-      return result;
-    }
-  if (auto dropped = limit_absent_units(all); dropped > 0 && caveat.empty())
-    caveat = fmt::format("{} more units that have never run are not shown.",
-                         dropped);
+    = fleet::to_overview({.now_us = got.now_us, .rows = {}, .detail = {}},
+                         std::move(view), prefix, false);
+  if (auto why
+      = read_units(from, all, std::move(got), rest, only_counts, result);
+      why.code != ec::none) {
+    result.found.failure = {why.code, why.also, why.detail};
+    return result;
+  }
   std::set<std::string> types;
   for (auto& x : all.units) {
     if (x.shard)
@@ -230,11 +275,18 @@ struct overview_reader::shared {
   const bool shows_seal;
   std::mutex mtx{};
   std::condition_variable changed{};
-  fleet_snapshot latest{};
-  /// When the latest read began; absent before the first.
-  std::optional<clock::time_point> began{};
-  clock::time_point allowed{};
-  bool is_reading = false;
+
+  struct reading {
+    fleet_snapshot latest{};
+    /// When the latest read began; absent before the first.
+    std::optional<clock::time_point> began{};
+    clock::time_point allowed{};
+    bool is_wanted = false;
+  };
+
+  reading whole{};
+  reading counts{};
+  bool has_thread = false;
   bool is_over = false;
 
   void run() {
@@ -244,12 +296,15 @@ struct overview_reader::shared {
     clock::time_point seal_due;
     std::unique_lock guard{mtx};
     for (;;) {
-      changed.wait(guard, [this] { return is_reading || is_over; });
+      changed.wait(guard, [this] {
+        return whole.is_wanted || counts.is_wanted || is_over;
+      });
       if (is_over)
         return;
+      auto& own = counts.is_wanted ? counts : whole;
       guard.unlock();
       auto start = clock::now();
-      auto got = read_overview(source, *session, prefix, how);
+      auto got = read_overview(source, *session, prefix, how, &own == &counts);
       if (shows_seal && got.found.failure.ok() && start >= seal_due) {
         seal = seal_warning(source);
         seal_due = start + seal_interval;
@@ -258,14 +313,40 @@ struct overview_reader::shared {
         got.found.caveat = "This store is out of use: " + seal;
       how.fits_histories = got.has_long_histories || !got.found.failure.ok();
       guard.lock();
-      allowed = start + statement_interval * std::max(got.statements, 1);
+      own.allowed = start + statement_interval * std::max(got.statements, 1);
       if (got.found.failure.ok())
-        latest = std::move(got.found);
+        own.latest = std::move(got.found);
       else
-        latest.failure = std::move(got.found.failure);
-      is_reading = false;
+        own.latest.failure = std::move(got.found.failure);
+      own.is_wanted = false;
       changed.notify_all();
     }
+  }
+
+  static fleet_snapshot get(const std::shared_ptr<shared>& self,
+                            bool only_counts, duration max_age,
+                            duration timeout) {
+    std::unique_lock guard{self->mtx};
+    if (!self->has_thread)
+      internal::start_thread(&shared::run, self).detach();
+    self->has_thread = true;
+    auto now = clock::now();
+    // While somebody views the fleet, those reads serve the counts too.
+    auto is_viewed
+      = self->whole.began
+        && now < std::max(*self->whole.began + max_age, self->whole.allowed);
+    auto& x = only_counts && !is_viewed ? self->counts : self->whole;
+    auto began = x.began.value_or(now);
+    if (!x.is_wanted && now >= x.allowed
+        && (!x.began || now - began >= max_age)) {
+      x.began = began = now;
+      x.is_wanted = true;
+      self->changed.notify_all();
+    }
+    if (x.latest.failure.ok())
+      self->changed.wait_until(guard, began + timeout,
+                               [&x] { return !x.is_wanted; });
+    return x.latest;
   }
 };
 
@@ -282,23 +363,11 @@ overview_reader::~overview_reader() {
 }
 
 fleet_snapshot overview_reader::get(duration max_age, duration timeout) {
-  auto& x = *shared_;
-  std::unique_lock guard{x.mtx};
-  auto now = shared::clock::now();
-  if (!x.began) {
-    internal::start_thread(&shared::run, shared_).detach();
-  }
-  auto began = x.began.value_or(now);
-  if (!x.is_reading && now >= x.allowed
-      && (!x.began || now - began >= max_age)) {
-    x.began = began = now;
-    x.is_reading = true;
-    x.changed.notify_all();
-  }
-  if (x.latest.failure.ok())
-    x.changed.wait_until(guard, began + timeout,
-                         [&x] { return !x.is_reading; });
-  return x.latest;
+  return shared::get(shared_, false, max_age, timeout);
+}
+
+fleet_snapshot overview_reader::get_counts(duration max_age, duration timeout) {
+  return shared::get(shared_, true, max_age, timeout);
 }
 
 } // namespace leasehold::app

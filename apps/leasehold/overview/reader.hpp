@@ -5,12 +5,16 @@
 #include "leasehold/fleet/overview.hpp"
 
 #include <chrono>
+#include <map>
 #include <memory>
 #include <string>
 
 namespace leasehold::app {
 
-/// The latest snapshot of a fleet.
+using run_holders = std::map<std::string, bool>;
+
+/// The latest snapshot of a fleet. The runs of its units are packed; see
+/// packed_runs.hpp.
 struct fleet_snapshot {
   /// Empty, with a time of 0, until a read has succeeded. Never null.
   std::shared_ptr<const fleet::overview> all
@@ -22,6 +26,9 @@ struct fleet_snapshot {
   /// A warning for viewers that `all` is incomplete or may be out of date, or
   /// that the store is out of use. Empty if there is none.
   std::string caveat = {};
+
+  /// The holders of all runs, and whether each is still at work on one.
+  std::shared_ptr<const run_holders> holders = std::make_shared<run_holders>();
 
   bool is_known() const noexcept {
     return all->fleet.now_us != 0;
@@ -49,6 +56,10 @@ public:
   /// `max_age` ago and the rate limit allows it. Waits for a running read until
   /// `timeout` after its start, unless the previous read has failed.
   fleet_snapshot get(duration max_age, duration timeout);
+
+  /// As `get`, but the snapshot may only count the units, in `omitted`. It has
+  /// a rate limit of its own, so that it holds up no viewer.
+  fleet_snapshot get_counts(duration max_age, duration timeout);
 
 private:
   struct shared;

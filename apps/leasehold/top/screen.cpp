@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/top/screen.hpp"
 
+#include "leasehold/overview/packed_runs.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
@@ -10,6 +11,7 @@
 
 #include <algorithm>
 #include <array>
+#include <unordered_map>
 #include <utility>
 
 namespace leasehold::app::top {
@@ -108,9 +110,13 @@ void screen::select() {
   if (order == "holder")
     std::ranges::stable_sort(
       units_, {}, [](auto* x) { return std::string_view{x->holder_id}; });
-  if (order == "newest")
+  if (order == "newest") {
+    std::unordered_map<const unit_report*, std::int64_t> changes;
+    for (const auto* x : units_)
+      changes[x] = last_change_us(unpacked(*x, seen_.all->fleet.now_us));
     std::ranges::stable_sort(units_, std::greater{},
-                             [](auto* x) { return last_change_us(*x); });
+                             [&changes](auto* x) { return changes.at(x); });
+  }
   auto pos = std::ranges::find(units_, chosen_, &unit_report::work_id);
   cursor_
     = pos == units_.end() ? 0 : static_cast<std::size_t>(pos - units_.begin());
@@ -304,7 +310,7 @@ void screen::add_units(lines& to, const canvas& on, std::size_t rows) {
                                         {"PROGRESS AND NOTES"}}};
   for (auto i = first_unit_;
        i < std::min(first_unit_ + page_rows_, units_.size()); ++i) {
-    auto& x = *units_[i];
+    auto x = unpacked(*units_[i], all.now_us);
     const auto& holder = x.holder_id;
     auto is_chosen = has_cursor && i == cursor_;
     table.push_back(
@@ -339,25 +345,26 @@ screen::lines screen::unit_lines(const canvas& on) const {
   auto& all = seen_.all->fleet;
   lines result;
   add_fact(result, "work", shown_id(chosen_), on);
-  auto* x = find_unit(*seen_.all, chosen_);
-  if (x == nullptr) {
+  const auto* found = find_unit(*seen_.all, chosen_);
+  if (found == nullptr) {
     add_fact(result, "condition", "its record was deleted", on);
     return result;
   }
-  auto why = condition_text(*x, all);
+  const auto x = unpacked(*found, all.now_us);
+  auto why = condition_text(x, all);
   add_fact(result, "condition",
-           to_string(x->condition) + (why.empty() ? "" : ": " + why), on);
-  add_fact(result, x->shard ? "entities" : "progress", activity_text(*x), on);
-  for (auto& [name, text] : facts_of(*x, all))
+           to_string(x.condition) + (why.empty() ? "" : ": " + why), on);
+  add_fact(result, x.shard ? "entities" : "progress", activity_text(x), on);
+  for (auto& [name, text] : facts_of(x, all))
     add_fact(result, name, text, on);
-  if (auto* run = x->last_failure())
+  if (auto* run = x.last_failure())
     for (const auto* name = "stderr";
          auto& line : internal::split(run->note.output, '\n'))
       add_fact(result, std::exchange(name, ""), line, on);
   result.emplace_back();
   std::vector<unit_run> runs;
-  runs.reserve(x->runs.size());
-  for (auto& run : x->runs)
+  runs.reserve(x.runs.size());
+  for (auto& run : x.runs)
     runs.push_back({{}, run});
   add_lines(result, runs_table(runs, all.now_us, false, !runs.empty(), on));
   return result;
