@@ -5,3 +5,4 @@ foreach(name batch_gain callers checkpoint_time entity_bench gate_cost handoff
     leasehold::network leasehold_warnings)
 endforeach()
 target_link_libraries(entity_bench PRIVATE CAF::io)
+target_include_directories(hold_leases PRIVATE "${PROJECT_SOURCE_DIR}/tests")

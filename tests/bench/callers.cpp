@@ -5,6 +5,7 @@
 // between two rounds for a random time whose mean is PAUSE seconds.
 #include "leasehold/blocking.hpp"
 #include "leasehold/leasehold.hpp"
+#include "leasehold/lock.hpp"
 
 #include <unistd.h>
 
@@ -81,6 +82,14 @@ void block(blocking::client* leases, caller* x) {
   }
 }
 
+void take_turns(const lock_manager* locks, caller* x) {
+  for (named_lock lock{*locks, x->work_id};;
+       std::this_thread::sleep_for(x->end_round())) {
+    x->began = steady_clock::now();
+    const std::scoped_lock held{lock};
+  }
+}
+
 [[noreturn]] void measure(std::deque<caller>& all, seconds span) {
   auto collect = [&](seconds time) {
     std::this_thread::sleep_for(time);
@@ -110,7 +119,7 @@ void block(blocking::client* leases, caller* x) {
 int main(int argc, char** argv) try {
   std::vector<std::string> args{argv + 1, argv + argc};
   if (args.size() < 5)
-    give_up("Usage: callers URL actors|threads cycle|checkpoint CALLERS "
+    give_up("Usage: callers URL actors|threads|locks cycle|checkpoint CALLERS "
             "SECONDS [PAUSE]");
   std::deque<caller> all(std::stoul(args[3]));
   for (auto i = 0; auto& x : all) {
@@ -124,6 +133,12 @@ int main(int argc, char** argv) try {
     blocking::client leases{args[0], {.holder_id = "a"}};
     for (auto& x : all)
       std::thread{block, &leases, &x}.detach();
+    measure(all, span);
+  }
+  if (args[1] == "locks") {
+    lock_manager locks{args[0]};
+    for (auto& x : all)
+      std::thread{take_turns, &locks, &x}.detach();
     measure(all, span);
   }
   lease_system sys;

@@ -42,9 +42,9 @@ begun: ContextVar[Link | None] = ContextVar("begun", default=None)
 
 def caller() -> object:
     """The task that calls, or else its thread."""
-    with suppress(KeyError, RuntimeError):
-        if task := sys.modules["asyncio"].current_task():
-            return task
+    running = getattr(sys.modules.get("asyncio"), "_get_running_loop", None)
+    if running and running():
+        return sys.modules["asyncio"].current_task() or _thread.get_ident()
     return _thread.get_ident()
 
 

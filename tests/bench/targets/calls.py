@@ -54,7 +54,8 @@ def latency_at_random(kind, b):
 
 for kind in "actors", "threads":
     for work, count, limit, targets in (
-            ("cycle", 1, (1, 1, 1), (0.7, 0.7)),
+            ("cycle", 1, (1, 1, 1), (0.7, 0.75)),
+            ("checkpoint", 1, (1, 1, 1, 100), (0.5, 0.8)),
             ("cycle", 64, (2, 32, 64), (0.35, 0.25)),
             ("checkpoint", 256, (1, 256, 512, 100), (0.6, 0.35))):
         target = f">= {targets[kind == 'threads']}"

@@ -92,7 +92,7 @@ def loops(b, way, processes, work, seconds):
     return sum(turns) / seconds, max(waits)
 
 
-@benchmark("locks/alone", "redis", ">= 0.25")
+@benchmark("locks/alone", "redis", ">= 0.55")
 def _(b):
     return tuple(loops(b, way, 1, 0, 3)[0] for way in ("ours", "theirs"))
 
