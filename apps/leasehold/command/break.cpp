@@ -3,8 +3,8 @@
 #include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/fleet/line_records.hpp"
-#include "leasehold/fleet/options.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/process/at_work.hpp"
@@ -43,16 +43,16 @@ bool is_over(const backend::listing& got, std::int64_t number) {
              || got.rows.front().expires_us <= got.now_us);
 }
 
-/// The places that the holder of the record `of` has. A unit whose work ID
-/// looks like that of a place is none.
-std::vector<backend::row> held_places(backend::store& from,
-                                      const backend::row& of) {
-  auto got = from.list(fleet::line_query({of.work_id, 1}));
-  auto is_semaphore = of.holder_id.ends_with(internal::places_suffix);
-  auto held = fleet::held_places(
-    {of.work_id, is_semaphore ? internal::max_places : 0}, got);
+/// Revokes the places of a name that is revoked, and returns them. A unit whose
+/// work ID looks like that of a place is none.
+std::vector<backend::row> revoke_places(backend::store& from,
+                                        const std::string& name) {
+  auto got = from.list(fleet::line_query({name, 1}));
+  auto held = fleet::held_places({name}, got);
   std::erase_if(got.rows,
                 [&held](auto& x) { return !held.contains(x.work_id); });
+  for (const auto& x : got.rows)
+    from.execute(std::array{backend::operation::fence(fleet::token_of_row(x))});
   return std::move(got.rows);
 }
 
@@ -68,7 +68,7 @@ backend::listing await_end(found_lease& found, const globals& flags,
   auto got = list_one(*found.session, before.work_id);
   auto number = got.rows.empty() ? 0 : got.rows.front().number;
   // The commands that hold places of this name know only those.
-  auto leases = held_places(*found.session, before);
+  auto leases = revoke_places(*found.session, before.work_id);
   leases.push_back(before);
   while (!is_over(got, number)) {
     std::vector<pid_t> at_work;
@@ -203,10 +203,6 @@ int break_lease(const globals& flags, const break_options& options) {
       "The next holder of {} sees the previous exit as expired{}.",
       holder, waited ? "has stopped" : "may still be running", x.number, work,
       x.state_bytes ? " and resumes from the last checkpoint" : ""));
-  if (auto places = held_places(*found.session, x); !places.empty())
-    print_stderr(fmt::format(
-      "Its places, such as {}, stay taken until they lapse or you break them.",
-      internal::printable(places.front().work_id)));
   return exit_code::ok;
 }
 

@@ -144,6 +144,16 @@ class OnSqlite(SharedLockTest):
             "--reason", "test", "--yes").err)
         self.assertEqual(self.end_of(holder).code, 79)
 
+    def test_a_break_of_a_name_frees_the_places_of_dead_holders(self):
+        for dead in [self.hold("--places", "2", "w") for _ in range(2)]:
+            dead.kill()
+            self.end_of(dead)
+        self.assertEqual(self.world.run(
+            "break", "w", "--expect-token", str(self.world.show()["token"]),
+            "--reason", "test", "--yes").code, 0)
+        got = self.world.run("lock", "-n", "--places", "2", "w", "--", "true")
+        self.assertEqual(got.code, 0, got.err)
+
     def test_a_break_takes_no_unit_for_a_place(self):
         unit = self.start("w#1", "--", *HOLD, verb="run",
                           stdin=subprocess.PIPE)
