@@ -33,6 +33,8 @@ leasehold_unity(simulator)
 add_executable(simulate simulate.cpp)
 target_link_libraries(simulate
   PRIVATE simulator leasehold::sql test_paths leasehold_warnings)
+# The linker takes the library's inline functions from this file.
+target_compile_options(simulate PRIVATE -O1)
 
 # The same with planted bugs. It compiles copies of all actors as two units, so
 # the linker takes only the message types from the library.
@@ -53,6 +55,8 @@ target_compile_definitions(simulate_bugs PRIVATE
   LEASEHOLD_VERSION="${PROJECT_VERSION}")
 target_link_libraries(simulate_bugs
   PRIVATE simulator leasehold::sql test_paths leasehold_warnings)
+# The linker takes the library's inline functions from this file.
+target_compile_options(simulate PRIVATE -O1)
 
 # Each uses all cores.
 function(add_simulation name program)
