@@ -12,8 +12,10 @@
 #include "support/write_samples.hpp"
 
 #include <boost/test/unit_test.hpp>
+#include <pthread.h>
 
 #include <atomic>
+#include <csignal>
 #include <future>
 #include <thread>
 
@@ -45,8 +47,13 @@ public:
   std::vector<backend::outcome>
   execute(std::span<const operation> ops) override {
     auto result = real_->execute(ops);
-    if (std::this_thread::get_id() == tester_ && !lent_call::was_left())
-      ++lent_calls_;
+    if (std::this_thread::get_id() != tester_ || lent_call::was_left())
+      return result;
+    ++lent_calls_;
+    // A handler that calls `exit` would wait for this very call.
+    sigset_t blocked;
+    ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
+    BOOST_TEST(::sigismember(&blocked, SIGTERM) == 1);
     return result;
   }
 
@@ -139,6 +146,26 @@ BOOST_AUTO_TEST_CASE(a_lone_call_runs_on_the_thread_of_its_caller) {
   named_lock lock{locks, name + "/lock"};
   BOOST_TEST(is_ever_lent([&] { const std::scoped_lock guard{lock}; })
              == is_lendable);
+}
+
+BOOST_AUTO_TEST_CASE(a_thread_with_a_small_stack_can_lock) {
+  lock_manager locks{source};
+  named_lock lock{locks, name};
+  auto turns = [](void* own) -> void* {
+    for (int i = 0; i < 50; ++i)
+      const std::scoped_lock guard{*static_cast<named_lock*>(own)};
+    return own;
+  };
+  pthread_attr_t small;
+  ::pthread_attr_init(&small);
+  ::pthread_attr_setstacksize(
+    &small, std::max<std::size_t>(std::size_t{64} * 1024, PTHREAD_STACK_MIN));
+  pthread_t thread{};
+  BOOST_TEST_REQUIRE(::pthread_create(&thread, &small, turns, &lock) == 0);
+  void* result = nullptr;
+  ::pthread_join(thread, &result);
+  ::pthread_attr_destroy(&small);
+  BOOST_TEST(result == &lock);
 }
 
 // contract 545

@@ -71,9 +71,7 @@ host::~host() {
 }
 
 void host::destroy(host* whom) {
-  if (whom != running_host
-      && leasehold::internal::lent_thread::current() == nullptr
-      && whom->process_ == ::getpid())
+  if (whom != running_host && whom->process_ == ::getpid())
     delete whom;
 }
 

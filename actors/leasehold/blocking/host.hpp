@@ -72,8 +72,8 @@ public:
   virtual ~host();
 
   /// Deletes a host, or leaks it if its threads could never be joined. That
-  /// happens when `exit` destroys a static client in a callback, in a signal
-  /// handler during a call, or in a forked child.
+  /// happens when `exit` destroys a static client in a callback or a forked
+  /// child.
   static void destroy(host* whom);
 
   /// The host whose scheduler runs on the calling thread, or null.

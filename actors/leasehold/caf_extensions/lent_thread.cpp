@@ -23,7 +23,8 @@ lent_thread::lent_thread(clock::duration limit) noexcept
   : lent_thread(limit > clock::duration::zero() ? lending::for_calls
                                                 : lending::never,
                 messages_of_call, std::min(limit, longest_wait)) {
-  // nop
+  if (kind_ == lending::for_calls)
+    signals_.emplace();
 }
 
 lent_thread::lent_thread(lending kind, int messages,

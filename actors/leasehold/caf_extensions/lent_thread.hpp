@@ -5,9 +5,12 @@
 // includes no CAF.
 #pragma once
 
+#include "leasehold/support/threads.hpp"
+
 #include <chrono>
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <vector>
 
 namespace caf {
@@ -85,6 +88,9 @@ private:
 
   void go_home(const woken& x);
 
+  /// A signal handler that is slow, or calls `exit`, must not stop an actor. So
+  /// it runs after the scope.
+  std::optional<blocked_signals> signals_;
   const lending kind_;
   int messages_left_;
   const clock::duration limit_;

@@ -10,6 +10,7 @@
 
 #include <array>
 #include <cerrno>
+#include <memory>
 #include <system_error>
 #include <utility>
 
@@ -95,7 +96,10 @@ bool server_socket::is_quiet() {
 }
 
 bool server_socket::read_some() {
-  std::array<char, std::size_t{64} * 1024> buffer;
+  // It is not on the stack, which may be the small one of a caller's thread.
+  using piece = std::array<char, std::size_t{60} * 1024>;
+  auto own = std::make_unique_for_overwrite<piece>();
+  auto& buffer = *own;
   auto size = ::recv(fd_.get(), buffer.data(), buffer.size(), MSG_DONTWAIT);
   if (size == 0)
     throw std::runtime_error{"the server closed the connection"};
