@@ -48,6 +48,10 @@ void slot::conclude() {
   post(this, stop_request{x.held.tok}).send(options_->lease);
   if (verdict.release != exit_mode::none)
     return release();
+  // A place that was revoked still has its share of the name.
+  if (x.lost == ec::fenced && single_ && single_->call.places != 0)
+    post_anon(options_->lease,
+              release_request{x.held.tok, exit_mode::finished});
   // The lease is left to lapse although this process lives. Write the failure
   // to the history, which would otherwise show a crash.
   if (verdict.result == ec::work_threw && (!x.detail.empty() || x.count)) {

@@ -154,6 +154,15 @@ class OnSqlite(SharedLockTest):
         got = self.world.run("lock", "-n", "--places", "2", "w", "--", "true")
         self.assertEqual(got.code, 0, got.err)
 
+    def test_the_holder_of_a_broken_place_gives_its_name_back(self):
+        holder = self.hold("--places", "2", "--ttl", "6s", "w")
+        self.assertEqual(self.world.run(
+            "break", "w#1", "--reason", "test", "--yes", "--expect-token",
+            str(self.world.show("w#1")["token"])).code, 0)
+        self.assertEqual(self.end_of(holder).code, 79)
+        got = self.world.run("lock", "-n", "w", "--", "true")
+        self.assertEqual(got.code, 0, got.err)
+
     def test_a_break_takes_no_unit_for_a_place(self):
         unit = self.start("w#1", "--", *HOLD, verb="run",
                           stdin=subprocess.PIPE)
