@@ -148,6 +148,17 @@ BOOST_AUTO_TEST_CASE(a_lone_call_runs_on_the_thread_of_its_caller) {
              == is_lendable);
 }
 
+BOOST_AUTO_TEST_CASE(a_grant_that_needs_two_requests_brings_its_state) {
+  auto leases = connect();
+  const std::string state(100'000, 's');
+  for (int i = 0; i < 10; ++i) {
+    auto held = std::move(leases.acquire(name).value());
+    BOOST_TEST((held.found().state.value_or("") == (i == 0 ? "" : state)));
+    held.checkpoint(state).value();
+    held.release(exit_mode::abandoned).value();
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_thread_with_a_small_stack_can_lock) {
   lock_manager locks{source};
   named_lock lock{locks, name};

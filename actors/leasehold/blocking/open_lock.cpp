@@ -25,8 +25,9 @@ struct lock_signals {
   std::promise<void> has_ended;
   std::promise<result<lock_view_ptr>> answer;
   std::promise<failure> release;
-  /// The LOCK has released its lock, and may serve another.
+  /// Both are set before `release`. An idle LOCK may serve another lock.
   std::atomic<bool> is_idle{false};
+  std::atomic<bool> has_answered_release{false};
 };
 
 failure refusal_of_lock(const caf::error& why) {
@@ -71,7 +72,7 @@ public:
     on_stop_.reset();
     const caf_scope scope;
     // After a failed release, `close_lock` would begin another.
-    if (!signals_->released.stop_requested())
+    if (!signals_->has_answered_release)
       post_anon(actor_, close_lock{true});
     else if (!signals_->is_idle || !owner_->keep_idle_lock(actor_))
       caf::anon_send_exit(actor_, caf::exit_reason::user_shutdown);
@@ -153,6 +154,7 @@ public:
     auto stays = is_granted();
     auto then = [to = signals_, stays](auto got) {
       to->is_idle = stays && got;
+      to->has_answered_release = true;
       to->release.set_value(got ? failure{} : to_failure(got.error()));
       to->released.request_stop();
     };
