@@ -635,12 +635,6 @@ using vacuum_actor = actor_with<
 
 // -- LOCK ---------------------------------------------------------------------
 
-namespace internal {
-
-struct lock_subject;
-
-} // namespace internal
-
 /// Takes the lock, and keeps it until it is released or the sender has ended.
 struct lock_request {
   /// How long to wait while somebody else has it: zero or less = not at all.
@@ -652,9 +646,6 @@ struct lock_request {
 
   /// As in acquire_request.
   bool is_nested = false;
-
-  /// For the library: an idle LOCK serves this lock from now on.
-  std::shared_ptr<const internal::lock_subject> subject{};
 };
 
 /// The reply. While `hold` lives the lock is held: after a loss it ends with

@@ -26,7 +26,6 @@ using namespace std::chrono_literals;
 
 using backend::operation;
 using internal::lent_call;
-using std::chrono::steady_clock;
 using test::flow;
 
 // Only reached when something is broken.
@@ -108,7 +107,7 @@ struct fixture {
   backend::outcome leave_and_complete(backend::store& st, const operation& op) {
     proxy.hold(flow::to_client);
     {
-      const lent_call scope{steady_clock::now() + 5ms};
+      const lent_call scope{5ms};
       st.execute({&op, 1});
       BOOST_TEST(lent_call::was_left());
     }
@@ -281,7 +280,7 @@ BOOST_AUTO_TEST_CASE(a_late_grant_keeps_its_token_beside_later_ones) {
   auto op = operation::acquire(name, "ann", 60s, 1);
   proxy.hold(flow::to_client);
   {
-    const lent_call scope{steady_clock::now() + 5ms};
+    const lent_call scope{5ms};
     st->execute({&op, 1});
   }
   while (!test::find_row(*direct, name))

@@ -306,8 +306,8 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   check_wire<1>(active_slots{{"v", "", "w"}});
   check_wire<0>(sweep_now{});
   check_wire<1>(swept{8});
-  check_wire<4>(lock_request{duration{14}, 15});
-  check_wire<4>(lock_request{});
+  check_wire<3>(lock_request{duration{14}, 15});
+  check_wire<3>(lock_request{});
   check_wire<0>(unlock_request{});
   check_wire<0>(unlocked{});
   check_wire<1>(cancel_lock{16});

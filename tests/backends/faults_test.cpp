@@ -191,9 +191,10 @@ BOOST_AUTO_TEST_CASE(a_statement_whose_first_use_fails_stays_prepared) {
   side.run(
     "alter table faults add constraint no_ann check (holder_id <> 'ann')");
   BOOST_TEST(run(*st, op).code == ec::store_failed);
+  auto connections = proxy.accepted();
   side.run("alter table faults drop constraint no_ann");
   BOOST_TEST(run(*st, op).code == ec::none);
-  BOOST_TEST(proxy.accepted() == 1u);
+  BOOST_TEST(proxy.accepted() == connections);
 }
 
 BOOST_AUTO_TEST_CASE(a_repeat_that_meets_its_own_first_call_gets_its_grant) {

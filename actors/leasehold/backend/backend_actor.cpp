@@ -313,7 +313,7 @@ void backend_serializer::run_batch(std::size_t spared) {
     return answer(call, execute(call.ops));
   // The thread is lent for one call.
   lent->send_home();
-  std::optional<lent_call> scope{std::in_place, lent->store_deadline()};
+  std::optional<lent_call> scope{std::in_place, lent->limit()};
   auto outcomes = execute(call.ops);
   if (lent_call::was_left()) {
     left_ = std::move(call);

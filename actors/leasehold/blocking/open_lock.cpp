@@ -40,7 +40,7 @@ failure refusal_of_lock(const caf::error& why) {
 class lock_job final : public open_job {
 public:
   lock_job(std::shared_ptr<host> owner, lock_actor actor, std::stop_token stop,
-           lock_request request)
+           bool is_nested)
     : owner_(std::move(owner)), actor_(std::move(actor)),
       stop_(std::move(stop)) {
     auto on_answer = [to = signals_](caf::expected<lock_grant> got) {
@@ -58,8 +58,8 @@ public:
     if (stop_.stop_requested())
       on_answer(fail(ec::cancelled, "stopped before the work began"));
     else
-      leasehold::internal::ask_then<lock_grant>(actor_, std::move(request),
-                                                on_answer);
+      leasehold::internal::ask_then<lock_grant>(
+        actor_, lock_request{.is_nested = is_nested}, on_answer);
     // This must follow the request, or there would be nothing to cancel.
     on_stop_.emplace(stop_, [this] {
       const caf_scope scope;
@@ -262,11 +262,14 @@ std::unique_ptr<open_job> open_lock(std::shared_ptr<host> owner,
   if (auto err = complete(*subject, owner->lease()))
     throw error{{ec::invalid_argument, ec::none, detail_of(err)}};
   auto actor = owner->take_idle_lock();
-  if (!actor)
-    actor = spawn_lock_for(owner->system(), owner->lease(), *subject);
-  return std::make_unique<lock_job>(
-    std::move(owner), std::move(actor), options.stop,
-    lock_request{.is_nested = options.is_nested, .subject = subject});
+  if (actor)
+    post_anon(caf::actor_cast<leasehold::internal::lock_impl>(actor),
+              leasehold::internal::reuse_lock{std::move(subject)});
+  else
+    actor
+      = spawn_lock_for(owner->system(), owner->lease(), std::move(*subject));
+  return std::make_unique<lock_job>(std::move(owner), std::move(actor),
+                                    options.stop, options.is_nested);
 }
 
 } // namespace leasehold::blocking

@@ -19,16 +19,16 @@ thread_local lent_thread* innermost_lent = nullptr;
 
 } // namespace
 
-lent_thread::lent_thread(clock::duration limit) noexcept
-  : lent_thread(limit > clock::duration::zero() ? lending::for_calls
-                                                : lending::never,
+lent_thread::lent_thread(std::chrono::nanoseconds limit) noexcept
+  : lent_thread(limit > std::chrono::nanoseconds::zero() ? lending::for_calls
+                                                         : lending::never,
                 messages_of_call, std::min(limit, longest_wait)) {
   if (kind_ == lending::for_calls)
     signals_.emplace();
 }
 
 lent_thread::lent_thread(lending kind, int messages,
-                         clock::duration limit) noexcept
+                         std::chrono::nanoseconds limit) noexcept
   : kind_(kind), messages_left_(messages), limit_(limit),
     outer_(std::exchange(innermost_lent, this)) {
   // nop

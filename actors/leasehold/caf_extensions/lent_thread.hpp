@@ -41,14 +41,13 @@ enum class lending : std::uint8_t {
 /// place. The thread must not wait for an answer within the scope.
 class lent_thread {
 public:
-  using clock = std::chrono::steady_clock;
-
   /// A store that is slower than this gains next to nothing.
-  static constexpr clock::duration longest_wait = std::chrono::milliseconds{5};
+  static constexpr std::chrono::nanoseconds longest_wait
+    = std::chrono::milliseconds{5};
 
   /// For a blocking call. It waits for the store for at most `limit`, and runs
   /// no actor if that is zero.
-  explicit lent_thread(clock::duration limit = longest_wait) noexcept;
+  explicit lent_thread(std::chrono::nanoseconds limit = longest_wait) noexcept;
 
   /// For the one message that an actor is about to send.
   static lent_thread for_one_message() noexcept;
@@ -71,9 +70,9 @@ public:
     is_sent_home_ = true;
   }
 
-  /// Until when a store call that begins now may wait.
-  clock::time_point store_deadline() const noexcept {
-    return clock::now() + limit_;
+  /// How long a store call may wait.
+  std::chrono::nanoseconds limit() const noexcept {
+    return limit_;
   }
 
 private:
@@ -82,7 +81,8 @@ private:
     std::shared_ptr<placement> home;
   };
 
-  lent_thread(lending kind, int messages, clock::duration limit) noexcept;
+  lent_thread(lending kind, int messages,
+              std::chrono::nanoseconds limit) noexcept;
 
   void run(const woken& x);
 
@@ -93,7 +93,7 @@ private:
   std::optional<blocked_signals> signals_;
   const lending kind_;
   int messages_left_;
-  const clock::duration limit_;
+  const std::chrono::nanoseconds limit_;
   lent_thread* const outer_;
   /// The system of the first actor; those of others are not taken.
   caf::actor_system* sys_ = nullptr;

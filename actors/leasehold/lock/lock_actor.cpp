@@ -55,10 +55,6 @@ caf::error check(std::string_view name, const lock_settings& settings) {
 
 namespace internal {
 
-using lock_impl = lock_actor::extend_with<actor_with<
-  // From the LOCK itself: a release has timed out.
-  caf::result<void>(wake)>>;
-
 /// See lock_actor. Each acquisition is a separate lease with its own owner, so
 /// late operations of one cannot affect the next.
 class lock : public lock_impl::base {
@@ -92,6 +88,7 @@ protected:
         end_if_wanted();
         return result;
       },
+      [this](const reuse_lock& x) { subject_ = *x.subject; },
       [this](const wake&) { on_wake(); },
     };
   }
@@ -175,8 +172,6 @@ private:
                                   + printable(name_) + " through this object")
                : fail(ec::already_locked,
                       "this object already holds " + printable(name_));
-    if (request.subject)
-      subject_ = *request.subject;
     phase_ = phase::locking;
     cancelled_with_ = ec::none;
     owned_ = token{};

@@ -5,6 +5,12 @@
 
 namespace leasehold::internal {
 
+using lock_impl
+  = lock_actor::extend_with<actor_with<caf::result<void>(reuse_lock),
+                                       // From the LOCK itself: a release has
+                                       // timed out.
+                                       caf::result<void>(wake)>>;
+
 /// Which lock a LOCK serves, and how.
 struct lock_subject {
   std::string name;

@@ -174,6 +174,13 @@ struct await_releases {
   std::string work_id{};
 };
 
+struct lock_subject;
+
+/// Makes an idle LOCK serve another lock.
+struct reuse_lock {
+  std::shared_ptr<const lock_subject> subject;
+};
+
 /// How a single run ended.
 struct run_report {
   /// Empty if the lease was not granted.

@@ -18,6 +18,7 @@ LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::keep)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::state_wait)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::await_releases)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::share_request)
+LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::reuse_lock)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::look_request)
 LEASEHOLD_LOCAL_MESSAGE(leasehold::internal::look_reply)
 // These stay in one process, because a SLOT is in the process of its POOL.
@@ -175,6 +176,7 @@ CAF_BEGIN_TYPE_ID_BLOCK(leasehold, LEASEHOLD_FIRST_TYPE_ID)
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::changes))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::report_request))
   CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::store_report))
+  CAF_ADD_TYPE_ID(leasehold, (leasehold::internal::reuse_lock))
 CAF_END_TYPE_ID_BLOCK(leasehold)
 
 // The documentation reserves 250 type IDs for leasehold.

@@ -11,7 +11,8 @@ thread_local lent_call* current_lent_call = nullptr;
 
 } // namespace
 
-lent_call::lent_call(socket_deadline until) noexcept : reply_by(until) {
+lent_call::lent_call(std::chrono::nanoseconds limit) noexcept
+  : reply_by(socket_deadline::clock::now() + limit) {
   current_lent_call = this;
 }
 

@@ -28,7 +28,7 @@ public:
 /// ID may have an effect and still need a second request.
 class lent_call {
 public:
-  explicit lent_call(socket_deadline until) noexcept;
+  explicit lent_call(std::chrono::nanoseconds limit) noexcept;
 
   lent_call(const lent_call&) = delete;
   lent_call& operator=(const lent_call&) = delete;

@@ -149,7 +149,9 @@ class LargeStore(worlds.ProgramTest):
         wanted = 'leasehold_fleet_units{condition="running",pool="p"} 2\n'
         worlds.wait_for(lambda: wanted in fetch(url + "/metrics"), 20, wanted)
         self.assertIn("leasehold_fleet_complete 1", fetch(url + "/metrics"))
-        self.assertIn("Last runs", fetch(url + "/unit?id=shard-25000x"))
+        # The metrics have only counted, so the page needs a read of its own.
+        worlds.wait_for(lambda: "Last runs" in fetch(
+            url + "/unit?id=shard-25000x"), 20, "the page of the unit")
 
 
 class LargePage(worlds.ProgramTest):

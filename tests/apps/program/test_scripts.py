@@ -425,7 +425,9 @@ class Restart(RunTest):
         waiting = [self.start("w", "--wait", "10m", "--", "sh", "-c",
                               'echo >>"$OUT/turns"') for _ in range(4)]
         heard = [process.stderr.readline() for process in waiting]
-        self.assertTrue(all(b"is held by" in line for line in heard), heard)
+        for line in heard:
+            # A later one may find an earlier one in the line.
+            self.assertRegex(line, rb'waiting: "w" is held (by|or promised)')
         server("stop")
         try:
             # One more waiter starts while the store is down.
