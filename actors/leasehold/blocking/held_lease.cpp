@@ -144,8 +144,8 @@ public:
   ~impl() {
     hold->forget_listener();
     caf_scope scope;
-    // If the client is gone, the renewals have stopped already.
-    if (auto owner = owner_.lock())
+    // After a release, or if the client is gone, the renewals have stopped.
+    if (auto owner = owner_.lock(); owner && !given_up)
       post_anon(owner->lease(), stop_request{tok});
   }
 

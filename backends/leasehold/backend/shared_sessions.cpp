@@ -307,7 +307,8 @@ public:
     std::unique_ptr<backend::listener> result;
     session_lender::claim call{own_, false};
     call.needs_no_connection = true;
-    lender_->take(call);
+    if (!lender_->take(call))
+      return nullptr;
     lender_->use(*call.given, [&](backend::store& x) {
       // The calls connect first, in case there is room for only one connection.
       auto got = probe_session(x);
