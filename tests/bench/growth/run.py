@@ -27,8 +27,7 @@ FIGURES = {"start": ("s", 0.02), "hold": ("s", 0.02), "stop": ("s", 0.02),
 
 #: These may grow more. "Growth" in docs/reference/performance.md has the
 #: reason for each.
-EXEMPT = {"leases/stop": 20, "runs/stop": 20, "jobs/start": 20,
-          "jobs/stop": 30, "pools/start": 100, "places/start": 100}
+EXEMPT = {"leases/stop": 20, "pools/start": 100, "places/start": 100}
 
 
 def cpu_of(process):
