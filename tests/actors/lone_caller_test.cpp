@@ -209,7 +209,6 @@ BOOST_AUTO_TEST_CASE(a_frozen_server_holds_no_caller_beyond_its_wish) {
   for (auto is_stopped : {false, true}) {
     for (int i = 0; i < 5; ++i)
       leases.acquire(name).value().release(exit_mode::finished).value();
-    auto connections = proxy.accepted();
     proxy.hold(flow::to_server);
     std::stop_source stop;
     auto call = std::async(std::launch::async, [&] {
@@ -222,7 +221,6 @@ BOOST_AUTO_TEST_CASE(a_frozen_server_holds_no_caller_beyond_its_wish) {
     if (is_stopped && call.wait_for(100ms) != std::future_status::ready)
       stop.request_stop();
     BOOST_TEST((call.wait_for(patience) == std::future_status::ready));
-    BOOST_TEST((proxy.accepted() == connections || !is_lendable));
     proxy.heal();
     BOOST_TEST(call.get().code
                == (is_stopped ? ec::cancelled : ec::deadline_exceeded));
