@@ -161,7 +161,7 @@ void slot::on_release(const run_facts& answered, std::string detail) {
 }
 
 void slot::settle() {
-  auto ended = std::move(run_);
+  auto ended = std::exchange(run_, nullptr);
   auto& tok = ended->held.tok;
   // If the work never began, treat the grant as a refusal.
   if (auto& facts = ended->facts; facts.source == result_source::nobody)
