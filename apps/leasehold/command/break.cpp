@@ -43,14 +43,18 @@ bool is_over(const backend::listing& got, std::int64_t number) {
              || got.rows.front().expires_us <= got.now_us);
 }
 
-/// Revokes the places of a name that is revoked, and returns them. A unit whose
-/// work ID looks like that of a place is none.
+/// Revokes the places of the holder of the record `of`, and returns them. A
+/// unit whose work ID looks like that of a place is none, nor is such a lock of
+/// another holder, unless the name is held for places.
 std::vector<backend::row> revoke_places(backend::store& from,
-                                        const std::string& name) {
-  auto got = from.list(fleet::line_query({name, 1}));
-  auto held = fleet::held_places({name}, got);
-  std::erase_if(got.rows,
-                [&held](auto& x) { return !held.contains(x.work_id); });
+                                        const backend::row& of) {
+  auto got = from.list(fleet::line_query({of.work_id, 1}));
+  auto held = fleet::held_places({of.work_id}, got);
+  auto is_semaphore = of.holder_id.ends_with(internal::places_suffix);
+  std::erase_if(got.rows, [&](auto& x) {
+    return !held.contains(x.work_id)
+           || !(is_semaphore || x.holder_id == of.holder_id);
+  });
   for (const auto& x : got.rows)
     from.execute(std::array{backend::operation::fence(fleet::token_of_row(x))});
   return std::move(got.rows);
@@ -68,7 +72,7 @@ backend::listing await_end(found_lease& found, const globals& flags,
   auto got = list_one(*found.session, before.work_id);
   auto number = got.rows.empty() ? 0 : got.rows.front().number;
   // The commands that hold places of this name know only those.
-  auto leases = revoke_places(*found.session, before.work_id);
+  auto leases = revoke_places(*found.session, before);
   leases.push_back(before);
   while (!is_over(got, number)) {
     std::vector<pid_t> at_work;

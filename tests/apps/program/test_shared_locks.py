@@ -163,6 +163,15 @@ class OnSqlite(SharedLockTest):
         got = self.world.run("lock", "-n", "w", "--", "true")
         self.assertEqual(got.code, 0, got.err)
 
+    def test_a_break_of_a_plain_name_spares_the_locks_of_others(self):
+        other, dead = self.hold("w#7"), self.hold("w")
+        dead.kill()
+        self.end_of(dead)
+        self.assertEqual(self.world.run(
+            "break", "w", "--expect-token", str(self.world.show()["token"]),
+            "--reason", "test", "--yes").code, 0)
+        self.finish(other)
+
     def test_a_break_takes_no_unit_for_a_place(self):
         unit = self.start("w#1", "--", *HOLD, verb="run",
                           stdin=subprocess.PIPE)
