@@ -124,9 +124,11 @@ private:
       timeout = std::max(*settings_.wait - settings_.waited, duration{1});
     auto end = [this] { loop_.post([this] { on_end(); }); };
     auto on_reply = [this, end] {
-      if (was_granted_)
+      if (was_granted_
+          && (settings_.places == 0 || exit_code_ != exit_code::lost))
         return end();
-      // A grant may be on its way, which the LEASE gives back.
+      // A grant may be on its way, which the LEASE gives back. It also gives
+      // back the name of a place that was revoked.
       actors_->after_releases(end);
     };
     if (settings_.is_election)
