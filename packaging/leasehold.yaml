@@ -294,6 +294,9 @@ network:
   #   certificate: /etc/leasehold/node.pem
   # The node's private key in PEM format, without a passphrase.
   #   key: /etc/leasehold/node.key
+  # Without TLS, the node serves only its own user, root, and these users of
+  # the machine. Each is a name or an ID, and "*" stands for all.
+  # users: [alice, www-data]
   # Clients can act only as holders whose ID starts with this.
   # holder-prefix: billing-
   # Clients can see and change only work whose ID starts with one of these.

@@ -219,10 +219,10 @@ BOOST_AUTO_TEST_CASE(what_crosses_the_network_arrives_whole_or_not_at_all) {
   });
   check_wire<3>(
     internal::changes{{ec::none, ec::none, 1, {some_row()}, "x"}, 2, 3});
-  check_wire<1>(internal::report_request{internal::store_question::space});
-  check_wire<10>(internal::store_report{ec::unavailable, ec::cancelled, "a",
+  check_wire<2>(internal::report_request{internal::store_question::space, 7});
+  check_wire<11>(internal::store_report{ec::unavailable, ec::cancelled, "a",
                                         ec::store_failed, ec::schema_outdated,
-                                        "b", "c", 1, 2, "d"});
+                                        "b", "c", 1, 2, "d", 3});
 }
 
 BOOST_AUTO_TEST_CASE(the_fields_of_fleets_and_histories_arrive_too) {

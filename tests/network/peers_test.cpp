@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/leasehold.hpp"
 #include "leasehold/network/dialer.hpp"
+#include "leasehold/network/local_users.hpp"
 #include "leasehold/network/peers.hpp"
 #include "leasehold/network/socket.hpp"
 
@@ -9,6 +10,8 @@
 #include "support/temporary_folder.hpp"
 
 #include <boost/test/unit_test.hpp>
+#include <poll.h>
+#include <sys/fsuid.h>
 
 #include <future>
 #include <list>
@@ -124,7 +127,73 @@ void change_peers(const surroundings& all, process& server) {
                        == "?");
 }
 
+/// The sockets that `make` opens or accepts belong to the user nobody.
+template <class F>
+network::descriptor as_nobody(F make) {
+  ::setfsuid(65534);
+  auto result = make();
+  ::setfsuid(0);
+  return result;
+}
+
+network::deadline soon() {
+  return network::limit_clock::now() + 30s;
+}
+
+network::descriptor accept_next(const network::descriptor& listener) {
+  network::endpoint from;
+  internal::wait_for_socket(listener.get(), POLLIN, soon());
+  return network::accept_from(listener.get(), from);
+}
+
+bool is_root(boost::unit_test::test_unit_id) {
+  return ::geteuid() == 0;
+}
+
 BOOST_FIXTURE_TEST_SUITE(peers_suite, surroundings)
+
+// contract 549
+BOOST_AUTO_TEST_CASE(a_peer_greets_another_user_only_if_told_so,
+                     *boost::unit_test::precondition(is_root)) {
+  auto greets = [&](peer_options how) {
+    how.listen = "127.0.0.1:0";
+    const process server{*this, "server", how};
+    auto fd = as_nobody([&] {
+      return network::dial(network::parse_endpoint(server.contact), soon(), -1);
+    });
+    internal::wait_for_socket(fd.get(), POLLIN, soon());
+    char first = 0;
+    return ::recv(fd.get(), &first, 1, 0) == 1;
+  };
+  BOOST_TEST(!greets({}));
+  BOOST_TEST(!greets({.users = {"daemon"}}));
+  BOOST_TEST(greets({.users = {"daemon", "nobody"}}));
+  BOOST_TEST(greets({.trusted_network = true}));
+}
+
+// contract 549
+BOOST_AUTO_TEST_CASE(a_port_that_another_user_has_taken_is_no_peer,
+                     *boost::unit_test::precondition(is_root)) {
+  network::endpoint where{"127.0.0.1", 0};
+  auto listener = network::listen_on(where);
+  const process client{*this, "client", {}};
+  auto answer = client.connect(to_string(where));
+  auto fd = as_nobody([&] { return accept_next(listener); });
+  BOOST_TEST(internal::send_all(fd.get(), "hello", soon()));
+  BOOST_TEST(has(answer.get(), "not to the user \"nobody\"; add that user to "
+                               "its option leasehold.users"));
+}
+
+BOOST_AUTO_TEST_CASE(a_socket_that_was_closed_is_not_taken_for_root) {
+  network::endpoint where{"127.0.0.1", 0};
+  auto listener = network::listen_on(where);
+  auto theirs = network::dial(where, soon(), -1);
+  auto ours = accept_next(listener);
+  const network::local_users users{{}, "users"};
+  BOOST_TEST(users.refusal_of(ours.get(), "we") == "");
+  theirs.reset();
+  BOOST_TEST(has(users.refusal_of(ours.get(), "we"), "no process"));
+}
 
 // contract 360
 BOOST_AUTO_TEST_CASE(messages_and_handles_cross_with_and_without_tls) {

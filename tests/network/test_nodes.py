@@ -175,6 +175,97 @@ class Serving(NodeTest):
             self.assertNotIn("hunter2", got.err)
 
 
+class OneStore(NodeTest):
+    def node_of(self, name, listen="127.0.0.1:0", parameters=""):
+        self.world.url = f"sqlite://{self.world.folder}/{name}.db{parameters}"
+        return self.node(listen=listen)
+
+    # contract 548
+    def test_nodes_of_two_stores_are_refused(self):
+        for kind, parameters in enumerate(("", "?layout=locks")):
+            a, twin, b = (self.node_of(f"{x}{kind}", parameters=parameters)
+                          for x in "aab")
+            self.expect(0, "ran", f"{a.url},127.0.0.1:1,{twin.address}",
+                        "lock", "w", "--", "echo", "ran")
+            for url in (f"{a.url},{twin.address},{b.address}",
+                        f"{b.url},{a.address}?spread=1m"):
+                for words in ["schema", "check"], ["lock", "w", "--", "echo"]:
+                    got = self.expect(78, "serve different stores", url,
+                                      *words)
+                    self.assertEqual(got.out, "")
+                    self.assertIn(b.address, got.err)
+
+    # contract 548
+    def test_a_client_never_moves_to_another_store(self):
+        a, b, twin = (self.node_of(x) for x in "aba")
+        self.assertEqual(b.stop(), 0)
+        pool = self.world.pool(self.world.config(
+            command=["true"], ttl="60s",
+            url=f"{a.url},{b.address},{twin.address}"))
+        pool.await_event("released")
+        self.node_of("b", b.address)
+        self.assertEqual(a.stop(), 0)
+        pool.await_event("released", count=len(pool.having("released")) + 3)
+        self.assertEqual(twin.stop(), 0)
+        worlds.wait_for(lambda: "serves another store" in pool.told(), 20,
+                        pool.told)
+        self.assertEqual(self.world.run("list", "-o", "name").out, "")
+
+    def test_a_node_is_the_store_that_it_serves(self):
+        a = self.node_of("a")
+        path = self.world.config(command=["true"])
+        self.expect(0, "", a.url, "list", "-c", path)
+        self.expect(78, "which is another one", self.node_of("b").url,
+                    "list", "-c", path)
+
+    def test_a_store_that_was_only_served_is_empty_and_its_copy_differs(self):
+        a = self.node_of("a")
+        self.expect(0, "", a.url, "run", "w", "--", "true")
+        exported = self.world.run("export").out
+        b = self.node_of("b")
+        self.expect(0, "", b.url, "list")
+        got = self.world.run("import", stdin=exported.encode())
+        self.assertIn("1 record imported", got.out + got.err)
+        self.expect(78, "serve different stores", f"{a.url},{b.address}",
+                    "list")
+
+
+@unittest.skipUnless(os.geteuid() == 0, "needs root")
+class LocalUsers(NodeTest):
+    def as_nobody(self, node, *words):
+        # The build's folder may be closed to other users.
+        program = shutil.copy(worlds.PROGRAM, self.world.folder)
+        return subprocess.run(
+            [program, "-s", node.url, *words], user=65534, group=65534,
+            env=self.world.environment({}), capture_output=True, text=True)
+
+    # contract 549
+    def test_only_named_users_are_served(self):
+        node = self.node()
+        self.expect(0, "", node.url, "run", "w", "--", "sh", "-c",
+                    "echo private | leasehold checkpoint put")
+        for words in ["checkpoint", "get", "w"], ["pause", "w"]:
+            got = self.as_nobody(node, *words)
+            self.assertEqual((got.returncode, got.stdout), (77, ""))
+            self.assertRegex(got.stderr, 'user "nobody"; add .*network.users')
+        self.assertIn("nobody", node.await_event("client_refused")["detail"])
+        for user, shown in (("nobody", "private\n"), (65534, "private\n"),
+                            ("*", "private\n"), ("daemon", "")):
+            got = self.as_nobody(self.node(users=[user]),
+                                 "checkpoint", "get", "w")
+            self.assertEqual(got.stdout, shown, got.stderr)
+
+    def test_users_beside_tls_are_refused(self):
+        self.certificates()
+        self.expect(78, "network.users has no effect", self.world.url, "node",
+                    "-c", self.node_file(users=["nobody"], tls=TLS))
+
+    def test_the_unit_of_systemd_allows_the_check(self):
+        unit = ROOT / "packaging/systemd/leasehold.service.in"
+        self.assertRegex(unit.read_text(),
+                         "RestrictAddressFamilies=.* AF_NETLINK")
+
+
 class Strangers(NodeTest):
     def test_both_sides_need_a_certificate_of_the_same_authority(self):
         ours, theirs = self.certificates(), self.certificates("other")

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/network/client.hpp"
 
+#include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/random.hpp"
 #include "leasehold/session/server_io.hpp"
 
@@ -99,7 +100,7 @@ deadline client::connect(std::size_t which, deadline end) {
 }
 
 void client::reset_link_state() {
-  is_proven_ = owes_answer_ = false;
+  is_proven_ = is_greeted_ = owes_answer_ = false;
   since_ = limit_clock::now();
   if (auto spread = nodes_->options.spread; spread > duration::zero())
     lifetime_ = std::chrono::duration_cast<limit_clock::duration>(
@@ -131,8 +132,8 @@ void client::leave() {
   // later, and the rest of a large reply is not worth receiving.
   if (link_ && session().is_ready() && link_->buffered_bytes() == 0) {
     auto was_silent = is_silent(*link_);
-    previous_
-      = {std::move(link_), index_, addresses_, owes_answer_, was_silent};
+    previous_ = {std::move(link_), index_,     addresses_,
+                 owes_answer_,     was_silent, is_greeted_};
   }
   link_.reset();
 }
@@ -164,6 +165,7 @@ bool client::restore_previous_link() {
   index_ = previous_.index;
   addresses_ = std::move(previous_.addresses);
   reset_link_state();
+  is_greeted_ = previous_.is_greeted;
   return true;
 }
 
@@ -172,9 +174,15 @@ bool client::restore_link_after_stall() {
          && previous_.index == nodes_->recommended && restore_previous_link();
 }
 
-void client::request(std::uint64_t id, const caf::message& what) {
-  session().request(id, what);
+caf::message client::round_trip(const outgoing& request, deadline end) {
+  session().request(++last_id_, request);
   owes_answer_ = true;
+  auto got = wait(end);
+  if (!got)
+    throw std::runtime_error{std::string{internal::too_late}};
+  if (internal::answered_request(got->id) != last_id_)
+    throw std::runtime_error{"it answered a request that was not made"};
+  return std::move(got->content);
 }
 
 std::size_t client::choose() {

@@ -6,6 +6,7 @@
 #include "leasehold/network/connection.hpp"
 #include "leasehold/network/dialer.hpp"
 #include "leasehold/network/options.hpp"
+#include "leasehold/session/store_identity.hpp"
 
 #include <atomic>
 #include <cstddef>
@@ -35,6 +36,9 @@ public:
 
   /// The index of the endpoint that a new connection last found working.
   std::atomic<std::size_t> recommended{0};
+
+  /// The store that the nodes served when they were first greeted.
+  internal::identity_pin store;
 
 private:
   std::mutex mtx_;
@@ -108,8 +112,17 @@ public:
     previous_ = {};
   }
 
-  /// Queues request number `id`.
-  void request(std::uint64_t id, const caf::message& what);
+  /// Sends a request, and waits for its reply until `end`.
+  caf::message round_trip(const outgoing& request, deadline end);
+
+  /// Whether the connected node is known to serve the pinned store.
+  bool is_greeted() const noexcept {
+    return is_greeted_;
+  }
+
+  void note_greeting() noexcept {
+    is_greeted_ = true;
+  }
 
   basp_session& session() {
     return link_->session();
@@ -134,6 +147,7 @@ private:
     bool owes_answer = false;
     /// The node's heartbeats were overdue when the client left this link.
     bool was_silent = false;
+    bool is_greeted = false;
   };
 
   void shake_hands(deadline end);
@@ -168,6 +182,8 @@ private:
   bool owes_answer_ = false;
   bool has_sent_ = false;
   bool is_proven_ = false;
+  bool is_greeted_ = false;
+  std::uint64_t last_id_ = 0;
 };
 
 } // namespace leasehold::network

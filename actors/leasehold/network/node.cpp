@@ -6,6 +6,7 @@
 #include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/network/connection.hpp"
 #include "leasehold/network/handshake_queue.hpp"
+#include "leasehold/network/local_users.hpp"
 #include "leasehold/network/node_report.hpp"
 #include "leasehold/network/request_filter.hpp"
 #include "leasehold/support/threads.hpp"
@@ -51,6 +52,8 @@ struct peer {
   connection link;
   event_loop::watch watch;
   std::string address;
+  /// Why the client's user is not served; empty if it is.
+  std::string user_refusal;
   deadline accepted = limit_clock::now();
   std::size_t outstanding = 0;
   /// The hash of the work ID of each outstanding operation that may return a
@@ -80,6 +83,12 @@ bool has_token(const store_request* batch) {
          });
 }
 
+bool is_greeting(caf::message& request) {
+  auto* asked = content_as<report_request>(request);
+  return asked != nullptr
+         && asked->question == internal::store_question::identity;
+}
+
 } // namespace
 
 class server {
@@ -96,8 +105,13 @@ public:
       = std::min(options_.max_state_bytes, 512 * mebibyte);
     options_.max_silence
       = std::min(options_.max_silence, internal::max_duration);
-    if (!options_.tls.empty())
+    if (options_.tls.empty())
+      users_.require_support();
+    else if (options_.users.empty())
       tls_.emplace(options_.tls, tls_role::server);
+    else
+      throw std::runtime_error{"with TLS, certificates decide who is served; "
+                               "remove the users"};
     basp_session::prepare();
     listener_ = listen_on(
       where_, tls_ ? nullptr
@@ -239,6 +253,7 @@ private:
       refresh_certificates();
       tls.emplace(*tls_, "");
     }
+    auto refusal = tls_ ? "" : users_.refusal_of(fd.get(), "this node");
     auto id = ++last_peer_;
     auto reading = watch(fd, [this, id](auto events) { on_event(id, events); });
     auto& x
@@ -247,6 +262,7 @@ private:
           .first->second;
     x.watch = std::move(reading);
     x.address = to_string(from);
+    x.user_refusal = std::move(refusal);
     silent_.insert(id);
     pending_.insert(id);
   }
@@ -339,12 +355,26 @@ private:
            + " connections; raise max-connections, or add nodes";
   }
 
+  /// Tells a client why its user is not served, and closes the connection.
+  void turn_away(peer_id id, peer& x, packet& request) {
+    if (!request.content.match_elements<watch_freed>())
+      x.link.session().send(request.sender, request.id.response_id(),
+                            request_filter::refusal(request.content,
+                                                    ec::store_failed,
+                                                    x.user_refusal));
+    close(id, x.user_refusal, node_refusal::not_allowed);
+  }
+
   void serve(peer_id id, peer& x, packet request) {
+    if (!x.user_refusal.empty())
+      return turn_away(id, x, request);
     auto* batch = content_as<store_request>(request.content);
     auto is_holder = has_token(batch);
     x.is_holder = x.is_holder || is_holder;
     x.last_request = limit_clock::now();
-    auto has_room = establish(id, is_holder);
+    // A holder greets before it calls, so a greeting needs no room.
+    auto greets = is_greeting(request.content);
+    auto has_room = greets || establish(id, is_holder);
     if (x.link.unsent_bytes() > max_message_bytes())
       throw std::runtime_error{"it sends requests but reads no replies"};
     if (request.content.match_elements<watch_freed>())
@@ -367,7 +397,7 @@ private:
         }
     // The last quarter of the budget is reserved for calls with a token, so
     // that holders can keep their leases under overload.
-    auto budget = is_holder ? memory_budget : memory_budget / 4 * 3;
+    auto budget = is_holder || greets ? memory_budget : memory_budget / 4 * 3;
     auto refusal = is_stopping_ ? "the node is shutting down"
                    : !has_room  ? connection_limit_text()
                    : is_over_limit
@@ -461,6 +491,7 @@ private:
 
   node_options options_;
   node_report report_{options_};
+  local_users users_{options_.users, "the node's option network.users"};
   endpoint where_;
   event_loop loop_;
   event_loop::timer timer_;

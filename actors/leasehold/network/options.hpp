@@ -46,7 +46,7 @@ enum class node_refusal : std::uint8_t {
   full,
   /// Too many requests are unanswered.
   overloaded,
-  /// The request is beyond the `node_rights`.
+  /// The request is beyond the `node_rights`, or its user is not served.
   not_allowed,
   /// The connection has broken a rule or a limit, or its handshake has failed.
   connection,
@@ -127,6 +127,10 @@ struct node_options {
   /// node can also tell clients about the store's schema, settings and quota,
   /// and whether the store is sealed (grants no leases). May be null.
   std::shared_ptr<const backend::store_source> source = {};
+
+  /// Without `tls`, the node serves its own user, root, and these users of the
+  /// machine. Each is a name or an ID, and "*" stands for all.
+  std::vector<std::string> users = {};
 };
 
 struct connect_options {
@@ -171,6 +175,11 @@ struct peer_options {
   /// Allows `listen` without TLS. Anyone who can reach that address then
   /// controls this process.
   bool trusted_network = false;
+
+  /// Without `tls` and `trusted_network`, a peer on the loopback must run as
+  /// the user of this process, as root, or as one of these. Each is a name or
+  /// an ID, and "*" stands for all. Those users then control this process.
+  std::vector<std::string> users = {};
 };
 
 /// Lets `backend::store_source`, and so the blocking API, open URLs such as

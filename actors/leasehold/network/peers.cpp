@@ -4,7 +4,9 @@
 #include "leasehold/network/peers.hpp"
 
 #include "leasehold/caf_extensions/network/middleman.hpp"
+#include "leasehold/input/text_file.hpp"
 #include "leasehold/network/dialer.hpp"
+#include "leasehold/network/local_users.hpp"
 #include "leasehold/network/tunnel.hpp"
 #include "leasehold/settings/overrides.hpp"
 #include "leasehold/support/threads.hpp"
@@ -12,6 +14,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/epoll.h>
 
 #include <map>
@@ -48,6 +51,27 @@ void notice_dead_hosts(const descriptor& fd) {
   set(IPPROTO_TCP, TCP_USER_TIMEOUT, peer_limit.count() * 1000);
 }
 
+/// Throws if `fd` leads to another user's process on the loopback, which may
+/// have taken the port of a peer that has ended.
+void require_user(const local_users& users, const descriptor& fd,
+                  deadline end) {
+  internal::socket_address to;
+  or_errno(::getpeername(fd.get(), to.get(), &to.size));
+  if (!is_loopback({to.host()}))
+    return;
+  // A socket has a user once it is accepted, and a peer then speaks first.
+  if (internal::wait_for_socket(fd.get(), POLLIN, end)
+      != internal::readiness::ready)
+    throw std::runtime_error{"it did not answer within "
+                             + internal::format_duration(peer_limit)};
+  if (char first = 0; ::recv(fd.get(), &first, 1, MSG_PEEK) <= 0)
+    throw std::runtime_error{
+      "it closed the connection; if it runs as another user, add the user of "
+      "this process to its option leasehold.users"};
+  if (auto why = users.refusal_of(fd.get(), "this process"); !why.empty())
+    throw std::runtime_error{why};
+}
+
 /// Accepts and makes the connections to peers. It runs on the thread of `loop`.
 class peer_connector {
 public:
@@ -60,8 +84,15 @@ public:
     else if (!options_.server_name.empty())
       throw std::runtime_error{
         "a server name needs TLS; set a CA, a certificate and a key"};
+    if (!client_tls_ && !options_.trusted_network)
+      users_.emplace(options_.users, "its option leasehold.users");
+    else if (!options_.users.empty())
+      throw std::runtime_error{"with TLS or trusted_network, the users of "
+                               "peers are not checked; remove the users"};
     if (options_.listen.empty())
       return;
+    if (users_)
+      users_->require_support();
     if (client_tls_)
       server_tls_.emplace(options_.tls, tls_role::server);
     where = parse_endpoint(options_.listen, internal::default_peer_port);
@@ -146,13 +177,18 @@ private:
   /// object.
   void dial_in_background(const std::string& contact, std::uint64_t id,
                           dialer to, deadline end) {
-    internal::start_thread([=, this, home = loop.inbox()]() mutable {
+    internal::start_thread([=, this, users = users_,
+                            home = loop.inbox()]() mutable {
       try {
         auto fd = std::make_shared<descriptor>(to.dial(end, -1));
+        if (users)
+          require_user(*users, *fd, end);
         home->post(
           [=, this] { on_dialed(contact, id, to, end, std::move(*fd)); });
       } catch (const std::runtime_error& error) {
         home->post([=, this, why = std::string{error.what()}] {
+          if (auto* x = find(contact, id))
+            x->addresses = to;
           refuse(contact, id, why);
         });
       }
@@ -256,6 +292,8 @@ private:
       }
       return;
     }
+    if (!is_from_our_user(fd))
+      return;
     notice_dead_hosts(fd);
     if (!server_tls_)
       return middleman_.serve(std::move(fd), where->port, directory_);
@@ -277,6 +315,14 @@ private:
     }
   }
 
+  bool is_from_our_user(const descriptor& fd) const {
+    try {
+      return !users_ || users_->refusal_of(fd.get(), {}).empty();
+    } catch (const std::runtime_error&) {
+      return false;
+    }
+  }
+
   void drop_incoming(std::uint64_t id) {
     unauthenticated_.erase(id);
     tunnels_.erase(id);
@@ -285,6 +331,8 @@ private:
   peer_options options_;
   middleman middleman_;
   caf::actor directory_;
+  /// Unset with TLS or `trusted_network`.
+  std::optional<local_users> users_;
   std::optional<tls_context> client_tls_;
   std::optional<tls_context> server_tls_;
   descriptor listener_;
@@ -360,14 +408,19 @@ spawned<peers_ptr> open_peers(caf::actor_system& sys, peer_options options) {
     return fail(ec::config_invalid,
                 "peers need CAF's middleman; use a peer_system, or call "
                 "load_middleman with your configuration");
+  auto users = internal::join(options.users, ",");
   if (auto why = internal::apply_overrides(
         sys, {{"listen", &options.listen},
               {"tls-ca", &options.tls.ca},
               {"tls-certificate", &options.tls.certificate},
               {"tls-key", &options.tls.key},
               {"server-name", &options.server_name},
-              {"trusted-network", &options.trusted_network}}))
+              {"trusted-network", &options.trusted_network},
+              {"users", &users}}))
     return why;
+  options.users = internal::split_list(users, ',');
+  for (auto& name : options.users)
+    name = std::string{internal::trimmed(name)};
   auto start = options.listen.empty()
                  ? std::string{"cannot connect to peers: "}
                  : "cannot listen for peers on "

@@ -3,8 +3,8 @@
 // Implements backend::store by sending requests to a node.
 #include "leasehold/network/remote_store.hpp"
 
-#include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/messages.hpp"
+#include "leasehold/network/greeting.hpp"
 #include "leasehold/network/rules.hpp"
 #include "leasehold/session/server_io.hpp"
 #include "leasehold/session/store_threads.hpp"
@@ -185,9 +185,11 @@ private:
         .append(error.what());
     };
     auto has_reply = false;
-    // The endpoint at which a certificate or the version was refused. The call
-    // reports that error even if nothing listens on the endpoint's other
-    // addresses.
+    // What a node has last answered to a greeting instead of an identity.
+    failure refusal;
+    // The endpoint at which a certificate, the version or the store was
+    // refused. The call reports that error even if nothing listens on the
+    // endpoint's other addresses.
     auto distrusted = count;
     auto& addresses = client_.addresses();
     for (std::size_t i = 0; i < count; i += addresses.has_more() ? 0 : 1) {
@@ -199,21 +201,32 @@ private:
       auto is_last = [&] { return i + 1 == count && !addresses.has_more(); };
       auto is_unanswered = false;
       try {
-        if (!client_.is_connected()) {
-          auto share = connect(first + i,
-                               now + (end - now) / static_cast<int>(count - i),
-                               i + 1 == count);
-          // Before a read on a new connection, send a probe with a shorter
-          // deadline. It reveals a hanging database while there is still time
-          // to try the next node. Every `leasehold` command starts with a read.
-          if (!writes && !is_last())
-            round_trip(list_request{probe_query()}, share);
+        auto share = now + (end - now) / static_cast<int>(count - i);
+        // Before a read on a new connection, send a probe with a shorter
+        // deadline. It reveals a hanging database while there is still time to
+        // try the next node. The first greeting of a process does that too.
+        auto probes
+          = !writes && !client_.is_connected() && nodes_->store.get() != 0;
+        if (!client_.is_connected())
+          share = connect(first + i, share, i + 1 == count);
+        if (!client_.is_greeted()) {
+          auto why = greet(client_, nodes_, other_endpoints(first, i),
+                           is_last() ? end : share, end);
+          if (!why.ok()) {
+            refusal = {why.code, why.also, node_name() + why.detail};
+            if (is_last())
+              break;
+            client_.move_on();
+            continue;
+          }
         }
+        if (probes && !is_last())
+          client_.round_trip(list_request{probe_query()}, share);
         if constexpr (requires { request.not_after; })
           content_as<Request>(message)->not_after = within(
             std::chrono::duration_cast<duration>(end - limit_clock::now()));
         is_unanswered = true;
-        caf::message got = round_trip(message, end);
+        caf::message got = client_.round_trip(message, end);
         if (auto* refused = content_as<backend::outcome>(got);
             refused != nullptr && !refused->ok())
           return {refused->code, refused->also, refused->detail};
@@ -231,6 +244,15 @@ private:
         note(error);
         distrusted = i;
         result.also = ec::config_invalid;
+      } catch (const nodes_differ& error) {
+        return {ec::store_failed, ec::config_invalid, error.what()};
+      } catch (const foreign_store& error) {
+        note(error);
+        distrusted = i;
+        result.also = ec::config_invalid;
+        client_.move_on();
+        client_.close_previous_link();
+        continue;
       } catch (const std::exception& error) {
         note(error);
         if (distrusted != i || client_.is_connected())
@@ -244,7 +266,7 @@ private:
       result.also = ec::none;
     if (result.detail.empty())
       result.detail = internal::too_late;
-    return has_reply ? failure{} : result;
+    return has_reply ? failure{} : refusal.ok() ? result : refusal;
   }
 
   /// Judges from a node's answers whether it works, and makes the client prefer
@@ -271,14 +293,15 @@ private:
     return "node " + client_.addresses().describe() + ": ";
   }
 
-  caf::message round_trip(const outgoing& request, deadline end) {
-    client_.request(++last_id_, request);
-    auto got = client_.wait(end);
-    if (!got)
-      throw std::runtime_error{std::string{internal::too_late}};
-    if (internal::answered_request(got->id) != last_id_)
-      throw std::runtime_error{"it answered a request that was not made"};
-    return std::move(got->content);
+  /// The endpoints from `first` on that may have nodes which this call has not
+  /// met, if it is now at the endpoint `first + tried`.
+  std::vector<std::size_t> other_endpoints(std::size_t first,
+                                           std::size_t tried) const {
+    std::vector<std::size_t> result;
+    for (auto i = tried + (client_.addresses().has_several() ? 0 : 1);
+         i < nodes_->endpoints.size(); ++i)
+      result.push_back(first + i);
+    return result;
   }
 
   /// Changes to a random node, if that node answers within a third of the time
@@ -288,7 +311,7 @@ private:
     auto until = now + (end - now) / 3;
     try {
       client_.spread(until);
-      auto got = round_trip(list_request{probe_query()}, until);
+      auto got = client_.round_trip(list_request{probe_query()}, until);
       if (auto* page = content_as<backend::listing>(got);
           page != nullptr && page->code == ec::none)
         return client_.close_previous_link();
@@ -324,7 +347,6 @@ private:
   std::mutex mtx_;
   client client_;
   internal::fleet_mirror mirror_;
-  std::uint64_t last_id_ = 0;
   std::unique_ptr<backend::listener> heartbeats_;
 };
 

@@ -187,6 +187,8 @@ void request_filter::handle(packet request, const on_reply& reply) {
                     "only the changes of the fleet's records can be listed");
     list_changes(since->query, since->not_after, reply);
   } else if (auto* about = content_as<report_request>(content)) {
+    if (about->question == internal::store_question::identity)
+      return tell_identity(about->identity, reply);
     reporter_.ask(about->question, reply);
   } else if (auto* sweep = content_as<sweep_request>(content)) {
     if (rules_.is_restricted())
@@ -324,6 +326,45 @@ void request_filter::list_next(const std::shared_ptr<partial_list>& job) {
                                          + " rows; read it in pages"});
         job->reply(std::move(result));
       });
+}
+
+void request_filter::tell_identity(std::uint64_t expected,
+                                   const on_reply& reply) {
+  if (!identity_.empty()
+      && expected == internal::digest_of_identity(identity_)) {
+    store_report known;
+    known.identity = expected;
+    return reply(known);
+  }
+  greetings_.push_back(reply);
+  if (greetings_.size() == 1)
+    search_identity(
+      std::make_shared<internal::identity_search>(true, identity_),
+      internal::identity_search::first());
+}
+
+void request_filter::search_identity(
+  const std::shared_ptr<internal::identity_search>& search,
+  internal::identity_search::step next) {
+  if (auto* query = std::get_if<backend::list_query>(&next))
+    return ask(list_request{*query}, unanswered<listing>(ec::unavailable),
+               [this, search](const listing& got) {
+                 search_identity(search, search->after(got));
+               });
+  if (auto* op = std::get_if<backend::operation>(&next))
+    return ask(store_request{{*op}},
+               store_reply{{unanswered<backend::outcome>(ec::unavailable)}},
+               [this, search](const store_reply& got) {
+                 search_identity(search, search->after(got.outcomes.at(0)));
+               });
+  const auto& found = std::get<internal::found_identity>(next);
+  auto answer = result_of<store_report>(found.is_missing ? backend::failure{}
+                                                         : found.why);
+  answer.identity = found.digest;
+  if (found.digest != 0)
+    identity_ = search->name();
+  for (auto& reply : std::exchange(greetings_, {}))
+    reply(answer);
 }
 
 void request_filter::watch_releases() {

@@ -7,6 +7,7 @@
 #include "leasehold/network/fleet_screen.hpp"
 #include "leasehold/network/rules.hpp"
 #include "leasehold/network/store_report.hpp"
+#include "leasehold/session/store_identity.hpp"
 #include "leasehold/support/event_loop.hpp"
 
 #include <cstdint>
@@ -64,6 +65,12 @@ private:
 
   void list_next(const std::shared_ptr<partial_list>& job);
 
+  /// Answers a client's greeting with the identity of the store.
+  void tell_identity(std::uint64_t expected, const on_reply& reply);
+
+  void search_identity(const std::shared_ptr<internal::identity_search>& search,
+                       internal::identity_search::step next);
+
   /// Tells `on_store_` whether the store has failed. Also prefixes the detail
   /// of each fault of the store, so that the client does not blame the node.
   template <class Answer>
@@ -79,6 +86,11 @@ private:
   std::shared_ptr<internal::mailbox> thread_;
   store_reporter reporter_;
   freed_sink sink_;
+  /// The name that the store had last. It gets that name back if it is emptied,
+  /// so that its clients go on.
+  std::string identity_;
+  /// The greetings that wait for the search in progress.
+  std::vector<on_reply> greetings_;
   std::size_t unanswered_ = 0;
   bool is_watching_ = false;
   bool store_announces_ = false;

@@ -60,6 +60,12 @@ void ask_node_about_store(internal::source_parts& parts,
   };
   parts.inspect = [ask] { return found_in(ask(store_question::settings)); };
   parts.read_seal = [ask] { return ask(store_question::seal).seal; };
+  parts.read_identity = [ask] {
+    auto x = ask(store_question::identity);
+    return internal::found_identity{x.identity,
+                                    {x.code, x.also, x.detail},
+                                    x.code == ec::none && x.identity == 0};
+  };
   parts.read_space = [ask](int) {
     auto x = ask(store_question::space);
     return internal::store_space{x.used_bytes, x.quota_bytes, x.space_warning};

@@ -16,8 +16,9 @@
 namespace leasehold::network {
 
 /// Sets the functions with which the `store_source` of a `leasehold://` URL
-/// asks its node about the store's schema, settings and used space, and whether
-/// it is sealed (grants no leases). `parts.check_schema` must be set.
+/// asks its node about the store's identity, schema, settings and used space,
+/// and whether it is sealed (grants no leases). `parts.check_schema` must be
+/// set.
 void ask_node_about_store(internal::source_parts& parts,
                           const std::shared_ptr<node_list>& nodes);
 

@@ -337,14 +337,16 @@ LEASEHOLD_INSPECT(changes_request, field("query", x.query),
                   field("not_after", x.not_after))
 LEASEHOLD_INSPECT(changes, field("recent", x.recent), field("sum", x.sum),
                   field("digest", x.digest))
-LEASEHOLD_INSPECT(report_request, field("question", x.question))
+LEASEHOLD_INSPECT(report_request, field("question", x.question),
+                  field("identity", x.identity))
 LEASEHOLD_INSPECT(store_report, field("code", x.code), field("also", x.also),
                   field("detail", x.detail), field("found", x.found),
                   field("found_also", x.found_also),
                   field("found_detail", x.found_detail), field("seal", x.seal),
                   field("used_bytes", x.used_bytes),
                   field("quota_bytes", x.quota_bytes),
-                  field("space_warning", x.space_warning))
+                  field("space_warning", x.space_warning),
+                  field("identity", x.identity))
 
 template <class Inspector, int N>
 inspect_result<Inspector> inspect(Inspector& f, unused_type<N>& x) {

@@ -7,8 +7,8 @@ namespace leasehold::internal {
 
 namespace {
 
-constexpr enum_names<4> store_questions{
-  "store_question", {"schema", "settings", "seal", "space"}};
+constexpr enum_names<5> store_questions{
+  "store_question", {"schema", "settings", "seal", "space", "identity"}};
 
 } // namespace
 

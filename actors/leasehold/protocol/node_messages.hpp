@@ -19,7 +19,13 @@ struct changes_request {
   std::int64_t not_after = 0;
 };
 
-enum class store_question : std::uint8_t { schema, settings, seal, space };
+enum class store_question : std::uint8_t {
+  schema,
+  settings,
+  seal,
+  space,
+  identity
+};
 
 std::string to_string(store_question x);
 
@@ -30,6 +36,10 @@ bool from_integer(std::uint8_t raw, store_question& x);
 /// Asks about the condition of the node's store. The reply is a `store_report`.
 struct report_request {
   store_question question = store_question::schema;
+
+  /// identity: the one that the client expects, or 0. If the node has last
+  /// found the same, it answers without a call to its store.
+  std::uint64_t identity = 0;
 };
 
 struct store_report {
@@ -50,6 +60,9 @@ struct store_report {
   std::uint64_t used_bytes = 0;
   std::uint64_t quota_bytes = 0;
   std::string space_warning;
+
+  /// identity: its digest; 0 if the store has none and takes none.
+  std::uint64_t identity = 0;
 };
 
 } // namespace leasehold::internal

@@ -45,6 +45,7 @@ constexpr setting all_settings[] = {
   {"tls-key", setting::text, "its private key"},
   {"server-name", setting::text, "the name in the certificates of peers"},
   {"trusted-network", setting::flag, "true lets peers connect without TLS"},
+  {"users", setting::text, "other users whose processes may be peers: a,b"},
 };
 
 const setting* find_setting(std::string_view name) {

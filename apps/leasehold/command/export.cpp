@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
+#include "leasehold/session/store_identity.hpp"
 #include "leasehold/sql/schema.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
@@ -117,6 +118,9 @@ private:
 
   void write_record(internal::named_record x, std::int64_t now_us) try {
     last_id_ = x.work_id;
+    // A copy is another store.
+    if (x.work_id == internal::identity_work_id)
+      return;
     auto is_held = x.rec.is_held(now_us);
     if (is_held && is_move_)
       refuse_held(internal::printable(x.rec.holder_id) + " holds "
@@ -200,8 +204,8 @@ void add_export(CLI::App& app, globals& flags, chosen& run) {
   cmd->footer(
     "Examples:\n"
     "  leasehold export > leases.jsonl\n"
-    "  leasehold export --move -s sqlite:leases.db | leasehold import -s "
-    "\"$NEW\"\n\n"
+    "  leasehold export --move -s sqlite:leases.db |\n"
+    "    LEASEHOLD_STORE=$NEW leasehold import\n\n"
     "The output contains all checkpoints. Without --move, nothing is changed.");
   auto& options = set_action(*cmd, flags, run, export_store);
   auto* moves

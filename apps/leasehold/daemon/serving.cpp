@@ -1,10 +1,24 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/daemon/serving.hpp"
 
+#include "leasehold/support/text.hpp"
+
+#include <algorithm>
 #include <string>
 #include <utility>
 
 namespace leasehold::app {
+
+namespace {
+
+std::string users_in_words(const std::vector<std::string>& users) {
+  if (std::ranges::contains(users, "*"))
+    return "any user of this machine";
+  return users.empty() ? "its own user and root"
+                       : "its own user, root, " + internal::join(users);
+}
+
+} // namespace
 
 std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
                                     const backend::store_source& source,
@@ -15,6 +29,7 @@ std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
   options.listen = settings.listen;
   options.tls = {settings.ca, settings.certificate, settings.key};
   options.rights = {settings.holder_prefix, settings.work_prefixes};
+  options.users = settings.users;
   options.max_connections = settings.max_connections;
   options.max_state_bytes = settings.max_state_bytes;
   options.on_refused = [&log](const std::string& peer, const std::string& why) {
@@ -40,7 +55,7 @@ std::unique_ptr<node> start_serving(caf::actor_system& sys, backend_actor store,
   auto result = std::make_unique<node>(sys, std::move(store), options);
   log.write(log_level::info, "node_listening",
             {{"address", result->address()},
-             {"access", options.tls.empty() ? "any user of this machine"
+             {"access", options.tls.empty() ? users_in_words(settings.users)
                                             : "mutual TLS"}});
   return result;
 }

@@ -3,6 +3,7 @@
 
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/random.hpp"
+#include "leasehold/session/store_identity.hpp"
 #include "leasehold/session/token_jump.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/text/output.hpp"
@@ -33,7 +34,8 @@ void record_sample::add(const internal::named_record& x) {
   constexpr std::int64_t most_named = 20;
   // The records that announce pool members are not counted: those of stopped
   // members have no effect, and would crowd out the other names.
-  if (!fleet::is_member_record(x.work_id) && ++count <= most_named)
+  if (!fleet::is_member_record(x.work_id)
+      && x.work_id != internal::identity_work_id && ++count <= most_named)
     names.push_back(name_of_record(x));
 }
 
@@ -84,7 +86,7 @@ void importer::fill(export_reader& from, transfer_progress progress) {
       // the old store was ahead.
       if (x && !x->is_held && x->rec.is_held(now_us_))
         x->rec.expires_us = now_us_ - 1000;
-      if (x) {
+      if (x && x->work_id != internal::identity_work_id) {
         report_.latest_us = std::max(report_.latest_us, x->rec.updated_us);
         batch.push_back(std::move(*x));
       }

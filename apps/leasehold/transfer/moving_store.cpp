@@ -13,6 +13,14 @@
 
 namespace leasehold::app {
 
+namespace {
+
+bool is_identity_record(const backend::row& x) {
+  return x.work_id == internal::identity_work_id;
+}
+
+} // namespace
+
 int with_transfer(
   const backend::store_source& source,
   const std::function<void(internal::table_transfer&)>& use) try {
@@ -44,7 +52,8 @@ void refuse_store(const std::string& why) {
 
 backend::listing first_record(const backend::store_source& source) {
   // With the history, this also fails for a table of an earlier format.
-  auto got = source.open()->list({.limit = 1, .with_history = true});
+  auto got = source.open()->list({.limit = 2, .with_history = true});
+  std::erase_if(got.rows, is_identity_record);
   warn_of_search_path(source, got);
   if (got.also == ec::schema_missing)
     throw internal::session_error{got.code, ec::not_a_store,
@@ -64,9 +73,11 @@ record_survey survey_records(const backend::store_source& source) {
   record_survey result;
   auto take = [&](backend::listing& page) {
     for (auto& x : page.rows) {
-      ++result.count;
       if (x.number < internal::implausible_token)
         result.highest_token = std::max(result.highest_token, x.number);
+      if (is_identity_record(x))
+        continue;
+      ++result.count;
       if (x.updated_us >= result.latest_us) {
         result.latest_us = x.updated_us;
         result.latest_work_id = x.work_id;

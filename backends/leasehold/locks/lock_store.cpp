@@ -6,6 +6,7 @@
 #include "leasehold/backend/chunks.hpp"
 #include "leasehold/backend/due.hpp"
 #include "leasehold/session/first_session.hpp"
+#include "leasehold/session/store_identity.hpp"
 #include "leasehold/support/request_id.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -72,7 +73,7 @@ std::string lacking_for(const operation& op) {
     return "state";
   if (op.kind != op_kind::acquire)
     return {};
-  if (fleet::is_fleet_record(op.work_id))
+  if (fleet::is_fleet_record(op.work_id) && op.work_id != identity_work_id)
     return "state, which the fleet's record " + printable(op.work_id)
            + " needs";
   if (has_due_rule(op))
@@ -249,7 +250,7 @@ listing lock_store::list(const list_query& query) {
             {},
             "a store with layout=locks keeps no holder IDs, which shared "
             "locks and semaphores need; use layout=leases"};
-  // There are no reserved records, so reading one name is enough to get the
+  // The fleet has no records here, so reading one name is enough to get the
   // time.
   auto is_reserved = start_of(query).starts_with(reserved_prefix);
   auto got = look(is_reserved ? start_of(query) : query.work_id,

@@ -90,7 +90,7 @@ public:
   explicit lock_store(duration timeout);
 
   std::vector<backend::outcome>
-  execute(std::span<const backend::operation> ops) final;
+  execute(std::span<const backend::operation> ops) override;
 
   /// Reads the whole table, unless the query has a work ID.
   backend::listing list(const backend::list_query& query) final;

@@ -68,7 +68,8 @@ std::string_view postgres_rows::bytes(column name) const {
 postgres_connection::postgres_connection(connection_options options)
   : options_(std::move(options)),
     opener_(
-      [options = options_](const opening& how) {
+      [options = options_, skipped = skipped_hosts_](opening how) {
+        how.others += *skipped;
         return options.login->log_in(
           [&](const credentials& who) {
             return std::make_unique<session>(options, who, how);
@@ -90,6 +91,7 @@ void postgres_connection::drop() noexcept {
   // Prepared statements end with the session.
   prepared_.clear();
   unread_.clear();
+  has_our_identity_ = false;
   if (session_) {
     // The socket is shut down first, so that nothing more is sent or received,
     // and closing cannot block.
@@ -146,8 +148,45 @@ std::vector<std::string> postgres_connection::take_notifications() {
   return std::exchange(notifications_, {});
 }
 
+int postgres_connection::count_hosts(const connection_options& options) {
+  return session::count_servers(options);
+}
+
+bool postgres_connection::needs_identity_check() const noexcept {
+  return options_.pin && options_.pin->get() != 0 && !has_our_identity_
+         && !has_unread_reply() && PQtransactionStatus(conn()) == PQTRANS_IDLE;
+}
+
 reply postgres_connection::connect(limit_clock::time_point end) {
   conversation whole{*this};
+  for (auto tried = 1;; ++tried) {
+    if (auto got = open_session(end); !got.ok() || !needs_identity_check())
+      return got;
+    if (lent_call::leave())
+      return {};
+    auto got = exchange(read_committed + options_.identity_sql, end);
+    got.sent = false;
+    // A server without the table has another store, too.
+    if (!got.ok() && got.sqlstate != "42P01")
+      return got;
+    auto row = got.rows();
+    has_our_identity_
+      = row.next()
+        && digest_of_identity(row.bytes("name")) == options_.pin->get();
+    if (has_our_identity_)
+      return ok_reply<reply>();
+    auto refusal = lost(
+      false, std::string{"the server "} + PQhost(conn()) + ':' + PQport(conn())
+               + " has another store than the one that this process uses, "
+                 "which no host serves now; list only a primary and its "
+                 "standbys, or restart the process if the store was replaced");
+    ++*skipped_hosts_;
+    if (tried >= count_hosts(options_))
+      return refusal;
+  }
+}
+
+reply postgres_connection::open_session(limit_clock::time_point end) {
   if (has_unread_reply() || (session_ && is_alive()))
     return ok_reply<reply>();
   if (lent_call::leave())

@@ -5,11 +5,13 @@
 #include "leasehold/session/login.hpp"
 #include "leasehold/session/server_io.hpp"
 #include "leasehold/session/session_opener.hpp"
+#include "leasehold/session/store_identity.hpp"
 #include "leasehold/sql/columns.hpp"
 #include "leasehold/sql/server_errors.hpp"
 
 #include <libpq-fe.h>
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <set>
@@ -150,6 +152,11 @@ struct connection_options {
 
   /// Refuse a server that may lose commits in a crash.
   bool durable = true;
+
+  /// Null unless `uri` may name several hosts. Once it is set, a server is used
+  /// only if `identity_sql` returns the same identity there.
+  std::shared_ptr<identity_pin> pin;
+  std::string identity_sql;
 };
 
 /// The server is reachable, but refused the login or the database.
@@ -170,6 +177,10 @@ public:
 
   /// Waits a limited time for connection attempts in progress.
   ~postgres_connection();
+
+  /// How many hosts the URI or libpq's variables list. 0 if they list none, or
+  /// leave that to a service file.
+  static int count_hosts(const connection_options& options);
 
   /// Connects if needed. Returns `ok`, `lost`, or `refused` if the server
   /// rejects the login or has unsafe settings.
@@ -220,6 +231,11 @@ private:
 
   reply lost(bool sent, std::string_view what);
 
+  /// Connects if needed, to whichever server answers.
+  reply open_session(limit_clock::time_point end);
+
+  bool needs_identity_check() const noexcept;
+
   reply inspect_server(limit_clock::time_point end);
 
   reply start_session(limit_clock::time_point end);
@@ -253,7 +269,14 @@ private:
 
   std::unique_ptr<session> session_;
 
+  /// How many hosts a new session skips, since they had another store.
+  std::shared_ptr<std::atomic<int>> skipped_hosts_
+    = std::make_shared<std::atomic<int>>(0);
+
   session_opener<session> opener_;
+
+  /// Whether the session's server is known to have the pinned identity.
+  bool has_our_identity_ = false;
 
   bool is_pooled_ = false;
 

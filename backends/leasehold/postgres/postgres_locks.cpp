@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/postgres/binary.hpp"
+#include "leasehold/postgres/postgres_pinned_store.hpp"
 #include "leasehold/postgres/postgres_statements.hpp"
 
 namespace leasehold::internal {
@@ -87,7 +88,10 @@ source_parts postgres_locks(const postgres_options& options,
   auto sql = lock_sql(dialect::postgres, options.table, names);
   auto result = lock_source(
     options,
-    [=] { return std::make_unique<postgres_lock_store>(options, names); },
+    [=] {
+      return std::make_unique<postgres_pinned_store<postgres_lock_store>>(
+        options, names);
+    },
     [=] { return migrate(options, sql); }, {sql.render("create_locks")});
   result.login = options.connection.login;
   return result;

@@ -134,6 +134,13 @@ source_parts configure_postgres(const std::string& text,
     = "postgresql://" + login + (in.user ? "@" : "") + location + "?";
   add_parameters(in, connection);
   options.display = in.display("postgresql://" + in.shown_user() + location);
+  if (in.has("service") || postgres_connection::count_hosts(connection) > 1) {
+    connection.pin = std::make_shared<identity_pin>();
+    connection.identity_sql
+      = locks ? lock_sql(dialect::postgres, options.table, *locks)
+                  .render("identity_of_locks")
+              : sql_text{dialect::postgres, options.table}.render("identity");
+  }
   if (locks)
     return postgres_locks(options, *locks);
   return checked_by(

@@ -2,6 +2,7 @@
 #include "leasehold/postgres/postgres_store.hpp"
 
 #include "leasehold/backend/run_lines.hpp"
+#include "leasehold/postgres/postgres_pinned_store.hpp"
 #include "leasehold/postgres/postgres_sequence.hpp"
 #include "leasehold/sql/batch_store.hpp"
 #include "leasehold/support/lent_call.hpp"
@@ -40,9 +41,9 @@ bool follows_release(const outcome& got) {
              || before.reason != release_reason::none);
 }
 
-class postgres_store final : public batch_store,
-                             public digest_source,
-                             public lendable_store {
+class postgres_store : public batch_store,
+                       public digest_source,
+                       public lendable_store {
 public:
   explicit postgres_store(const postgres_options& options)
     : batch_store("PostgreSQL", limits, options.connection.timeout,
@@ -632,7 +633,7 @@ private:
 } // namespace
 
 backend::store_ptr make_postgres_store(const postgres_options& options) {
-  return std::make_unique<postgres_store>(options);
+  return std::make_unique<postgres_pinned_store<postgres_store>>(options);
 }
 
 postgres_connection& postgres_connection_of(backend::store& session) {

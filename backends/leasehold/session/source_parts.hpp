@@ -3,6 +3,7 @@
 
 #include "leasehold/session/login.hpp"
 #include "leasehold/session/store_call.hpp"
+#include "leasehold/session/store_identity.hpp"
 #include "leasehold/session/table_transfer.hpp"
 
 #include <functional>
@@ -47,6 +48,8 @@ struct source_parts {
   /// import. Set only if the store is reached through a node; other stores read
   /// the seal with `open_transfer`.
   std::function<std::string()> read_seal = {};
+  /// Asks a node for the identity of its store. Null for other stores.
+  std::function<found_identity()> read_identity = {};
   /// Keeps a session for the next `open`. Only `passing_login_on` sets it.
   session_taker pass_on = {};
 
@@ -57,6 +60,11 @@ struct source_parts {
     return read_seal       ? read_seal()
            : open_transfer ? open_transfer()->seal()
                            : "";
+  }
+
+  /// Blocks. A node gives its store an identity even without `may_create`.
+  found_identity identity(bool may_create) const {
+    return read_identity ? read_identity() : find_identity(*open(), may_create);
   }
 };
 

@@ -28,7 +28,7 @@ namespace leasehold::internal {
 /// acquires of a chunk all have the same `flags_of`.
 class batch_store : public backend::store {
 public:
-  std::vector<outcome> execute(std::span<const operation> ops) final;
+  std::vector<outcome> execute(std::span<const operation> ops) override;
 
   listing list(const list_query& query) final;
 

@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <array>
+#include <filesystem>
 
 namespace leasehold::internal {
 
@@ -65,6 +66,36 @@ bool is_same_but_for_login(url x, url y) {
     });
   return takes_password(x) && is_same_server(x, y) && x.path == y.path
          && x.query == y.query;
+}
+
+std::string with_absolute_paths(const std::string& given,
+                                const std::string& directory,
+                                bool with_theirs) {
+  auto parts = parts_of(given);
+  auto is_changed = false;
+  auto folder = [&] {
+    is_changed = true;
+    return std::filesystem::absolute(directory + "/")
+      .lexically_normal()
+      .string();
+  };
+  auto is_file = [&](std::string_view key, std::string_view value) {
+    if (is_one_of(key, {"ssl-ca", "ssl-cert", "ssl-key"}))
+      return with_theirs || !is_one_of(parts.scheme, {"mysql", "soci"});
+    return key.ends_with("password-file")
+           || (with_theirs && value != "system"
+               && is_one_of(key, {"socket", "passfile", "sslrootcert",
+                                  "sslcert", "sslkey", "sslcrl", "sslcrldir"}));
+  };
+  for (auto& [key, value] : parts.query)
+    if (is_file(key, value) && !value.empty() && value[0] != '/')
+      value.insert(0, folder());
+  if (parts.scheme == "sqlite" && !parts.path.empty()
+      && !std::string_view{"/:"}.contains(parts.encoded_path[0])) {
+    parts.has_authority = true;
+    parts.encoded_path.insert(0, percent_encode(folder(), "/"));
+  }
+  return is_changed || parts.scheme == "sqlite" ? format_url(parts) : given;
 }
 
 std::string url_in(const std::string& origin, std::string text) {

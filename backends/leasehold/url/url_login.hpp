@@ -34,6 +34,12 @@ bool is_same_server(const url& x, const url& y);
 /// Whether two URLs differ in nothing but the user and the password.
 bool is_same_but_for_login(url x, url y);
 
+/// Makes the relative paths in a store URL start at `directory`. The files that
+/// the client libraries of PostgreSQL and MySQL read count only `with_theirs`.
+/// A malformed URL stays as it is.
+std::string with_absolute_paths(const std::string& given,
+                                const std::string& directory, bool with_theirs);
+
 /// Returns the only line of a file that is neither blank nor a comment.
 /// @throws std::runtime_error that starts with `origin`.
 std::string url_in(const std::string& origin, std::string text);

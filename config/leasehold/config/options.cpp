@@ -328,6 +328,10 @@ constexpr std::array options{
   option{"network.tls.key", text, "", "",
     "The node's private key in PEM format, without a passphrase.",
     "/etc/leasehold/node.key"},
+  option{"network.users", words, "", "",
+    "Without TLS, the node serves only its own user, root, and these users of "
+    "the machine. Each is a name or an ID, and \"*\" stands for all.",
+    "[alice, www-data]"},
   option{"network.holder-prefix", text, "", "",
     "Clients can act only as holders whose ID starts with this.",
     "billing-"},

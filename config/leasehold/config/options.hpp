@@ -200,6 +200,8 @@ struct network_options {
   std::vector<std::string> work_prefixes;
   std::uint32_t max_connections = 4096;
   std::uint64_t max_state_bytes = 16u * 1024 * 1024;
+  /// Whom it serves without TLS, besides its own user and root.
+  std::vector<std::string> users;
 };
 
 /// A whole file, checked.

@@ -113,6 +113,10 @@ void check_network(const scope& root, network_options& network) {
     check_tls_file(root, "network.tls.ca", network.ca);
     check_tls_file(root, "network.tls.certificate", network.certificate);
     check_tls_file(root, "network.tls.key", network.key);
+    if (!network.users.empty())
+      root.error("network.users", "network.users has no effect with "
+                                  "network.tls, where certificates decide who "
+                                  "is served; keep one");
   } else if (is_public) {
     root.error(key, key, " ", leasehold::internal::printable(network.listen),
                ": without TLS, anyone who can reach this address could take "

@@ -29,38 +29,6 @@ void read_url_file(const scope& root, store_options& store) {
   }
 }
 
-/// Whether a parameter of a URL names a file that leasehold reads itself. The
-/// client libraries of PostgreSQL and MySQL read their TLS files.
-bool is_our_file(std::string_view scheme, std::string_view key) {
-  return key.ends_with("password-file")
-         || (!is_one_of(scheme, {"mysql", "soci"})
-             && is_one_of(key, {"ssl-ca", "ssl-cert", "ssl-key"}));
-}
-
-/// Makes the relative paths in a store URL start at `directory`, as all other
-/// paths in the file do. A malformed URL stays as it is.
-std::string resolve_url(const std::string& given,
-                        const std::string& directory) {
-  auto url = leasehold::internal::parts_of(given);
-  auto is_changed = false;
-  auto folder = [&] {
-    is_changed = true;
-    return std::filesystem::absolute(directory + "/")
-      .lexically_normal()
-      .string();
-  };
-  for (auto& [key, value] : url.query)
-    if (is_our_file(url.scheme, key) && !value.empty() && value[0] != '/')
-      value.insert(0, folder());
-  if (url.scheme == "sqlite" && !url.path.empty()
-      && !contains("/:", url.encoded_path[0])) {
-    url.has_authority = true;
-    url.encoded_path.insert(0,
-                            leasehold::internal::percent_encode(folder(), "/"));
-  }
-  return is_changed || url.scheme == "sqlite" ? format_url(url) : given;
-}
-
 std::string_view url_key_of(const scope& root) {
   return root.has("store.url") ? "store.url" : "store.url-file";
 }
@@ -147,7 +115,8 @@ void check_store(const scope& root, store_options& store) {
            && root.context.wanted.includes("store.url"))
     root.error("store.url", no_store_url,
                "; for example sqlite:///var/lib/leasehold/leases.db");
-  store.url = resolve_url(store.url, root.context.directory);
+  store.url = leasehold::internal::with_absolute_paths(
+    store.url, root.context.directory, false);
   if (!store.url.empty())
     check_url_and_table(root, store);
   check_password(root, store);

@@ -42,6 +42,7 @@ void for_each_file_field(File& x, Visitor visit) {
   visit("network.tls.ca", x.network.ca);
   visit("network.tls.certificate", x.network.certificate);
   visit("network.tls.key", x.network.key);
+  visit("network.users", x.network.users);
   visit("network.holder-prefix", x.network.holder_prefix);
   visit("network.work-prefixes", x.network.work_prefixes);
   visit("network.max-connections", x.network.max_connections);
