@@ -15,7 +15,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <cstring>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -35,18 +34,33 @@ constexpr const char* introduction
     "leasehold --help lists all commands, leasehold COMMAND --help explains "
     "one.\n";
 
-/// Overwrites the credentials of a store URL in `argv`, because every user can
-/// read the command line of a process, and a core dump contains it too.
+void cover(std::string_view part) {
+  std::fill_n(const_cast<char*>(part.data()), part.size(), '*');
+}
+
+/// Covers what is between the scheme and the host of a URL.
+void cover_login(std::string_view url) {
+  auto begin = url.find(':');
+  if (auto end = url.rfind('@'); begin < end && end != url.npos) {
+    begin = std::min(url.find_first_not_of('/', begin + 1), end);
+    cover(url.substr(begin, end - begin));
+  }
+}
+
+/// Overwrites the credentials of URLs in `argv`, because every user can read
+/// the command line of a process, and a core dump contains it too.
 void hide_credentials(int argc, char** argv) {
-  auto cover = [](std::string_view part) {
-    std::fill_n(const_cast<char*>(part.data()), part.size(), '*');
-  };
-  for (auto i = 1; i < argc && std::strcmp(argv[i], "--") != 0; ++i) {
+  auto is_command = false;
+  for (auto i = 1; i < argc; ++i) {
     std::string_view word{argv[i]};
-    auto begin = word.find(':');
-    if (auto end = word.rfind('@'); begin < end && end != word.npos) {
-      begin = std::min(word.find_first_not_of('/', begin + 1), end);
-      cover(word.substr(begin, end - begin));
+    is_command = is_command || word == "--";
+    if (!is_command)
+      cover_login(word);
+    // A word of the command may be a script with several URLs.
+    for (auto at = word.find("://"); is_command && at != word.npos;) {
+      auto end = word.find_first_of(" \t\n", at);
+      cover_login(word.substr(at, end - at));
+      at = word.find("://", end);
     }
     constexpr std::string_view key = "password=";
     for (auto at = word.find(key); at != word.npos; at = word.find(key, at)) {

@@ -31,7 +31,7 @@ namespace {
 int show(const globals& flags) {
   auto loaded = require_valid(flags, read_any_config(flags));
   auto& settings = loaded.value;
-  use_given_store(flags, settings);
+  settle_store(flags, settings);
   auto source = open_store(settings, store_use::describe);
   // Any argument may be a secret.
   if (auto& argv = settings.store.password_command; argv.size() > 1)
@@ -103,7 +103,7 @@ void check_config_flags(const globals& flags, std::string_view command,
 int check(const globals& flags, bool connect) {
   auto loaded = require_valid(flags, read_any_config(flags));
   auto* settings = &loaded.value;
-  use_given_store(flags, *settings);
+  settle_store(flags, *settings);
   auto source
     = open_store(*settings, connect ? store_use::connect : store_use::describe);
   require_support(source, *settings);

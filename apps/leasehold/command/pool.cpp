@@ -89,7 +89,7 @@ int run_service(const globals& flags,
          "--timeout: pools take it from their file; set store.timeout in "
            + flags.config);
   auto settings = require_valid(flags, read()).value;
-  auto is_overruled = use_given_store(flags, settings);
+  settle_store(flags, settings, restart_time(longest_ttl(settings)));
   settings_source origin;
   origin.name = flags.config;
   origin.read = [&] {
@@ -121,10 +121,6 @@ int run_service(const globals& flags,
     format = flags.log_format == "json" ? log_format::json : log_format::text;
   do_without_closed_streams();
   logger log{level, format};
-  if (is_overruled)
-    log.write(log_level::warning, "store_overruled",
-              {{"store", source.display()},
-               {"detail", explain_given_store(flags, source.display())}});
   if (ready.also == ec::schema_outdated)
     log.write(log_level::warning, "schema_outdated",
               {{"store", source.display()}, {"detail", ready.detail}});

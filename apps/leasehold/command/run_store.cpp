@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/run_store.hpp"
 
-#include "leasehold/config/load_part.hpp"
 #include "leasehold/session/first_session.hpp"
 #include "leasehold/store/choice.hpp"
-#include "leasehold/store/config_file.hpp"
 #include "leasehold/store/first_contact.hpp"
 #include "leasehold/store/fleet.hpp"
+#include "leasehold/store/outer_store.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/output.hpp"
 
@@ -35,21 +34,15 @@ duration timeout_for(const run_settings& settings) {
 backend::store_source open_for(const globals& flags, run_settings& settings,
                                std::optional<config::schema_policy>& policy) {
   settings.store_timeout = timeout_of(flags, timeout_for(settings));
-  if (flags.config.empty()) {
-    auto mine = flags;
-    mine.timeout = internal::format_duration(settings.store_timeout);
-    return choose_store(mine);
-  }
-  auto loaded
-    = config::load_store(flags.config, from_environment, !flags.store.empty());
-  auto file = require_valid(flags, std::move(loaded)).value;
-  policy = file.store.schema;
-  auto is_overruled = use_given_store(flags, file);
+  auto file = store_settings(flags);
+  if (!flags.config.empty())
+    policy = file.store.schema;
   file.store.timeout = settings.store_timeout;
-  auto source = open_store(file);
-  if (is_overruled && !flags.quiet)
-    print_diagnostic(explain_given_store(flags, source.display()));
-  return source;
+  settle_store(flags, file,
+               std::min(restart_time(settings.ttl),
+                        settings.wait.value_or(internal::max_duration)));
+  settings.nested_store = for_nested_commands(file.store);
+  return open_store(file);
 }
 
 /// A SQLite table is created on first use, like flock's file. On a shared

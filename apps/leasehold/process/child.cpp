@@ -314,6 +314,8 @@ void child::answer(child_request request, child_events::answer_function reply) {
     is_complete_ = request.op == checkpoint_op::complete;
   } else if (request.op == checkpoint_op::retract) {
     is_complete_.reset();
+  } else if (request.op == checkpoint_op::store) {
+    result.state = spec_.store;
   } else if (events_.on_request) {
     events_.on_request(std::move(request), std::move(reply));
     return;

@@ -75,6 +75,9 @@ struct child_spec {
   /// Written to a private file that LEASEHOLD_STATE names. Absent: the
   /// variable is empty.
   std::optional<std::string> state;
+  /// What a nested `leasehold` learns of the store through the socket. It may
+  /// hold a password. Absent: it learns nothing.
+  std::optional<std::string> store;
   /// The lease that the child works under. Without one it may live for ever.
   std::shared_ptr<const lease_window> window;
   int stop_signal = SIGTERM;

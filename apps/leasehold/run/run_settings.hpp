@@ -81,6 +81,9 @@ struct run_settings {
   /// Print errors only.
   bool quiet = false;
 
+  /// See process::child_spec::store.
+  std::string nested_store;
+
   /// The options that select this store, for commands suggested in messages.
   std::string store_flags;
   /// The other options as they were given, for such commands. Those about the

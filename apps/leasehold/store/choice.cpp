@@ -1,10 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/store/choice.hpp"
 
-#include "leasehold/config/load_part.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/store/config_file.hpp"
 #include "leasehold/store/credentials.hpp"
+#include "leasehold/store/first_contact.hpp"
+#include "leasehold/store/outer_store.hpp"
+#include "leasehold/store/same_store.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
@@ -14,7 +16,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <filesystem>
 #include <utility>
 
 namespace leasehold::app {
@@ -47,53 +48,70 @@ backend::store_source parse_store(const config::store_options& store,
   return parse_store(store.url, options);
 }
 
-/// Returns a display name that is the same for different spellings of one URL.
-std::string display_of(std::string url) {
-  if (auto parts = internal::parts_of(url); parts.scheme == "sqlite") {
-    std::error_code ignored;
-    parts.has_authority = true;
-    parts.encoded_path = internal::percent_encode(
-      std::filesystem::absolute(parts.path, ignored).string(), "/");
-    url = format_url(parts);
+/// Makes `url` the store, and drops a password that is meant for another.
+void replace_url(config::store_options& store, const std::string& url) {
+  if ((!store.url.empty() && !is_same_url(url, store.url))
+      || names_password(internal::parts_of(url))) {
+    store.password_file.clear();
+    store.password_command.clear();
   }
-  auto parsed = backend::store_source::parse(url);
-  auto* source = std::get_if<backend::store_source>(&parsed);
-  return source != nullptr ? source->display() : url;
+  store.url = url;
+  store.url_file.clear();
+}
+
+/// Fails unless LEASEHOLD_STORE leads to the store of the file. People forget
+/// what they have exported, and would run the file's work a second time.
+void require_same_store(const globals& flags, config::store_options store,
+                        duration patience) {
+  if (store_origin(flags) != "LEASEHOLD_STORE" || store.url.empty()
+      || is_same_url(flags.store, store.url))
+    return;
+  auto open = [&] {
+    return parse_store(store, {.table = store.table, .timeout = store.timeout},
+                       store_use::connect);
+  };
+  auto in_file = open();
+  replace_url(store, flags.store);
+  auto in_variable = open();
+  store_comparison found;
+  auto why = prepare_within(patience, patience, flags.quiet, [&] {
+    found = compare_stores(in_file, in_variable);
+    return found.why;
+  });
+  if (found.is_same)
+    return;
+  fail(
+    is_outage(why.code) ? exit_code::store_unavailable : exit_code::bad_config,
+    fmt::format("LEASEHOLD_STORE names the store {}, but {} names {}, {}; "
+                "unset LEASEHOLD_STORE to use the file's store, or choose "
+                "one with --store{}",
+                in_variable.display(), flags.config, in_file.display(),
+                why.ok() ? "which is another one" : "which may be another one",
+                why.ok() ? "" : "\n  " + why.detail));
 }
 
 } // namespace
 
+config::file store_settings(const globals& flags) {
+  config::file result;
+  result.store.timeout = default_timeout;
+  if (!flags.config.empty())
+    result = require_valid(flags, read_store_config(flags)).value;
+  result.store.timeout = timeout_of(flags, result.store.timeout);
+  return result;
+}
+
 backend::store_source choose_store(const globals& flags, store_use use) {
-  auto timeout = timeout_of(flags, default_timeout);
-  if (!flags.config.empty()) {
-    auto loaded = config::load_store(flags.config, from_environment,
-                                     !flags.store.empty());
-    auto settings = require_valid(flags, std::move(loaded)).value;
-    auto is_overruled = use_given_store(flags, settings);
-    backend::store_options options;
-    options.table = settings.store.table;
-    options.timeout = flags.timeout.empty() ? settings.store.timeout : timeout;
-    // The file's pools were not read, so allow the largest state that any of
-    // them may have.
+  auto settings = store_settings(flags);
+  settle_store(flags, settings);
+  backend::store_options options;
+  options.table = settings.store.table;
+  options.timeout = settings.store.timeout;
+  // The file's pools were not read, so allow the largest state that any of them
+  // may have.
+  if (!flags.config.empty())
     options.max_state_bytes = most_state_bytes;
-    auto source = parse_store(settings.store, options, use);
-    if (is_overruled && !flags.quiet)
-      print_diagnostic(explain_given_store(flags, source.display()));
-    return source;
-  }
-  if (!flags.store.empty()) {
-    backend::store_options options;
-    options.timeout = timeout;
-    return parse_store(flags.store, options);
-  }
-  if (std::getenv("LEASEHOLD_SOCKET") != nullptr)
-    fail(exit_code::usage,
-         "no store given; commands that run under a lease do not inherit "
-         "LEASEHOLD_STORE, which may contain a password; specify the store "
-         "with --store URL or --config FILE");
-  fail(exit_code::usage,
-       "no store given; specify one with --store URL, LEASEHOLD_STORE or "
-       "--config FILE");
+  return parse_store(settings.store, options, use);
 }
 
 backend::store_source open_store(const config::file& settings, store_use use) {
@@ -120,13 +138,12 @@ duration timeout_of(const globals& flags, duration otherwise) {
                        longest_timeout);
 }
 
-// LEASEHOLD_STORE is unset at startup if --store was given, so its presence
-// shows where the URL came from.
+// LEASEHOLD_STORE is unset at startup if --store was given.
 std::string_view store_origin(const globals& flags) {
   if (flags.store.empty())
     return {};
-  return std::getenv("LEASEHOLD_STORE") == nullptr ? "--store"
-                                                   : "LEASEHOLD_STORE";
+  return is_exported("LEASEHOLD_STORE", flags.store) ? "LEASEHOLD_STORE"
+                                                     : "--store";
 }
 
 bool is_file_given(const globals& flags) {
@@ -134,24 +151,33 @@ bool is_file_given(const globals& flags) {
          && !is_exported("LEASEHOLD_CONFIG", flags.config);
 }
 
-bool use_given_store(const globals& flags, config::file& settings) {
-  if (flags.store.empty())
-    return false;
-  auto is_other = !settings.store.url.empty()
-                  && display_of(flags.store) != display_of(settings.store.url);
-  if (is_other || names_password(internal::parts_of(flags.store))) {
-    settings.store.password_file.clear();
-    settings.store.password_command.clear();
-  }
-  settings.store.url = flags.store;
-  settings.store.url_file.clear();
-  return is_other && store_origin(flags) == "LEASEHOLD_STORE";
+void use_given_store(const globals& flags, config::file& settings) {
+  auto& store = settings.store;
+  if (!flags.store.empty())
+    return replace_url(store, flags.store);
+  if (!store.url.empty())
+    return;
+  const auto& outer = outer_store();
+  if (!outer)
+    fail(exit_code::usage,
+         std::getenv("LEASEHOLD_SOCKET") != nullptr
+           ? "no store given; the commands of a pool do not inherit its store, "
+             "whose URL may contain a password; specify one with --config FILE "
+             "or --store URL"
+           : "no store given; specify one with --store URL, LEASEHOLD_STORE or "
+             "--config FILE");
+  store.url = outer->url;
+  store.url_file = outer->url_file;
+  store.password_file = outer->password_file;
+  store.password_command = outer->password_command;
+  if (store.table == config::store_options{}.table)
+    store.table = outer->table;
 }
 
-std::string explain_given_store(const globals& flags, std::string_view store) {
-  return fmt::format("LEASEHOLD_STORE names the store {}, which overrides the "
-                     "one in {}; unset it to use the file's store",
-                     store, flags.config);
+void settle_store(const globals& flags, config::file& settings,
+                  duration patience) {
+  require_same_store(flags, settings.store, patience);
+  use_given_store(flags, settings);
 }
 
 std::string store_flags(const globals& flags) {

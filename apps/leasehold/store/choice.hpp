@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// Chooses the store: --store, then LEASEHOLD_STORE, then the file.
+// Chooses the store: --store, then LEASEHOLD_STORE and the file, which must
+// agree, then that of the `leasehold` that runs this one.
 #pragma once
 
 #include "leasehold/backend/open.hpp"
@@ -17,6 +18,9 @@ namespace leasehold::app {
 /// `connect`, a `store.password-command` runs in advance, because it may take
 /// longer than the timeout of a call to the store.
 enum class store_use : std::uint8_t { connect, describe };
+
+/// The `store` section of the file, if there is one, with `--timeout`.
+config::file store_settings(const globals& flags);
 
 /// The store for a one-off command. The file's other store options apply even
 /// if `--store` or LEASEHOLD_STORE overrides its URL. Fails if there is none.
@@ -41,15 +45,14 @@ std::string_view store_origin(const globals& flags);
 /// Whether --config names the file, and not LEASEHOLD_CONFIG.
 bool is_file_given(const globals& flags);
 
-/// Overrides the file's store with --store or LEASEHOLD_STORE, and drops a
-/// password that is meant for another store. Returns whether LEASEHOLD_STORE
-/// has replaced a different store, which deserves a warning: people forget what
-/// they have exported.
-bool use_given_store(const globals& flags, config::file& settings);
+/// Puts the URL of --store or LEASEHOLD_STORE into `settings`, or that of the
+/// outer `leasehold` if nothing names one. Fails if there is no store.
+void use_given_store(const globals& flags, config::file& settings);
 
-/// The warning that LEASEHOLD_STORE has replaced the file's store. `store` is
-/// the display name of the store in use.
-std::string explain_given_store(const globals& flags, std::string_view store);
+/// As `use_given_store`, but fails if LEASEHOLD_STORE and the file name
+/// different stores. To compare them, it waits out an outage for `patience`.
+void settle_store(const globals& flags, config::file& settings,
+                  duration patience = {});
 
 /// Returns the flags that a suggested command needs to reach the same store,
 /// each with a space before it. The result is empty if none are needed, or if

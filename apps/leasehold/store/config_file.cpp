@@ -3,17 +3,36 @@
 
 #include "leasehold/config/load_part.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/store/outer_store.hpp"
 #include "leasehold/text/output.hpp"
 
 namespace leasehold::app {
 
+namespace {
+
+/// A file needs no URL if the store is named elsewhere.
+config::load_result excuse_url(const globals& flags,
+                               config::load_result loaded) {
+  std::erase_if(loaded.problems, [&](auto& x) {
+    return x.text.starts_with(config::no_store_url)
+           && (!flags.store.empty() || outer_store());
+  });
+  return loaded;
+}
+
+} // namespace
+
 config::load_result read_config(const globals& flags) {
-  auto result = config::load_file(flags.config, from_environment);
-  if (!flags.store.empty())
-    std::erase_if(result.problems, [](auto& x) {
-      return x.text.starts_with(config::no_store_url);
-    });
-  return result;
+  return excuse_url(flags, config::load_file(flags.config, from_environment));
+}
+
+config::load_result read_store_config(const globals& flags) {
+  // LEASEHOLD_STORE excuses no fault of the URL, with which it must be
+  // compared.
+  auto has_option
+    = !flags.store.empty() && !is_exported("LEASEHOLD_STORE", flags.store);
+  return excuse_url(
+    flags, config::load_store(flags.config, from_environment, has_option));
 }
 
 config::load_result read_any_config(const globals& flags) {

@@ -11,6 +11,9 @@ namespace leasehold::app {
 /// Reads and checks a configuration file, with this process's environment.
 config::load_result read_config(const globals& flags);
 
+/// Reads only the `store` section.
+config::load_result read_store_config(const globals& flags);
+
 /// Like `read_config`, but accepts a file without pools or elections.
 config::load_result read_any_config(const globals& flags);
 

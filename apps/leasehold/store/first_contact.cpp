@@ -17,11 +17,16 @@ std::string explain_outage(const std::string& detail) {
   return "the store is unavailable, retrying: " + detail;
 }
 
-duration restart_allowance(const backend::store_source& source, duration ttl) {
+duration restart_time(duration ttl) {
   // Wait for two thirds of the ttl, but at most a minute. This allows for more
   // than the restart itself, because a restarted server is at first busy with
-  // all the clients that log in. SQLite has no server to wait for.
-  return source.kind() == "sqlite" ? 0s : std::min<duration>(ttl * 2 / 3, 1min);
+  // all the clients that log in.
+  return std::min<duration>(ttl * 2 / 3, 1min);
+}
+
+duration restart_allowance(const backend::store_source& source, duration ttl) {
+  // SQLite has no server to wait for.
+  return source.kind() == "sqlite" ? 0s : restart_time(ttl);
 }
 
 backend::failure

@@ -16,6 +16,9 @@ std::string explain_outage(const std::string& detail);
 /// After that, a wrong URL is more likely than a restart.
 duration restart_allowance(const backend::store_source& source, duration ttl);
 
+/// The `restart_allowance` of any server.
+duration restart_time(duration ttl);
+
 /// Repeats `prepare` during an outage, for up to `limit`. It gives up after
 /// `allowance` already, unless a full server has shown that the URL is right,
 /// or a pooler queues the login. Prints one message about the wait, unless

@@ -11,15 +11,17 @@ from worlds import now
 
 class Proxy:
     """Notes when requests pass, and calls `look` with each before forwarding
-    it."""
+    it. It forwards what `change` returns."""
 
-    def __init__(self, url, look=lambda request: None):
+    def __init__(self, url, look=lambda request: None,
+                 change=lambda request: request):
         host, port = re.search(r"([\w.]+):(\d+)(?=[/?]|$)", url).groups()
         self.server = host, int(port)
         self.listener = socket.create_server(("127.0.0.1", 0))
         self.url = url.replace(
             f"{host}:{port}", "127.0.0.1:%d" % self.listener.getsockname()[1])
         self.look = look
+        self.change = change
         self.requests = []
         self.sockets = []
         threading.Thread(target=self.accept, daemon=True).start()
@@ -40,6 +42,7 @@ class Proxy:
                 if are_requests:
                     self.requests.append(now())
                     self.look(data)
+                    data = self.change(data)
                 sink.sendall(data)
 
     def cut(self):

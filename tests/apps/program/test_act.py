@@ -193,18 +193,13 @@ class Act(worlds.ProgramTest):
         self.assertEqual(names("list"), ["free", "held", "new"])
 
     def test_what_deletes_says_where(self):
-        other = self.world.config(command=["true"], url="sqlite:other.db")
         commands = (("sweep", "--older", "1s"),
                     ("forget", "lapsed", "--expect-token", "7"),
                     ("break", "held", "--expect-token", "8", "--reason", "x"))
         self.row("lapsed", left=-5)
         self.row("held", number=8)
         for command in commands:
-            got = self.refuses(64, ["--yes", "LEASEHOLD_STORE names the store",
-                                    f"overrides the one in {other}"],
-                               *command, "-c", other)
-            # In the warning, and in what it would do.
-            self.assertEqual(got.err.count("://"), 2, got.err)
+            self.refuses(64, ["--yes", "://"], *command)
             got = self.world.run(*command, "--yes")
             self.assertEqual(got.code, 0, got.err)
             self.assertIn("://", got.err)

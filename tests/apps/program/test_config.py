@@ -110,26 +110,12 @@ pools:
 
 
 class StoreInEffectTest(worlds.ProgramTest):
-    def test_a_variable_that_wins_over_the_file_is_told(self):
-        path = self.world.config(command=["true"], url="sqlite:other.db")
-        variable = {"LEASEHOLD_STORE": self.world.url}
-        got = self.world.run("config", "check", "-c", path, env=variable)
+    def test_the_source_of_the_url_is_told(self):
+        path = self.world.config(command=["true"], url="sqlite:leases.db")
+        got = self.world.run("config", "check", "-c", path)
         self.assertRegex(got.out, r"store \S+ \(LEASEHOLD_STORE, not ")
-        got = self.world.run("config", "show", "-c", path, env=variable)
+        got = self.world.run("config", "show", "-c", path)
         self.assertRegex(got.out, r"url: \S+  # from LEASEHOLD_STORE\n")
-        self.assertEqual(self.world.run("schema", "apply").code, 0)
-        run = "run", "w", "-c", path, "--", "true"
-        got = self.world.run(*run, env=variable)
-        self.assertEqual((got.code, got.err.count("\n")), (0, 1), got.err)
-        self.assertIn("LEASEHOLD_STORE names the store", got.err)
-        # Who writes it on the command line knows.
-        got = self.world.run("-s", self.world.url, *run, env=variable)
-        self.assertEqual((got.code, got.err), (0, ""))
-        pool = self.world.pool(path, env=variable)
-        self.assertIn("LEASEHOLD_STORE",
-                      pool.await_event("store_overruled")["detail"])
-        pool.await_event("acquired")
-        self.assertEqual(pool.stop(), 0)
 
     def test_a_relative_file_of_sqlite_is_beside_the_configuration(self):
         path = self.world.config(command=["true"], url="sqlite:beside.db")

@@ -199,7 +199,7 @@ class Worklease(Page):
     stores = ("postgres",)
 
     def test_a_checkpoint_passes_through_the_table_and_its_upgrade(self):
-        sample, upgrade = blocks("worklease")
+        [sample], [upgrade] = blocks("worklease"), blocks("worklease", "sql")
         export, check, run = sample.splitlines()
         fits, too_old = promised(check)
         periodic = (f"{export}\nleasehold run invoices --at-most-every 1ms "
@@ -219,7 +219,8 @@ class Worklease(Page):
                        "expires_at = now() - interval '1ms'")
         self.assertIn("gopher finished old\n", self.shell(sample))
         self.shell(periodic, 65)
-        self.shell(f"{export}\n{upgrade}")
+        self.world.sql(upgrade)
+        self.shell(f"{export}\nleasehold schema apply")
         self.assertIn(" finished new\n", self.shell(periodic))
 
 

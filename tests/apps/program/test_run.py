@@ -354,12 +354,9 @@ class Run(RunTest):
             f'{ask} "$LEASEHOLD_TOKEN"; echo $?; {ask} 999; echo $?\n'
             f'leasehold -s "{self.world.url}" break w --yes --reason test '
             '--expect-token "$LEASEHOLD_TOKEN" >/dev/null 2>&1\n'
-            f'{ask} "$LEASEHOLD_TOKEN"; echo $?\n'
-            "leasehold run inner -- true; echo $?"))
-        self.assertEqual(got.out, "0\n1\n1\n64\n", got.err)
+            f'{ask} "$LEASEHOLD_TOKEN"; echo $?'))
+        self.assertEqual(got.out, "0\n1\n1\n", got.err)
         self.assertIn("token 999 is not current", got.err)
-        self.assertRegex(got.err, "do not inherit LEASEHOLD_STORE.*--store URL or "
-                                  "--config FILE")
 
     def test_state_goes_through_files(self):
         run = ["run", "w", "--no-afresh", "--state-in", self.world.path("in"),

@@ -244,7 +244,6 @@ class Jobs(RunTest):
         pool = self.world.pool(config,
                                env={"LEASEHOLD_STORE": self.world.url})
         pool.await_event("released", exit="finished")
-        self.assertEqual(pool.having("store_overruled"), [])
         self.assertEqual(pool.stop(), 0)
         got = self.world.run("config", "check", "-c", config, store=False)
         self.assertEqual(got.code, 78)

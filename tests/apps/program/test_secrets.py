@@ -102,9 +102,10 @@ class Children(worlds.ProgramTest):
     stores = ("postgres",)
 
     def test_a_command_does_not_learn_the_password(self):
-        config = self.world.config(command=self.worker("heartbeat", "put"),
-                                   url="postgresql://unused/x")
         secret = "lease:lease"
+        config = self.world.config(
+            command=self.worker("heartbeat", "put"),
+            url=self.world.url.replace(secret, "lease"))
         self.assertIn(secret, self.world.url)
         pool = self.world.pool(config, holder="a", args=["-v"],
                                env={"LEASEHOLD_STORE": self.world.url})

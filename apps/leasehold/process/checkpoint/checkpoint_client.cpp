@@ -206,6 +206,10 @@ checkpoint_result checkpoint_client::window() const {
   return ask({checkpoint_op::window, std::nullopt});
 }
 
+checkpoint_result checkpoint_client::store() const {
+  return ask({checkpoint_op::store, std::nullopt});
+}
+
 checkpoint_result checkpoint_client::ask(const child_request& request) const {
   if (socket_path_.empty())
     return failed_result(

@@ -39,6 +39,9 @@ public:
 
   checkpoint_result window() const;
 
+  /// Returns `child_spec::store` as the state.
+  checkpoint_result store() const;
+
 private:
   checkpoint_result ask(const child_request& request) const;
 

@@ -18,8 +18,9 @@ namespace leasehold::process {
 namespace {
 
 /// In the order of checkpoint_op.
-constexpr std::array<std::string_view, 8> op_names{
-  "put", "get", "window", "fail", "stop", "complete", "incomplete", "retract"};
+constexpr std::array<std::string_view, 9> op_names{
+  "put",      "get",        "window",  "fail", "stop",
+  "complete", "incomplete", "retract", "store"};
 
 using json = nlohmann::ordered_json;
 
@@ -242,6 +243,7 @@ std::string format_reply(checkpoint_op op, const child_reply& reply) {
   json result{{"ok", true}};
   switch (op) {
     case checkpoint_op::get:
+    case checkpoint_op::store:
       result["state"] = nullptr;
       result["state_base64"] = nullptr;
       if (reply.state) {

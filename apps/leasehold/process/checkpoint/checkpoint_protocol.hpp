@@ -39,7 +39,9 @@ enum class checkpoint_op : std::uint8_t {
   stop,
   complete,
   incomplete,
-  retract
+  retract,
+  /// For a nested `leasehold`; answered as `get`.
+  store
 };
 
 struct child_request {
