@@ -27,3 +27,17 @@ endforeach()
 set_tests_properties(transactions.sqlite transactions.sqlite334
   transactions.postgres transactions.mariadb transactions.mysql PROPERTIES
   LABELS "sql;realtime" TIMEOUT 600 SKIP_RETURN_CODE 77)
+
+set(support "${PROJECT_SOURCE_DIR}/tests/support")
+set(wrapper_sqlite "")
+foreach(server postgres mariadb mysql)
+  set(wrapper_${server} "${support}/${server}_server" run)
+endforeach()
+foreach(store sqlite postgres mariadb mysql)
+  leasehold_test(transactions.deletes.${store}
+    COMMAND ${wrapper_${store}} "${CMAKE_CURRENT_SOURCE_DIR}/guarded_deletes.py"
+            "${PROJECT_BINARY_DIR}"
+    NEEDS leasehold)
+  set_tests_properties(transactions.deletes.${store} PROPERTIES
+    LABELS sql TIMEOUT 600 SKIP_RETURN_CODE 77)
+endforeach()

@@ -163,9 +163,15 @@ int print_guard(const globals& flags, const guard_options& options) {
   if (!wants_document(flags))
     print(fmt::format(
       "-- Set {} to the lease token in every INSERT and UPDATE.\n"
-      "-- Run this when a run starts, and in each transaction that deletes:\n"
+      "-- {}:\n"
       "--   {};\n",
-      options.token_column, internal::replace_all(check, "\n", "\n--   ")));
+      options.token_column,
+      kind == dialect::sqlite
+        ? "To delete rows, UPDATE that column to minus the lease token.\n"
+          "-- Run this when a run starts; on SQLite it allows no deletes"
+        : "This statement shows your token. Run it when a run starts, and\n"
+          "-- first in each transaction that changes a work ID or deletes",
+      internal::replace_all(check, "\n", "\n--   ")));
   return exit_code::ok;
 }
 

@@ -106,9 +106,11 @@ sql_text guard_sql(dialect kind, const table_name& table,
   sql.set("token_name", token_column);
   sql.set_flag("clears_token", !keeps_token);
   sql.set("fence", named_after(table, "fence").quoted(quote_char));
+  sql.set("fence_base", named_after(table, "fence").base);
   for (const auto* name :
        {"fence_check", "fence_write", "fence_insert", "fence_update",
-        "fence_clear_insert", "fence_clear_update", "fence_index"})
+        "fence_clear_insert", "fence_clear_update", "fence_index", "fence_show",
+        "fence_delete", "fence_move", "fence_truncate"})
     sql.set(name, quote_char + named_after(table, name).base + quote_char);
   return sql;
 }

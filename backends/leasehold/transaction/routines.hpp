@@ -61,12 +61,16 @@ std::string routine_call(dialect kind, const table_name& table,
 
 /// Returns the SQL templates of a guard, which makes a user's table refuse
 /// writes with a superseded token. Render `create_guard` to install it, and
-/// `check_token`, with the variable `arguments`, to check one token. The column
+/// `check_token`, with the variable `arguments`, to show one token. The column
 /// names must have been validated.
 ///
 /// A guard has two parts. A table keeps the highest token of each work ID, and
 /// refuses a lower one. Triggers copy the token of each written row into that
 /// table, whose row lock orders the transactions of two holders.
+///
+/// A DELETE carries no token, and a change of the work ID only that of the new
+/// unit. Both need `check_token` earlier in their transaction. On SQLite, an
+/// UPDATE to the negative token deletes, and a work ID cannot be changed.
 ///
 /// Unless `keeps_token` is set, rows are stored with token 0. Otherwise an
 /// UPDATE that omits the token, as ORMs do if it seems unchanged, would pass
