@@ -244,7 +244,8 @@ class Production(Tour, worlds.ProgramTest):
 
     def addresses(self):
         url = urllib.parse.urlsplit(os.environ["LEASEHOLD_TEST_POSTGRES"])
-        return {"db.internal": f"{url.hostname}:{url.port}"}
+        return dict.fromkeys(("db.internal:5432", "db.internal"),
+                             f"{url.hostname}:{url.port}")
 
     def follow(self, reader):
         admin = os.environ["LEASEHOLD_TEST_POSTGRES_ADMIN"]
@@ -278,13 +279,17 @@ class Production(Tour, worlds.ProgramTest):
 
     def import_once(self, reader):
         reader.open("exactly-once")
-        reader.type("""shop=$(cat store-url)
+        reader.type("export HOME=$PWD")
+        reader.through("leasehold run import")
+        reader.type("""shop=$DB
             psql "$shop" -c 'create table if not exists orders (shard text)'
             """)
         self.assertIn("superseded", reader.through("('eu', 7)"))
         self.assertEqual(
             reader.type('psql "$shop" -Atc "select sum(n) from numbers"'),
             "55\n")
+        self.assertNotIn("secret", reader.type('echo "$DB"'))
+        self.assertNotIn("store-url", text_of("docs/guides/exactly-once.md"))
 
     def repair(self, reader):
         reader.type("""rm -f token
