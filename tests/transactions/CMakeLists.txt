@@ -41,3 +41,10 @@ foreach(store sqlite postgres mariadb mysql)
   set_tests_properties(transactions.deletes.${store} PROPERTIES
     LABELS sql TIMEOUT 600 SKIP_RETURN_CODE 77)
 endforeach()
+leasehold_test(transactions.deletes.no_performance_schema.mysql
+  COMMAND env LEASEHOLD_TEST_MYSQL_OPTIONS=--performance-schema=OFF
+          ${wrapper_mysql} "${CMAKE_CURRENT_SOURCE_DIR}/guarded_deletes.py"
+          "${PROJECT_BINARY_DIR}" -k performance_schema
+  NEEDS leasehold)
+set_tests_properties(transactions.deletes.no_performance_schema.mysql PROPERTIES
+  LABELS sql TIMEOUT 600 SKIP_RETURN_CODE 77)

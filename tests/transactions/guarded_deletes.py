@@ -275,7 +275,8 @@ class Deletes(unittest.TestCase):
 
     @unittest.skipUnless(IS_MYSQL, "only its triggers need a further right")
     def test_without_the_performance_schema_a_successor_ends_a_token(self):
-        self.apply(is_admin=False)
+        # If it is off, the administrator's triggers cannot read it either.
+        self.apply(is_admin=not self.sql("select @@performance_schema")[0])
         self.refused(DELETE, 1)
         self.delete(1, "a")
         self.refused(DELETE, 2, sql=self.connect())
@@ -319,7 +320,8 @@ class Deletes(unittest.TestCase):
     def test_partitions_are_guarded_and_a_row_moves_between_them(self):
         self.make_table(
             " partition by range (n)",
-            "create table low partition of imported for values from (0) to (9)",
+            "create table low partition of imported"
+            " for values from (0) to (9)",
             "create table high partition of imported default")
         self.sql("update imported set n = n + 10, fencing_token = 8"
                  " where shard = 'a'")

@@ -40,10 +40,10 @@ begin
   end if;
   if not (@leasehold_guard_at <=> utc_timestamp(6)) then
     if not (@leasehold_named_at <=> utc_timestamp(6)) then
-      begin
-        /*!80000 declare continue handler for 1142, 3182 begin end; */
-        set @leasehold_session = coalesce(@leasehold_session, uuid());
-        set @leasehold_transaction = @leasehold_session;
+      set @leasehold_session = coalesce(@leasehold_session, uuid());
+      set @leasehold_transaction = @leasehold_session;
+      if /*!80000 @@performance_schema and */ true then begin
+        /*!80000 declare continue handler for 1142 begin end; */
         set @leasehold_transaction = concat(@leasehold_session, ' ', (
           /*M! select sum(variable_value) from information_schema.session_status
             where variable_name in ('COM_BEGIN', 'COM_COMMIT', 'COM_XA_START')
@@ -51,8 +51,8 @@ begin
           /*!80000 select coalesce(max(event_id), 0)
             from performance_schema.events_transactions_current
             where thread_id = ps_current_thread_id() */));
-        set @leasehold_named_at = utc_timestamp(6);
-      end;
+      end; end if;
+      set @leasehold_named_at = utc_timestamp(6);
     end if;
     set new.shown = concat(@leasehold_transaction, ' ', new.token);
   end if;
@@ -64,10 +64,10 @@ create /*M! or replace */ trigger
   `orders_fence_show` before insert on `orders_fence` for each row
 if not (@leasehold_guard_at <=> utc_timestamp(6)) then
   if not (@leasehold_named_at <=> utc_timestamp(6)) then
-    begin
-      /*!80000 declare continue handler for 1142, 3182 begin end; */
-      set @leasehold_session = coalesce(@leasehold_session, uuid());
-      set @leasehold_transaction = @leasehold_session;
+    set @leasehold_session = coalesce(@leasehold_session, uuid());
+    set @leasehold_transaction = @leasehold_session;
+    if /*!80000 @@performance_schema and */ true then begin
+      /*!80000 declare continue handler for 1142 begin end; */
       set @leasehold_transaction = concat(@leasehold_session, ' ', (
         /*M! select sum(variable_value) from information_schema.session_status
           where variable_name in ('COM_BEGIN', 'COM_COMMIT', 'COM_XA_START')
@@ -75,8 +75,8 @@ if not (@leasehold_guard_at <=> utc_timestamp(6)) then
         /*!80000 select coalesce(max(event_id), 0)
           from performance_schema.events_transactions_current
           where thread_id = ps_current_thread_id() */));
-      set @leasehold_named_at = utc_timestamp(6);
-    end;
+    end; end if;
+    set @leasehold_named_at = utc_timestamp(6);
   end if;
   set new.shown = concat(@leasehold_transaction, ' ', new.token);
 end if//
@@ -88,10 +88,10 @@ create /*M! or replace */ trigger
 if old.`shard` is not null and not (@leasehold_guard_at <=> utc_timestamp(6)
     and @leasehold_guard_work <=> concat('orders ', cast(old.`shard` as binary))) then
   if not (@leasehold_named_at <=> utc_timestamp(6)) then
-    begin
-      /*!80000 declare continue handler for 1142, 3182 begin end; */
-      set @leasehold_session = coalesce(@leasehold_session, uuid());
-      set @leasehold_transaction = @leasehold_session;
+    set @leasehold_session = coalesce(@leasehold_session, uuid());
+    set @leasehold_transaction = @leasehold_session;
+    if /*!80000 @@performance_schema and */ true then begin
+      /*!80000 declare continue handler for 1142 begin end; */
       set @leasehold_transaction = concat(@leasehold_session, ' ', (
         /*M! select sum(variable_value) from information_schema.session_status
           where variable_name in ('COM_BEGIN', 'COM_COMMIT', 'COM_XA_START')
@@ -99,8 +99,8 @@ if old.`shard` is not null and not (@leasehold_guard_at <=> utc_timestamp(6)
         /*!80000 select coalesce(max(event_id), 0)
           from performance_schema.events_transactions_current
           where thread_id = ps_current_thread_id() */));
-      set @leasehold_named_at = utc_timestamp(6);
-    end;
+    end; end if;
+    set @leasehold_named_at = utc_timestamp(6);
   end if;
   if not exists(select 1 from `orders_fence` f
       where f.work_id = if(charset(old.`shard`) = 'binary', cast(old.`shard` as binary),
@@ -147,10 +147,10 @@ begin
   end if;
   if cast(old.`shard` as binary) <> cast(new.`shard` as binary) then
     if not (@leasehold_named_at <=> utc_timestamp(6)) then
-      begin
-        /*!80000 declare continue handler for 1142, 3182 begin end; */
-        set @leasehold_session = coalesce(@leasehold_session, uuid());
-        set @leasehold_transaction = @leasehold_session;
+      set @leasehold_session = coalesce(@leasehold_session, uuid());
+      set @leasehold_transaction = @leasehold_session;
+      if /*!80000 @@performance_schema and */ true then begin
+        /*!80000 declare continue handler for 1142 begin end; */
         set @leasehold_transaction = concat(@leasehold_session, ' ', (
           /*M! select sum(variable_value) from information_schema.session_status
             where variable_name in ('COM_BEGIN', 'COM_COMMIT', 'COM_XA_START')
@@ -158,8 +158,8 @@ begin
           /*!80000 select coalesce(max(event_id), 0)
             from performance_schema.events_transactions_current
             where thread_id = ps_current_thread_id() */));
-        set @leasehold_named_at = utc_timestamp(6);
-      end;
+      end; end if;
+      set @leasehold_named_at = utc_timestamp(6);
     end if;
     if not exists(select 1 from `orders_fence` f
         where f.work_id = if(charset(old.`shard`) = 'binary', cast(old.`shard` as binary),
