@@ -6,6 +6,7 @@
 #include "leasehold/lock.hpp"
 #include "leasehold/network/connect.hpp"
 #include "leasehold/network/node.hpp"
+#include "leasehold/session/store_identity.hpp"
 
 #include "conformance/backend_fixture.hpp"
 
@@ -28,8 +29,17 @@ public:
     return ask<store_reply>(store_request{{ops.begin(), ops.end()}}).outcomes;
   }
 
+  /// Leaves out the identity, since the suite expects only its own records.
   backend::listing list(const backend::list_query& query) override {
-    return ask<backend::listing>(list_request{query});
+    auto more = query;
+    more.limit += query.limit != 0 ? 1 : 0;
+    auto result = ask<backend::listing>(list_request{more});
+    std::erase_if(result.rows, [](const backend::row& x) {
+      return x.work_id == internal::identity_work_id;
+    });
+    if (query.limit != 0 && result.rows.size() > query.limit)
+      result.rows.pop_back();
+    return result;
   }
 
   backend::sweep_result sweep(const backend::sweep_query& query) override {

@@ -17,6 +17,7 @@
 #include "leasehold/network/dialer.hpp"
 #include "leasehold/network/node.hpp"
 #include "leasehold/network/rules.hpp"
+#include "leasehold/session/store_identity.hpp"
 
 #include "network/raw_client.hpp"
 #include "support/printing.hpp"
@@ -103,7 +104,8 @@ struct filter_fixture {
     BOOST_REQUIRE(got.code == ec::none && got.now_us > 0);
     std::string result;
     for (auto& row : got.rows)
-      result.append(row.work_id).append(" ");
+      if (row.work_id != internal::identity_work_id)
+        result.append(row.work_id).append(" ");
     return result;
   }
 
@@ -518,8 +520,9 @@ BOOST_AUTO_TEST_CASE(a_reused_record_says_nothing_of_its_former_member) {
   auto refused = run(*store, reuse);
   BOOST_TEST((refused.holder_id.empty() && refused.number == 0));
   run(root, operation::release(
-              internal::token_access::make(reuse.work_id, "b-1",
-                                           root.list({}).rows.at(0).number, 0),
+              internal::token_access::make(
+                reuse.work_id, "b-1",
+                root.list({.work_id = reuse.work_id}).rows.at(0).number, 0),
               exit_mode::retired));
   BOOST_TEST((run(*store, reuse).previous == prior{}));
   auto row = store->list({.with_state = true, .with_history = true}).rows.at(0);
@@ -573,6 +576,8 @@ BOOST_AUTO_TEST_CASE(a_slow_node_leaves_a_grant_that_was_recovered_elsewhere) {
   auto slow = serve();
   auto other = serve({}, false);
   auto store = open(slow->address() + ',' + other->address(), 1s);
+  // Without this, the greeting would reveal the stall.
+  names(*store, {});
   std::unique_lock stall{gate};
   BOOST_TEST(run(*store, claim).code == ec::unknown_outcome);
   BOOST_TEST(run(*store, claim).ok());
@@ -582,6 +587,40 @@ BOOST_AUTO_TEST_CASE(a_slow_node_leaves_a_grant_that_was_recovered_elsewhere) {
   BOOST_TEST(is_outage(run(*open(slow->address(), 200ms), rival).code));
   stall.unlock();
   BOOST_TEST(run(*open(slow->address()), rival).holder_id == "ann");
+}
+
+BOOST_AUTO_TEST_CASE(an_emptied_store_gets_its_identity_back_from_its_node) {
+  auto server = serve();
+  names(*open(server->address()), {});
+  auto first = root.list({}).rows.at(0);
+  auto identity = internal::find_identity(root, false).digest;
+  run(root, operation::forget(fleet::token_of_row(first)));
+  BOOST_TEST(internal::find_identity(root, false).is_missing);
+  names(*open(server->address()), {});
+  BOOST_TEST(internal::find_identity(root, false).digest == identity);
+}
+
+BOOST_AUTO_TEST_CASE(searches_that_race_find_the_same_identity) {
+  using search = internal::identity_search;
+  std::mt19937 random{1};
+  for (auto round = 0; round < 500; ++round) {
+    backend::memory_store store;
+    std::vector searches{search{true}, search{true}, search{true}};
+    std::vector steps(searches.size(), search::first());
+    std::set<std::uint64_t> found;
+    for (auto turn = 0; turn < 100; ++turn) {
+      auto i = random() % steps.size();
+      if (auto* query = std::get_if<backend::list_query>(&steps[i]))
+        steps[i] = searches[i].after(store.list(*query));
+      else if (auto* op = std::get_if<operation>(&steps[i]))
+        steps[i] = searches[i].after(run(store, *op));
+      else
+        found.insert(std::get<internal::found_identity>(steps[i]).digest);
+      if (auto seen = internal::find_identity(store, false); seen.digest != 0)
+        found.insert(seen.digest);
+    }
+    BOOST_TEST_REQUIRE((found.size() == 1 && !found.contains(0)));
+  }
 }
 
 BOOST_AUTO_TEST_CASE(a_call_passes_over_nodes_that_are_gone_or_silent) {

@@ -28,8 +28,8 @@ class Guide(NodeTest):
     def start_node(self, name):
         # Both nodes are on this machine, so each takes only its own address.
         text = CONFIG.replace("node-a", name).replace("0.0.0.0", HOSTS[name])
+        text = re.sub(r"postgresql://\S+", self.world.url, text)
         node = self.world.pool(self.world.write(f"{name}.yaml", text),
-                               env={"LEASEHOLD_STORE": self.world.url},
                                prefix=AS_NODE)
         node.await_event("node_listening")
         return node

@@ -51,6 +51,11 @@ void notice_dead_hosts(const descriptor& fd) {
   set(IPPROTO_TCP, TCP_USER_TIMEOUT, peer_limit.count() * 1000);
 }
 
+std::string explain_silence() {
+  return "it did not answer within " + internal::format_duration(peer_limit)
+         + "; check that it runs, and that both sides or neither use TLS";
+}
+
 /// Throws if `fd` leads to another user's process on the loopback, which may
 /// have taken the port of a peer that has ended.
 void require_user(const local_users& users, const descriptor& fd,
@@ -62,12 +67,11 @@ void require_user(const local_users& users, const descriptor& fd,
   // A socket has a user once it is accepted, and a peer then speaks first.
   if (internal::wait_for_socket(fd.get(), POLLIN, end)
       != internal::readiness::ready)
-    throw std::runtime_error{"it did not answer within "
-                             + internal::format_duration(peer_limit)};
+    throw std::runtime_error{explain_silence()};
   if (char first = 0; ::recv(fd.get(), &first, 1, MSG_PEEK) <= 0)
     throw std::runtime_error{
-      "it closed the connection; if it runs as another user, add the user of "
-      "this process to its option leasehold.users"};
+      "it closed the connection; check that both sides or neither use TLS, and "
+      "that its option leasehold.users admits the user of this process"};
   if (auto why = users.refusal_of(fd.get(), "this process"); !why.empty())
     throw std::runtime_error{why};
 }
@@ -167,9 +171,7 @@ private:
   void limit_attempt(const std::string& contact, remote& x, deadline end) {
     loop.arm(x.limit, loop.now() + (end - limit_clock::now()),
              [this, contact, id = x.attempt] {
-               refuse(contact, id,
-                      "it did not answer within "
-                        + internal::format_duration(peer_limit));
+               refuse(contact, id, explain_silence());
              });
   }
 

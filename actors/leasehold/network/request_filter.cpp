@@ -358,8 +358,9 @@ void request_filter::search_identity(
                  search_identity(search, search->after(got.outcomes.at(0)));
                });
   const auto& found = std::get<internal::found_identity>(next);
-  auto answer = result_of<store_report>(found.is_missing ? backend::failure{}
-                                                         : found.why);
+  // A store that takes no identity, as when it is sealed, can still be read.
+  auto works = found.is_missing && found.why.also != ec::schema_missing;
+  auto answer = result_of<store_report>(works ? backend::failure{} : found.why);
   answer.identity = found.digest;
   if (found.digest != 0)
     identity_ = search->name();

@@ -104,6 +104,12 @@ select null::text as name, null::text as owner,
   (extract(epoch from statement_timestamp()) * 1000000)::bigint as expires_at
 union all select x.name, x.owner, x.expires from x;
 
+-- identity_of_locks
+-- Runs at the start of each session if the URL lists several hosts. An owner
+-- begins with the 16 digits of its token.
+select substr("owner_token", 17) as name from "distributed_locks"
+where "lock_key" = 'leasehold:identity';
+
 -- read_locks
 select null::text as name, null::text as owner,
   (extract(epoch from statement_timestamp()) * 1000000)::bigint as expires_at

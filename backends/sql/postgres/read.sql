@@ -267,6 +267,12 @@ lateral (
 select attname::text as name from pg_attribute
 where attrelid = '"leasehold_leases"'::regclass and attnum > 0;
 
+-- identity
+-- Runs at the start of each session if the URL lists several hosts. It agrees
+-- with `identity_search`.
+select coalesce(encode(checkpoint, 'escape'), prev_holder_id, holder_id) as name
+from "leasehold_leases" where work_id = 'leasehold:identity';
+
 -- server
 -- Runs at the start of each session. `denied_user` is not null if row level
 -- security hides the table's rows from this user.
