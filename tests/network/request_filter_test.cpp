@@ -594,7 +594,8 @@ BOOST_AUTO_TEST_CASE(an_emptied_store_gets_its_identity_back_from_its_node) {
   names(*open(server->address()), {});
   auto first = root.list({}).rows.at(0);
   auto identity = internal::find_identity(root, false).digest;
-  run(root, operation::forget(fleet::token_of_row(first)));
+  run(root, operation::forget(internal::token_access::make(
+              first.work_id, first.holder_id, first.number, 0)));
   BOOST_TEST(internal::find_identity(root, false).is_missing);
   names(*open(server->address()), {});
   BOOST_TEST(internal::find_identity(root, false).digest == identity);

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The *identity* of a store: a random name in a reserved record, by which two
-// URLs, nodes or servers are known to have the same leases (ADR 30).
+// URLs, nodes or servers are known to have the same leases (ADR 107).
 #pragma once
 
 #include "leasehold/session/store_call.hpp"
