@@ -315,6 +315,26 @@ BOOST_AUTO_TEST_CASE(what_a_cluster_cannot_do_has_a_next_step,
   SAYS(problem(replace_all(redis_url(), "/?", "/1?")), "database number");
 }
 
+BOOST_AUTO_TEST_CASE(a_single_address_of_a_group_needs_a_choice_of_replicas) {
+  // The parameter is replaced by one that changes nothing.
+  auto url = replace_all(redis_url(), "replicas=1", "durability=aof");
+  if (auto comma = url.find(','); comma != std::string::npos)
+    url.erase(comma, url.find('/', comma) - comma);
+  if (has_sentinels()) {
+    SAYS(problem(replace_all(url, "sentinel=leases&", "")),
+         "sentinel=leases&replicas=1");
+    return;
+  }
+  for (const auto* layout : {"", "&layout=locks&prefix={locks}:"}) {
+    auto got = run(*source(url + layout).open(),
+                   operation::acquire("job", "ann", 60s));
+    BOOST_TEST((got.also == ec::config_invalid));
+    SAYS(got.detail, "replicas=1 to the URL, which needs two replicas");
+    SAYS(got.detail, "replicas=0, which accepts");
+    BOOST_TEST(problem(url + layout + "&replicas=0") == "");
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_half_moved_slot_renews_leases_and_frees_none,
                      *only_if(test::is_redis_cluster)) {
   auto tok = take(*st, "job");
@@ -484,7 +504,7 @@ BOOST_AUTO_TEST_CASE(the_inspection_names_what_a_failover_would_cost) {
       .detail;
   };
   eventually([&] { return with("replicas=1").empty(); });
-  SAYS(with("replicas=0"), "a failover can lose");
+  BOOST_TEST(with("replicas=0") == "");
   SAYS(with("replicas=2"), "while one is down");
   auto replica = node((primary() + 1) % 3);
   replica.run({"CONFIG", "SET", "appendonly", "no"});

@@ -647,13 +647,13 @@ BOOST_AUTO_TEST_CASE(keys_have_a_hash_tag_on_request) {
 }
 
 BOOST_AUTO_TEST_CASE(a_single_server_is_not_taken_for_a_group) {
-  auto url = test::redis_url();
+  auto url = test::redis_url("replicas=0");
   url.insert(url.rfind('/'), ",localhost:" + std::to_string(port()));
   BOOST_TEST(
     has(source(20s, url).check_schema().detail, "name only the primary"));
-  BOOST_TEST(
-    has(source(20s, test::redis_url("sentinel=x")).check_schema().detail,
-        "is not a Sentinel"));
+  BOOST_TEST(has(
+    source(20s, test::redis_url("sentinel=x&replicas=0")).check_schema().detail,
+    "is not a Sentinel"));
 }
 
 BOOST_AUTO_TEST_CASE(sessions_share_the_search_while_there_is_no_primary) {
@@ -661,7 +661,7 @@ BOOST_AUTO_TEST_CASE(sessions_share_the_search_while_there_is_no_primary) {
   test::tcp_proxy second{port()};
   first.refuse();
   second.refuse();
-  auto url = through(first, test::redis_url("sentinel=x"));
+  auto url = through(first, test::redis_url("sentinel=x&replicas=0"));
   url.insert(url.rfind('/'), ",127.0.0.1:" + std::to_string(second.port()));
   auto shared = source(2s, url);
   auto op = operation::acquire("job", "ann", 60s);

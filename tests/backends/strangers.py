@@ -78,7 +78,7 @@ class Strangers(fleets.FleetTest):
 class Sentinel(Strangers):
     def test_one_that_names_another_primary_is_outvoted(self):
         self.world.url = os.environ["LEASEHOLD_TEST_GROUP"].replace(
-            "&replicas=1", "")
+            "replicas=1", "replicas=0")
         self.hold()
         old = self.start_redis("appendonly yes", "requirepass lease")
         stale = self.start_redis(f"sentinel monitor leases 127.0.0.1 {old} 2",
@@ -105,7 +105,8 @@ class Cluster(Strangers):
     def test_a_node_that_joins_another_cluster_draws_nobody_there(self):
         ours, (spare, _), theirs = self.node(), self.node(), self.node()
         self.join(spare, *ours)
-        self.world.url = f"redis://127.0.0.1:{spare},127.0.0.1:{ours[0]}"
+        self.world.url = (f"redis://127.0.0.1:{spare},127.0.0.1:{ours[0]}"
+                          "?replicas=0")
         self.hold()
         redis(ours[0], "cluster", "forget", redis(spare, "cluster", "myid"))
         redis(spare, "cluster", "reset")

@@ -9,6 +9,12 @@
 
 namespace leasehold::internal {
 
+/// Ends the refusal of a URL for Sentinel or a cluster that lacks `replicas=`.
+inline constexpr const char* replica_choices
+  = "add replicas=1 to the URL, which needs two replicas to work through a "
+    "failure, or replicas=0, which accepts that a failover can give a lease "
+    "two holders";
+
 /// Thrown when no session can be opened with a server.
 struct redis_connect_error : std::runtime_error {
   /// The causes, from the least to the most worth reporting.

@@ -57,6 +57,9 @@ struct redis_settings {
   /// How many replicas must have a write before it is confirmed.
   unsigned replicas = 0;
 
+  /// Whether the URL has `replicas=`, as it must where failovers are automatic.
+  bool has_replica_choice = false;
+
   /// Whether a server that forgets everything at a restart is refused.
   bool durable = true;
 

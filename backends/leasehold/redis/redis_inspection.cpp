@@ -44,9 +44,6 @@ std::string risk_at(const redis_group_ptr& group,
 
 std::string risk_of_count(const redis_group& group, std::size_t replicas) {
   auto wanted = group.settings.replicas;
-  if (wanted == 0 && replicas > 0 && group.has_discovery_nodes())
-    return "a failover can lose confirmed checkpoints and grant a held lease "
-           "again; run two replicas, and add replicas=1 to the URL";
   if (wanted > 0 && replicas == wanted)
     return "replicas=" + std::to_string(wanted)
            + " needs every server, so all work stops while one is down; run "

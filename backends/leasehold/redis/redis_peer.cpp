@@ -76,12 +76,14 @@ std::string what_it_watches(const redis_info& sentinel) {
 }
 
 redis_connect_error unexpected_sentinel(const redis_info& info,
-                                        const std::string& url) {
+                                        const redis_settings& settings) {
+  const auto& url = settings.display;
   auto names = info.primaries();
   return redis_connect_error::mistake(
     "the server is a Sentinel, which " + what_it_watches(info) + "; write "
     + url + (url.find('?') == std::string::npos ? '?' : '&')
-    + "sentinel=" + (names.size() == 1 ? percent_encode(names[0]) : "NAME"));
+    + "sentinel=" + (names.size() == 1 ? percent_encode(names[0]) : "NAME")
+    + (settings.has_replica_choice ? "" : "&replicas=1"));
 }
 
 /// A cluster takes the slot of a key from the CRC-16 of its hash tag.
@@ -169,7 +171,7 @@ void redis_peer::greet_server() {
     return std::move(verdict.ok() ? about : verdict);
   });
   if (info.is_sentinel())
-    throw unexpected_sentinel(info, group_->settings.display);
+    throw unexpected_sentinel(info, group_->settings);
   if (!got.ok())
     throw redis_connect_error::of(got);
 }

@@ -171,6 +171,12 @@ private:
           "the server is part of a Redis Cluster, where all locks must share a "
           "slot; give all their users a prefix with a hash tag, as in "
           "?layout=locks&prefix={locks}:");
+      // A server that has only now become a cluster gets another refusal.
+      if (!settings_.has_replica_choice && !group_->has_worked())
+        throw redis_connect_error::mistake(
+          std::string{"the server is part of a Redis Cluster, but the URL does "
+                      "not say how many replicas must confirm a write; "}
+          + replica_choices);
       try_node(peer);
     } else if (settings_.seeds.size() > 1) {
       // Independent servers could each grant the same lease.

@@ -2,6 +2,7 @@
 //
 // Reads redis:// and rediss:// URLs.
 #include "leasehold/identifier.hpp"
+#include "leasehold/redis/redis_errors.hpp"
 #include "leasehold/redis/redis_store.hpp"
 #include "leasehold/session/first_session.hpp"
 #include "leasehold/session/password.hpp"
@@ -13,8 +14,6 @@ namespace leasehold::internal {
 
 namespace {
 
-/// Serves as both `schema check` and `schema apply`, since Redis has no tables.
-/// Connecting checks the server's settings.
 /// Takes the login for Sentinels from the URL. Call this before other
 /// parameters are read: an unescaped & in the password turns the rest of it
 /// into parameters, which an error about those would reveal.
@@ -50,16 +49,18 @@ std::string take_sentinel(url_reader& in) {
   return name;
 }
 
-unsigned take_replicas(url_reader& in) {
-  auto value = in.take("replicas", "0");
+void take_replicas(url_reader& in, redis_settings& out) {
+  if (!in.has("replicas"))
+    return;
+  auto value = in.take("replicas", "");
   auto count = parse_number<std::uint8_t>(value);
   if (!count)
     in.refuse("has replicas=" + printable(value)
               + "; use the number of replicas that must confirm a write, as in "
                 "replicas=1");
-  if (*count != 0)
-    in.show("replicas", value);
-  return *count;
+  in.show("replicas", value);
+  out.replicas = *count;
+  out.has_replica_choice = true;
 }
 
 std::vector<redis_endpoint> take_seeds(url_reader& in,
@@ -150,7 +151,7 @@ source_parts configure_redis(const std::string& text,
               "as in prefix={locks}:");
   describe_keys(options, locks, settings);
   settings.durable = !in.take_switch("durability", "aof", "none");
-  settings.replicas = take_replicas(in);
+  take_replicas(in, settings);
   settings.seeds = take_seeds(in, settings.sentinel.empty() ? 6379 : 26379);
   settings.tls = store_tls::take(in, in.scheme == "rediss");
   settings.login = in.take_login();
@@ -160,6 +161,11 @@ source_parts configure_redis(const std::string& text,
                 "sentinel, replicas or hash-tag; or rediss:// with ssl-ca, "
                 "ssl-cert, ssl-key or ssl-name");
   auto database = database_of(in);
+  if (!settings.has_replica_choice
+      && (!settings.sentinel.empty() || settings.seeds.size() > 1))
+    in.refuse(std::string{"is for Sentinel or a cluster, but does not say how "
+                          "many replicas must confirm a write; "}
+              + replica_choices);
   settings.database = parse_number<int>(database).value_or(0);
   settings.timeout = given.timeout;
   settings.display = options.display = display_of(in, database);

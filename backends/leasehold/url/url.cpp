@@ -51,9 +51,9 @@ std::string redis_form_of(std::string_view scheme) {
   auto is_secure = has("rediss") || has("valkeys") || has("tls") || has("ssl");
   auto start = std::string{is_secure ? "rediss" : "redis"} + "://:PASSWORD@";
   if (has("sentinel"))
-    return start + "SENTINEL1,SENTINEL2,SENTINEL3/0?sentinel=NAME";
+    return start + "SENTINEL1,SENTINEL2,SENTINEL3/0?sentinel=NAME&replicas=1";
   if (has("cluster"))
-    return start + "NODE1,NODE2,NODE3; a cluster is detected";
+    return start + "NODE1,NODE2,NODE3?replicas=1; a cluster is detected";
   if (has("unix") || has("socket"))
     return start + "/0?socket=PATH";
   return has("tls") || has("ssl") ? start + "HOST:PORT" : "";

@@ -215,6 +215,6 @@ class Sources(PasswordTest):
                         self.config(**{"url": self.url, **store}))
         self.expect(0, "good", "config", "check", "-c", self.config(
             url="redis://127.0.0.1?sentinel=m&sentinel-password-file=password"
-                "&password-file=password"))
+                "&password-file=password&replicas=1"))
         self.expect(0, '[echo, "***"]', "config", "show", "-c", self.config(
             url=self.url, password_command=["echo", "hunter2"]))
