@@ -217,6 +217,7 @@ class Pooler(Postgres):
 class Mysql(Logins):
     server = "LEASEHOLD_TEST_MYSQL"
     sql = busy.Mysql.sql
+    in_clear = "?ssl-mode=disabled"
 
     def url(self, port):
         return f"mysql://lease:lease@127.0.0.1:{port}/lease"
@@ -239,9 +240,9 @@ class Mysql(Logins):
         door = self.door()
         door.settimeout(10 * worlds.PATIENCE)
         aborted = self.status("Aborted_connects")
+        url = self.url(door.getsockname()[1]) + self.in_clear
         waiter = self.start("waiter", "lock", "-w", "600", "x", *BRIEF[2:],
-                            "-s", self.url(door.getsockname()[1]), "--",
-                            "sleep", "600")
+                            "-s", url, "--", "sleep", "600")
         links = [(door.accept()[0], worlds.now()) for _ in range(3)]
         # The test may have noticed the first one late.
         self.assertGreater(links[2][1] - links[0][1], 4)
@@ -289,6 +290,8 @@ class Mysql(Logins):
 
 
 class SociMysql(Mysql):
+    in_clear = ""
+
     def url(self, port):
         return (f"soci:mysql://host=127.0.0.1 port={port} dbname=lease "
                 "user=lease password=lease table=through_soci")

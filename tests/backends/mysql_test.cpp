@@ -444,7 +444,7 @@ BOOST_AUTO_TEST_CASE(a_server_that_is_too_old_is_named) {
   auto old = "5.7" + std::string(version.size() - 4, '.') + "9";
   old.replace(3, 2, ".4");
   proxy.replace(version, old);
-  auto src = source(20s, server.url_on(proxy.port()));
+  auto src = source(20s, server.url_on(proxy.port()) + "?ssl-mode=disabled");
   // One that counts in its own way, and knows all that is needed.
   BOOST_TEST(acquire(*src.open(), "job").ok());
   proxy.replace("unhex(j.o)", "unhax(j.o)");

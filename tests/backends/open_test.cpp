@@ -97,6 +97,31 @@ BOOST_AUTO_TEST_CASE(urls_of_hosted_redis_are_taken_or_put_right) {
   BOOST_TEST(has(problem("redis://a?ssl=true"), "rediss://"));
 }
 
+BOOST_AUTO_TEST_CASE(a_url_of_sentinels_or_a_cluster_must_choose_replicas) {
+  for (const std::string url : {"redis://a?sentinel=x", "redis://a,b?table=t",
+                                "redis://a?sentinel=x&layout=locks"}) {
+    BOOST_TEST(has(problem(url), "replicas=1 to the URL, which needs two"));
+    BOOST_TEST(has(problem(url), "replicas=0, which accepts"));
+    BOOST_TEST(has(source(url + "&replicas=0").display(), "&replicas=0"));
+  }
+  BOOST_TEST(has(problem("redis+sentinel://a,b/mine/0"), "&replicas=1"));
+  BOOST_TEST(has(problem("redis+cluster://a"), "?replicas=1"));
+}
+
+BOOST_AUTO_TEST_CASE(a_mysql_url_names_no_file_that_its_ssl_mode_would_ignore) {
+  const std::string url = "mysql://db/work?";
+  for (const auto* mode : {"disabled", "PREFERRED", "Required"})
+    source(url + "ssl-mode=" + mode);
+  source(url + "ssl-mode=required&ssl-cert=a&ssl-key=b");
+  BOOST_TEST(has(problem(url + "ssl-mode=yes"), "disabled, preferred"));
+  BOOST_TEST(has(problem(url + "ssl-ca="), "empty ssl-ca"));
+  for (const auto* mode : {"VERIFY_CA", "verify-identity"})
+    BOOST_TEST(has(problem(url + "ssl-mode=" + mode), "no ssl-ca"));
+  for (const auto* mode : {"disabled", "preferred"})
+    for (const auto* file : {"&ssl-ca=a", "&ssl-cert=a"})
+      BOOST_TEST(has(problem(url + "ssl-mode=" + mode + file), "clear text"));
+}
+
 BOOST_AUTO_TEST_CASE(names_the_known_schemes_when_it_knows_no_other) {
   BOOST_TEST(has(problem("oracle://db"), "unknown scheme \"oracle\""));
   BOOST_TEST(has(problem("oracle://db"), "sqlite:"));

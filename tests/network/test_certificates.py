@@ -192,7 +192,8 @@ class Life(NodeTest):
         self.issue("old ca", -9, -1, by="")
         path = self.world.path("old%20ca.pem")
         address = self.node().address
-        for start in (f"postgresql://u@{address}/db?sslrootcert=",
+        for start in (f"postgresql://u@{address}/db?sslmode=verify-ca&"
+                      "sslrootcert=",
                       f"mysql://u@{address}/db?ssl-ca=",
                       f"rediss://{address}?ssl-ca="):
             self.world.url = start + path

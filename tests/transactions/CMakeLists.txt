@@ -21,7 +21,8 @@ leasehold_test(transactions.sqlite334
 foreach(server postgres mariadb mysql)
   # transaction_test and run.py run one after the other on the same server.
   leasehold_test(transactions.${server}
-    COMMAND "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run
+    COMMAND "${PROJECT_SOURCE_DIR}/tests/support/mysql_tls" DNS:db.test
+            "${PROJECT_SOURCE_DIR}/tests/support/${server}_server" run
             sh -c [["$0" && "$@"]] $<TARGET_FILE:transaction_test> ${run})
 endforeach()
 set_tests_properties(transactions.sqlite transactions.sqlite334

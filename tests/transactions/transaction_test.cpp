@@ -8,6 +8,7 @@
 #include "session.hpp"
 #include "support/temporary_folder.hpp"
 
+#include <csignal>
 #include <cstdlib>
 
 using namespace leasehold;
@@ -118,6 +119,52 @@ BOOST_AUTO_TEST_CASE(a_store_follows_the_settings_of_the_session) {
     other << "reset session authorization; reset role";
     BOOST_TEST(backend::store_source{other}.open()->list({}).code == ec::none);
   }
+}
+
+BOOST_AUTO_TEST_CASE(a_store_checks_the_authority_of_its_session) {
+  auto login = test::parameters_for(world.url).get_connect_string();
+  auto problem = [&](const auto& factory, const std::string& more,
+                     std::string_view parameters = {}) {
+    soci::session sql{factory, login + more};
+    auto got = backend::store_source::of(sql, {.timeout = 20s}, parameters);
+    auto* source = std::get_if<backend::store_source>(&got);
+    return source != nullptr ? source->check_schema().detail
+                             : std::get<backend::failure>(got).detail;
+  };
+  if (world.kind == internal::dialect::postgres) {
+    BOOST_TEST(problem(soci::postgresql, " sslrootcert=/ca.pem")
+                 .contains("sslmode=verify-full"));
+    ::setenv("PGSSLROOTCERT", "/ca.pem", 1);
+    BOOST_TEST(problem(soci::postgresql, "") == "");
+    ::unsetenv("PGSSLROOTCERT");
+  } else if (const auto* ca = std::getenv("LEASEHOLD_TEST_MYSQL_CA");
+             ca != nullptr && world.kind == internal::dialect::mysql) {
+    // The certificate is for another host.
+    auto signed_by = std::string{" sslca="} + ca;
+    BOOST_TEST(problem(soci::mysql, signed_by) == "");
+    BOOST_TEST(problem(soci::mysql, signed_by, "ssl-mode=verify-identity")
+                 .contains("certificate for 127.0.0.1"));
+  }
+}
+
+BOOST_AUTO_TEST_CASE(a_cut_connection_of_mysql_raises_no_signal) {
+  if (world.kind != internal::dialect::mysql)
+    return;
+  long long before = 0;
+  world.sql << "select max(id) from information_schema.processlist",
+    soci::into(before);
+  auto own = world.open();
+  BOOST_TEST(own->list({}).detail == "");
+  long long id = 0;
+  world.sql << "select max(id) from information_schema.processlist",
+    soci::into(id);
+  BOOST_TEST_REQUIRE(id > before);
+  world.sql << "kill " << id;
+  // Closing the connection writes to it, through OpenSSL.
+  auto* handler = std::signal(SIGPIPE, SIG_DFL);
+  own->list({});
+  own.reset();
+  BOOST_TEST((std::signal(SIGPIPE, handler) == SIG_DFL));
 }
 
 BOOST_AUTO_TEST_CASE(a_checkpoint_counts_if_its_transaction_commits) {

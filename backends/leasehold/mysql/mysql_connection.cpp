@@ -2,7 +2,7 @@
 #include "leasehold/mysql/mysql_connection.hpp"
 
 #include "leasehold/mysql/mysql_login.hpp"
-#include "leasehold/support/threads.hpp"
+#include "leasehold/sql/mysql_certificate.hpp"
 
 #include <errmsg.h>
 #include <fcntl.h>
@@ -29,10 +29,55 @@ constexpr std::string_view longest_aggregate = "67108864";
 /// The deadline of this thread's current call.
 thread_local limit_clock::time_point wait_end;
 
+/// The connection of this thread's current call.
+thread_local const MYSQL* waiting_connection = nullptr;
+
+/// Surrounds the calls of libmariadb on a connection that is logged in. Writes
+/// through OpenSSL can raise SIGPIPE, which must not reach the program.
+class library_use {
+public:
+  explicit library_use(MYSQL* conn)
+    : is_encrypted_(mysql_get_ssl_cipher(conn) != nullptr) {
+    waiting_connection = conn;
+    if (!is_encrypted_)
+      return;
+    ::sigemptyset(&pipe_);
+    ::sigaddset(&pipe_, SIGPIPE);
+    ::pthread_sigmask(SIG_BLOCK, &pipe_, &before_);
+    sigset_t pending;
+    was_pending_ = ::sigismember(&before_, SIGPIPE) == 1
+                   && ::sigpending(&pending) == 0
+                   && ::sigismember(&pending, SIGPIPE) == 1;
+  }
+
+  library_use(const library_use&) = delete;
+  library_use& operator=(const library_use&) = delete;
+
+  ~library_use() {
+    if (!is_encrypted_)
+      return;
+    const timespec no_wait{};
+    if (!was_pending_)
+      ::sigtimedwait(&pipe_, nullptr, &no_wait);
+    if (::sigismember(&before_, SIGPIPE) == 0)
+      ::pthread_sigmask(SIG_UNBLOCK, &pipe_, nullptr);
+  }
+
+private:
+  const bool is_encrypted_;
+  bool was_pending_ = false;
+  sigset_t pipe_{};
+  sigset_t before_{};
+};
+
 /// libmariadb calls this before it would block. Returns whether the socket is
 /// ready.
 int on_io_wait(my_socket fd, my_bool is_read, int) {
-  auto found = wait_for_socket(fd, is_read ? POLLIN : POLLOUT, wait_end);
+  // With OpenSSL, libmariadb asks to read even when a write has to wait.
+  constexpr auto writing = 2;
+  auto reads
+    = is_read != 0 && waiting_connection->net.reading_or_writing != writing;
+  auto found = wait_for_socket(fd, reads ? POLLIN : POLLOUT, wait_end);
   if (found == readiness::late) {
     errno = ETIMEDOUT;
     return 0;
@@ -48,17 +93,14 @@ bool is_client_error(unsigned number) {
 }
 
 /// Initializes libmariadb. That makes the whole process ignore SIGPIPE, which a
-/// library must not do, so the old handling is restored. The exception is an
-/// encrypted connection whose writes, through OpenSSL, could then raise SIGPIPE
-/// and end the process.
-void start_library(bool is_encrypted) {
+/// library must not do, so the old handling is restored.
+void start_library() {
   static std::once_flag once;
-  std::call_once(once, [is_encrypted] {
+  std::call_once(once, [] {
     struct sigaction before {};
     ::sigaction(SIGPIPE, nullptr, &before);
     mysql_server_init(0, nullptr, nullptr);
-    if (!is_encrypted || before.sa_handler != SIG_DFL || stores_block_signals)
-      ::sigaction(SIGPIPE, &before, nullptr);
+    ::sigaction(SIGPIPE, &before, nullptr);
   });
 }
 
@@ -124,9 +166,13 @@ struct mysql_connection::session : mysql_login {
   }
 
   ~session() {
+    if (!handle)
+      return;
+    const library_use scope{handle.get()};
     // With a deadline in the past, closing sends the quit command only if that
     // does not block.
     wait_end = {};
+    handle.reset();
   }
 };
 
@@ -207,7 +253,7 @@ mysql_reply mysql_connection::connect(limit_clock::time_point end) {
   if (session_ && is_alive())
     return ok_reply<mysql_reply>();
   drop();
-  start_library(options_.encrypted);
+  start_library();
   auto start = [&] {
     auto got = start_session(end);
     if (classify_mysql_error(got.number).is_unsupported)
@@ -233,8 +279,11 @@ mysql_reply mysql_connection::refuse(unsigned number, std::string why) {
 mysql_reply mysql_connection::start_session(limit_clock::time_point end) {
   if (session_->refused != 0)
     return refuse(session_->refused, cleaned(session_->problem));
-  if (options_.encrypted && mysql_get_ssl_cipher(conn()) == nullptr)
-    return lost(false, "the server does not encrypt the connection");
+  // The login has seen to this, unless a new libmariadb behaves differently.
+  if (options_.tls_mode >= mysql_tls::required
+      && mysql_get_ssl_cipher(conn()) == nullptr)
+    return lost(false, missing_tls_text);
+  const library_use scope{conn()};
   wait_end = end;
   if (mysql_set_server_option(conn(), MYSQL_OPTION_MULTI_STATEMENTS_ON) != 0)
     return failed(0);
@@ -386,6 +435,7 @@ mysql_reply mysql_connection::run_once(std::string_view sql,
   conversation whole{*this};
   if (auto res = connect(end); !res.ok())
     return res;
+  const library_use scope{conn()};
   // The uploaded state belongs to the session, so nothing may reconnect below.
   if (state != nullptr)
     if (auto res = upload(*state, end); !res.ok())

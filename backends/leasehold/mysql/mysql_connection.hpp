@@ -88,6 +88,15 @@ struct mysql_reply : server_reply {
 /// The position of the commit among the statements of a packet.
 std::optional<std::size_t> find_commit(std::string_view packet);
 
+/// The values of `ssl-mode`, from the weakest to the strongest.
+enum class mysql_tls : std::uint8_t {
+  disabled,
+  preferred,
+  required,
+  verify_ca,
+  verify_identity,
+};
+
 struct mysql_connection_options {
   /// For each of these that is empty or 0, libmariadb uses its default.
   std::string host;
@@ -98,26 +107,28 @@ struct mysql_connection_options {
 
   std::shared_ptr<login_source> login;
 
+  mysql_tls tls_mode = mysql_tls::preferred;
+
+  /// Has a CA exactly if `tls_mode` verifies.
   tls_files tls;
 
   /// Whether the URL has a password, even an empty one. If not, libmariadb
   /// falls back on MYSQL_PWD.
   bool has_password = false;
 
-  /// Whether the server's certificate must name `host`.
-  bool checks_name = false;
-
   /// Texts to remove from every error message.
   std::vector<std::string> secrets;
-
-  /// Whether a connection without encryption is refused.
-  bool encrypted = false;
 
   /// The time limit for one call.
   duration timeout{0};
 
   /// Refuse a server that may lose commits in a crash.
   bool durable = true;
+
+  /// Whether the server's certificate must name `host`.
+  bool checks_name() const noexcept {
+    return tls_mode == mysql_tls::verify_identity;
+  }
 };
 
 /// One connection to a MySQL or MariaDB server. Calls go through

@@ -2,6 +2,7 @@
 #include "leasehold/mysql/mysql_login.hpp"
 
 #include "leasehold/session/login_turn.hpp"
+#include "leasehold/sql/mysql_certificate.hpp"
 #include "leasehold/support/loaded_function.hpp"
 
 #include <errmsg.h>
@@ -10,6 +11,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <sys/socket.h>
 
 #include <algorithm>
 #include <new>
@@ -37,85 +39,90 @@ void set_timeouts(MYSQL* conn, duration timeout) {
   ::mysql_options(conn, MYSQL_OPT_WRITE_TIMEOUT, &to_talk);
 }
 
-/// Returns what is wrong with the server's certificate, or null if it is
-/// trusted and names `host` (if given). It calls the OpenSSL that libmariadb
-/// has loaded, so this store need not link OpenSSL.
-const char* fault_of_certificate(const void* ssl, const char* host) {
-  void* (*certificate_of)(const void*) = nullptr;
-  long (*verdict_of)(const void*) = nullptr;
-  const char* (*text_of)(long) = nullptr;
-  int (*has_name)(void*, const char*, std::size_t, unsigned, char**) = nullptr;
-  int (*has_address)(void*, const char*, unsigned) = nullptr;
-  if (!find_loaded(certificate_of, "SSL_get0_peer_certificate")
-      || !find_loaded(verdict_of, "SSL_get_verify_result")
-      || !find_loaded(text_of, "X509_verify_cert_error_string")
-      || !find_loaded(has_name, "X509_check_host")
-      || !find_loaded(has_address, "X509_check_ip_asc"))
-    return "cannot check the certificate; use a libmariadb that is linked "
-           "with a shared OpenSSL 3 or later";
-  auto* certificate = certificate_of(ssl);
-  if (certificate == nullptr)
-    return "the server has no certificate";
-  if (auto verdict = verdict_of(ssl); verdict != 0)
-    return text_of(verdict);
-  if (host != nullptr && has_name(certificate, host, 0, 0, nullptr) != 1
-      && has_address(certificate, host, 0) != 1)
-    return "Validation of SSL server certificate failed";
-  return nullptr;
-}
-
-/// The first members of MARIADB_TLS, whose header does not compile on its own.
-struct mariadb_tls {
-  void* data;
-  void* transport;
-  void* ssl;
-};
-
 struct certificate_check {
-  const char* host = nullptr;
+  MYSQL* conn = nullptr;
+  const mysql_connection_options* options = nullptr;
   const char* fault = nullptr;
 };
 
 /// The certificate check of the login that this thread is performing.
 thread_local certificate_check current_check;
 
-/// libmariadb calls this after the handshake, before it sends the password.
+/// libmariadb 3.4 calls this after the handshake, before it sends the password.
 int on_certificate(const mariadb_tls* tls, unsigned) {
-  current_check.fault = fault_of_certificate(tls->ssl, current_check.host);
-  return current_check.fault == nullptr ? 0 : 1;
+  auto& [conn, options, fault] = current_check;
+  if (options->tls_mode == mysql_tls::required) {
+    // Otherwise the library acts later on what it found in the handshake.
+#if MARIADB_PACKAGE_VERSION_ID >= 30401
+    conn->net.tls_verify_status = 0;
+#else
+    conn->net.unused_2 = 0;
+#endif
+    return 0;
+  }
+  fault = fault_of_certificate(
+    *tls, options->checks_name() ? options->host.c_str() : nullptr,
+    [](auto*& function, const char* name) {
+      return find_loaded(function, name);
+    });
+  return fault == nullptr ? 0 : 1;
 }
 
-/// Sets how the server's certificate is verified. libmariadb 3.3 always checks
-/// the authority, and the host name on request. 3.4 checks both or neither, and
-/// never the name of a loopback address, so there we do the check ourselves.
-/// The version of the loaded library counts, not that of the headers.
+/// Sets how the server's certificate is verified, and makes libmariadb end a
+/// login at the greeting if TLS is required but not offered. libmariadb 3.3
+/// checks the authority if it has one, and the host name on request. 3.4 checks
+/// both or neither, and never the name of a loopback address, so there we do
+/// the check ourselves. The version of the loaded library counts, not that of
+/// the headers.
 void set_verification(MYSQL* conn, const mysql_connection_options& options) {
   // MARIADB_OPT_TLS_VERIFICATION_CALLBACK, which the headers of 3.3 lack.
   constexpr auto callback = static_cast<mysql_option>(MARIADB_OPT_IO_WAIT + 7);
 #if MARIADB_PACKAGE_VERSION_ID >= 30402
   static_assert(callback == MARIADB_OPT_TLS_VERIFICATION_CALLBACK);
 #endif
-  current_check = {options.checks_name ? options.host.c_str() : nullptr};
+  current_check = {conn, &options};
   const char* library = "";
   mariadb_get_info(conn, MARIADB_TLS_LIBRARY, static_cast<void*>(&library));
-  auto is_ours = options.encrypted && mysql_get_client_version() >= 30400;
-  if (is_ours && std::string_view{library}.starts_with("OpenSSL"))
+  auto is_required = options.tls_mode >= mysql_tls::required;
+  auto is_ours = is_required && mysql_get_client_version() >= 30400;
+  if (is_ours
+      && (options.tls_mode == mysql_tls::required
+          || std::string_view{library}.starts_with("OpenSSL")))
     ::mysql_options(conn, callback, reinterpret_cast<void*>(&on_certificate));
-  // Unless verification is off, libmariadb 3.4 demands TLS of every server.
-  my_bool verifies = is_ours || options.checks_name ? 1 : 0;
+  // With verification, both versions demand TLS of the server.
+  my_bool verifies = is_ours || options.checks_name() ? 1 : 0;
   ::mysql_options(conn, MYSQL_OPT_SSL_VERIFY_SERVER_CERT, &verifies);
+  // 3.3 also demands it for a fingerprint, and does not compare an empty one.
+  if (is_required && verifies == 0)
+    ::mysql_options(conn, MARIADB_OPT_TLS_PEER_FP, "");
 }
 
 void set_tls(MYSQL* conn, const mysql_connection_options& options) {
   const auto& files = options.tls;
   mysql_ssl_set(conn, or_null(files.key), or_null(files.certificate),
-                files.ca.c_str(), nullptr, nullptr);
-  if (!options.checks_name)
+                or_null(files.ca), nullptr, nullptr);
+  if (!options.checks_name())
     return;
   // Forces TCP also for localhost, for which libmariadb would use a Unix
   // socket.
   unsigned protocol = MYSQL_PROTOCOL_TCP;
   ::mysql_options(conn, MYSQL_OPT_PROTOCOL, &protocol);
+}
+
+/// The message of a login that has failed in TLS, with the next step.
+std::string explain_tls(const std::string& problem,
+                        const mysql_connection_options& options) {
+  if (problem.contains("server does not support"))
+    return missing_tls_text;
+  if (options.tls_mode == mysql_tls::preferred)
+    return problem + "; if the server's TLS is broken, add ssl-mode=disabled";
+  if (options.tls.ca.empty())
+    return problem;
+  if (problem.contains("Validation of SSL server certificate failed"))
+    return problem + wrong_name_advice(options.host);
+  return problem + "; the server needs a certificate "
+         + (options.checks_name() ? "for " + options.host + " " : "")
+         + "that is signed by ssl-ca " + options.tls.ca;
 }
 
 /// A socket that we have connected to an address of our choice, for this
@@ -128,7 +135,7 @@ struct login_attempt {
   const credentials& who;
   login_progress& progress;
   login_turn& turn;
-  const MYSQL* conn = nullptr;
+  MYSQL* conn = nullptr;
 };
 
 thread_local const login_attempt* current_login = nullptr;
@@ -154,6 +161,43 @@ bool await_greeting(int fd, const login_attempt& login) {
   return found == readiness::ready;
 }
 
+/// Waits for the first `size` bytes from the server, and leaves them unread.
+/// Returns fewer if the connection ends.
+std::string peek_at_greeting(int fd, int size, const login_attempt& login) {
+  ::setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &size, sizeof size);
+  await_greeting(fd, login);
+  constexpr int usual = 1;
+  ::setsockopt(fd, SOL_SOCKET, SO_RCVLOWAT, &usual, sizeof usual);
+  std::string result(static_cast<std::size_t>(size), '\0');
+  auto got = ::recv(fd, result.data(), result.size(), MSG_PEEK | MSG_DONTWAIT);
+  result.resize(static_cast<std::size_t>(std::max<ssize_t>(got, 0)));
+  return result;
+}
+
+/// Turns TLS on if the server's greeting offers it. If it were on from the
+/// start, libmariadb would also go on without it, but would then take the
+/// connection for secure, and send caching_sha2_password's password in clear.
+void accept_offer_of_tls(int fd, const login_attempt& login) {
+  // Reading from a socket that failed to connect would clear its error.
+  if (pollfd state{fd, 0, 0}; ::poll(&state, 1, 0) > 0)
+    return;
+  login_watch::ignore_stop();
+  constexpr int header_size = 4;
+  auto packet = peek_at_greeting(fd, header_size, login);
+  if (packet.size() < header_size)
+    return;
+  auto byte = [&](std::size_t i) -> int {
+    return i < packet.size() ? static_cast<unsigned char>(packet[i]) : 0;
+  };
+  packet = peek_at_greeting(fd, header_size + byte(0) + (byte(1) << 8), login);
+  // The server's version ends with a null byte. The connection's number, a part
+  // of the challenge and a filler lie between that and the capabilities.
+  auto end = packet.find('\0', header_size);
+  if (byte(header_size) == PROTOCOL_VERSION && end != std::string::npos
+      && ((byte(end + 15) << 8) & CLIENT_SSL) != 0)
+    set_tls(login.conn, login.options);
+}
+
 /// libmariadb can neither adopt a socket, nor verify another host name than the
 /// one that it connects to. So our socket replaces libmariadb's own at the
 /// first wait, before any byte is exchanged.
@@ -168,9 +212,11 @@ int on_login_wait(my_socket fd, my_bool is_read, int limit_ms) {
   if (!is_greeted && is_read == 0) {
     // The connection may have been accepted just as the wait ended.
     pollfd connected{fd, POLLOUT, 0};
-    return login_watch::await(fd, POLLOUT, end) || ::poll(&connected, 1, 0) > 0
-             ? 1
-             : 0;
+    if (!login_watch::await(fd, POLLOUT, end) && ::poll(&connected, 1, 0) <= 0)
+      return 0;
+    if (current_login->options.tls_mode == mysql_tls::preferred)
+      accept_offer_of_tls(fd, *current_login);
+    return 1;
   }
   login_watch::ignore_stop();
   if (!is_greeted)
@@ -193,7 +239,7 @@ mysql_login log_in_at(const std::string& host, login_attempt login) {
   ::mysql_options(conn, MYSQL_OPT_LOCAL_INFILE, &off);
   set_timeouts(conn, options.timeout);
   set_verification(conn, options);
-  if (options.encrypted)
+  if (options.tls_mode >= mysql_tls::required)
     set_tls(conn, options);
   login_watch::forget_answers();
   login.conn = conn;
@@ -221,7 +267,7 @@ mysql_login log_in_at(socket_address address, bool is_only_one,
                       const login_attempt& login) {
   const auto& options = login.options;
   // libmariadb needs the name only for the certificate.
-  if (!options.encrypted)
+  if (!options.checks_name())
     return log_in_at(address.host(), login);
   auto is_first = [&] {
     auto own = resolve_host(options.host, 0).addresses;
@@ -231,8 +277,6 @@ mysql_login log_in_at(socket_address address, bool is_only_one,
   // of ours.
   if (is_only_one || is_first())
     return log_in_at(options.host, login);
-  if (!options.checks_name)
-    return log_in_at(address.host(), login);
   chosen_socket = connect_to(address, limit_clock::now() + options.timeout);
   if (!chosen_socket)
     return {.refused = CR_CONNECTION_ERROR,
@@ -249,7 +293,7 @@ mysql_login log_in_at(socket_address address, bool is_only_one,
 /// attempts, the list starts at another address.
 std::vector<socket_address>
 addresses_to_try(const mysql_connection_options& options, int others) {
-  if (!options.checks_name && is_one_of(options.host, {"", "localhost"}))
+  if (!options.checks_name() && is_one_of(options.host, {"", "localhost"}))
     return {};
   auto port = options.port != 0 ? options.port : std::uint16_t{MYSQL_PORT};
   return server_addresses(options.host, port, static_cast<std::size_t>(others))
@@ -260,9 +304,8 @@ addresses_to_try(const mysql_connection_options& options, int others) {
 std::string explain_login(const mysql_login& got, const login_attempt& login) {
   const auto& options = login.options;
   auto result = without_secret(got.problem, login.who.password);
-  if (options.checks_name && got.refused == CR_SSL_CONNECTION_ERROR)
-    result += "; the server needs a certificate for " + options.host
-              + " that is signed by ssl-ca " + options.tls.ca;
+  if (got.refused == CR_SSL_CONNECTION_ERROR)
+    return explain_tls(result, options);
   return is_connection_limit(got.refused) ? result + connection_limit_advice
                                           : result;
 }

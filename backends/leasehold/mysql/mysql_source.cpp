@@ -12,27 +12,63 @@
 #include <soci/mysql/soci-mysql.h>
 #include <soci/soci.h>
 
+#include <algorithm>
+#include <array>
+#include <optional>
+
 namespace leasehold::internal {
 
 namespace {
 
-/// Takes `ssl-mode`, also in MySQL's spelling, such as VERIFY_IDENTITY. Returns
-/// whether the server's certificate must name the host.
-bool take_ssl_mode(url_reader& in) {
-  for (auto& [key, value] : in.query)
-    if (key == "ssl-mode")
-      value = replace_all(to_lower(value), "_", "-");
-  if (in.has("ssl-mode") && !in.has("ssl-ca"))
-    in.refuse("has ssl-mode, but no ssl-ca; add the CA certificate that signed "
-              "the server's, as in &ssl-ca=/etc/ssl/certs/ca-certificates.crt");
-  return in.take_switch("ssl-mode", "verify-ca", "verify-identity");
+/// Takes `ssl-mode`, also in MySQL's spelling, such as VERIFY_IDENTITY. Of
+/// several, the strongest counts.
+std::optional<mysql_tls> take_ssl_mode(url_reader& in) {
+  constexpr std::array<std::string_view, 5> names{
+    "disabled", "preferred", "required", "verify-ca", "verify-identity"};
+  std::optional<mysql_tls> result;
+  while (in.has("ssl-mode")) {
+    auto given = in.take("ssl-mode", "");
+    auto name = replace_all(to_lower(given), "_", "-");
+    const auto* pos = std::ranges::find(names, name);
+    if (pos == names.end())
+      in.refuse("has ssl-mode=" + printable(given)
+                + "; use disabled, preferred, required, verify-ca or "
+                  "verify-identity");
+    in.show("ssl-mode", name);
+    result = std::max(result.value_or(mysql_tls::disabled),
+                      static_cast<mysql_tls>(pos - names.begin()));
+  }
+  return result;
 }
 
-void add_address(const url_reader& in, mysql_connection_options& connection) {
+/// The mode to connect with. A CA that the URL names is always checked.
+mysql_tls choose_tls(url_reader& in, bool is_socket) {
+  using enum mysql_tls;
+  auto given = take_ssl_mode(in);
+  auto has_ca = in.has("ssl-ca");
+  auto has_own = in.has("ssl-cert") || in.has("ssl-key");
+  if (given && *given < required && (has_ca || has_own))
+    in.refuse("has files for TLS, but an ssl-mode that allows clear text; "
+              "remove ssl-mode, or ssl-ca, ssl-cert and ssl-key");
+  if (!has_ca && given != required && (given > required || has_own))
+    in.refuse(std::string{has_own ? "has ssl-cert or ssl-key" : "has ssl-mode"}
+              + ", but no ssl-ca; add the CA certificate that signed the "
+                "server's, as in ssl-ca=/etc/ssl/db-ca.pem, or accept any "
+                "server with ssl-mode=required");
+  // A Unix socket has no name to check, and nobody can listen in on it.
+  if (has_ca)
+    return given > required ? *given : is_socket ? verify_ca : verify_identity;
+  auto mode = given.value_or(preferred);
+  return mode == preferred && is_socket ? disabled : mode;
+}
+
+void add_address(url_reader& in, mysql_connection_options& connection) {
   auto [host, port] = in.single_host();
   if (in.has("socket") && !host.empty())
     in.refuse("names a host and a socket; use one of them");
-  if (connection.checks_name) {
+  connection.tls_mode
+    = choose_tls(in, host.empty() || (host == "localhost" && port.empty()));
+  if (connection.checks_name()) {
     // Certificates name a host without the final dot.
     if (host.ends_with('.'))
       host.pop_back();
@@ -61,12 +97,10 @@ void add_parameters(url_reader& in, mysql_connection_options& connection) {
       in.refuse("has an unknown parameter " + printable(key)
                 + "; use table, tokens, history, layout, durability, socket, "
                   "password-file, ssl-mode, ssl-ca, ssl-cert or ssl-key");
-    connection.encrypted = connection.encrypted || key.starts_with("ssl-");
+    if (key == "ssl-ca" && value.empty())
+      in.refuse("has an empty ssl-ca; name the file of the CA certificate");
     in.show(key, value);
   }
-  if (connection.encrypted && !in.has("ssl-ca"))
-    in.refuse("has ssl-cert or ssl-key, but no ssl-ca; add the CA certificate "
-              "that signed the server's, as in ?ssl-ca=/etc/ssl/db-ca.pem");
 }
 
 source_parts configure_mysql(const std::string& text,
@@ -81,7 +115,6 @@ source_parts configure_mysql(const std::string& text,
   connection.login = in.take_login();
   connection.has_password = in.password.has_value();
   connection.secrets = {in.password.value_or("")};
-  connection.checks_name = take_ssl_mode(in);
   auto database = in.database("mysql://user@host/database");
   add_address(in, connection);
   if (database.empty())
@@ -143,6 +176,9 @@ std::string mysql_url_of(soci::session& sql) {
                             {"ssl-key=", conn.options.ssl_key}})
     if (!encoded(value).empty())
       result += key + encoded(value) + "&";
+  // SOCI does not check the name, and the program cannot edit this URL.
+  if (conn.options.ssl_ca != nullptr)
+    result += "ssl-mode=verify-ca&";
   return result;
 }
 

@@ -3,6 +3,7 @@
 // Builds the store URL for the database and the user of a program's own SOCI
 // session.
 #include "leasehold/postgres/postgres_store.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/url/url.hpp"
 
 #include <soci/postgresql/soci-postgresql.h>
@@ -48,6 +49,10 @@ std::string postgres_url_of(soci::session& sql) {
   if (!all)
     throw std::bad_alloc{};
   auto result = "postgresql:///" + percent_encode(PQdb(conn)) + "?";
+  auto is_checked = false;
+  for (auto* pos = all.get(); pos->keyword != nullptr; ++pos)
+    if (std::string_view{pos->keyword} == "sslmode" && pos->val != nullptr)
+      is_checked = is_one_of(pos->val, {"require", "verify-ca", "verify-full"});
   for (auto* pos = all.get(); pos->keyword != nullptr; ++pos) {
     std::string key = pos->keyword;
     std::string value = pos->val != nullptr ? pos->val : "";
@@ -57,6 +62,10 @@ std::string postgres_url_of(soci::session& sql) {
     // variable would then override it.
     auto is_default = pos->compiled != nullptr && value == pos->compiled
                       && (!pos->envvar || !std::getenv(pos->envvar));
+    // A CA that only the environment names stays there, because a URL with a
+    // CA needs a mode that checks it.
+    if (const auto* ca = std::getenv("PGSSLROOTCERT"); key == "sslrootcert")
+      is_default = ca != nullptr && value == ca && !is_checked;
     if (!value.empty() && !is_default && key != "dbname")
       result += key + "=" + percent_encode(value) + "&";
   }

@@ -5,10 +5,12 @@
 #include "leasehold/postgres/postgres_store.hpp"
 #include "leasehold/session/first_session.hpp"
 #include "leasehold/support/text.hpp"
+#include "leasehold/url/postgres_authority.hpp"
 #include "leasehold/url/url_reader.hpp"
 
 #include <array>
 #include <chrono>
+#include <memory>
 
 namespace leasehold::internal {
 
@@ -81,11 +83,25 @@ void check_parameter(const url_reader& in, const std::string& key,
       in.check_port(port);
 }
 
+/// The `sslmode` that libpq takes from a URI, a service file or a variable.
+std::string sslmode_of(const std::string& uri) {
+  // Only a connection knows it. With these hosts, it fails before it begins.
+  const std::unique_ptr<PGconn, decltype(&PQfinish)> conn{
+    PQconnectStart((uri + "host=a,b&hostaddr=c").c_str()), PQfinish};
+  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> all{
+    PQconninfo(conn.get()), PQconninfoFree};
+  for (auto* pos = all.get(); pos != nullptr && pos->keyword != nullptr; ++pos)
+    if (std::string_view{pos->keyword} == "sslmode" && pos->val != nullptr)
+      return pos->val;
+  return {};
+}
+
 /// Passes the remaining parameters on to libpq, with our defaults.
 void add_parameters(url_reader& in, connection_options& connection) {
   auto add = [&](const std::string& key, const std::string& value) {
     connection.uri += key + "=" + percent_encode(value) + "&";
   };
+  std::string ca;
   for (auto& [key, value] : in.query) {
     // JDBC's spelling, which libpq accepts too.
     if (key == "ssl" && value == "true") {
@@ -98,7 +114,11 @@ void add_parameters(url_reader& in, connection_options& connection) {
       connection.secrets.push_back(value);
     if (key != "client_encoding")
       add(key, value);
+    if (key == "sslrootcert")
+      ca = value;
   }
+  if (!ca.empty())
+    add("sslmode", checking_sslmode(in, ca, sslmode_of(connection.uri)));
   auto timeout
     = std::chrono::ceil<std::chrono::milliseconds>(connection.timeout);
   if (!in.has("tcp_user_timeout"))

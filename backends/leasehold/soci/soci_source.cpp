@@ -3,6 +3,8 @@
 // Reads soci: URLs.
 #include "leasehold/soci/soci_login.hpp"
 #include "leasehold/soci/soci_table.hpp"
+#include "leasehold/soci/soci_tls.hpp"
+#include "leasehold/support/full_store.hpp"
 #include "leasehold/support/loaded_function.hpp"
 #include "leasehold/support/no_fork.hpp"
 #include "leasehold/url/connection_string.hpp"
@@ -114,7 +116,10 @@ std::string open_by_name(soci::session& sql, soci_logins& logins,
                                  ? "; install SOCI's backend for " + where.hosts
                                  : "; check the connection string")};
     case login_fault::refused:
-      return text + "; check user= and password=";
+      return text + "; check user= and password="
+             + (where.hosts == "mysql"
+                  ? ", and add sslca=FILE if the server demands TLS"
+                  : "");
     case login_fault::full:
       text += connection_limit_advice;
       break;
@@ -146,13 +151,14 @@ source_parts configure_soci(const std::string& text,
   if (std::erase_if(in.query, [](auto& x) { return x.first == "reconnect"; }))
     options.url_warning = "reconnect= has no effect, because the store "
                           "connects again by itself; remove it from the URL";
+  auto tls = take_soci_tls(in);
   // The client library gets the longer timeout of `schema apply`, because an
   // import needs more time than other calls.
   for (auto& word : split_list(
          with_timeouts(of.defaults, apply_timeout(given.timeout)), ' '))
     if (auto at = word.find('='); !in.has(word.substr(0, at)))
       in.query.emplace_back(word.substr(0, at), word.substr(at + 1));
-  options.open = [where = url{in}, login = options.login,
+  options.open = [where = url{in}, login = options.login, tls,
                   logins = std::make_shared<soci_logins>(
                     in.hosts, server_in(in))](soci::session& sql) {
     auto refusal = login->log_in(
@@ -160,6 +166,7 @@ source_parts configure_soci(const std::string& text,
       [](std::string& x) { return x.empty() ? nullptr : &x; });
     if (!refusal.empty())
       throw session_error{ec::store_failed, ec::none, refusal};
+    tls.check(sql);
   };
   auto result = soci_parts(options);
   result.statements = soci_schema(of, options.table);

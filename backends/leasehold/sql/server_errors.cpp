@@ -187,8 +187,11 @@ statement_fault classify_mysql_error(unsigned number) {
     default:
       if (is_refused_login(number)) {
         fault.reconnect = true;
-        result.detail = "check the user and password in the URL; a user that "
-                        "requires TLS also needs ?ssl-ca=FILE";
+        result.detail
+          = number == 3159
+              ? "the server demands TLS; remove ssl-mode=disabled from the URL"
+              : "check the user and password in the URL, and whether the "
+                "server or the user demands TLS";
       } else {
         fault.shows_values = true;
       }

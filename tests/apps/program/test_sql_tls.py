@@ -1,30 +1,58 @@
 # SPDX-License-Identifier: Apache-2.0
 """Host names and TLS files of the SQL servers; `over_tls` runs these."""
 
+import contextlib
 import os
 import socket
 import threading
 
 import worlds
-from test_passwords import PasswordTest
+from proxies import Proxy
+from test_passwords import FIRST, PasswordTest
 from worlds import wait_for
 
 CERTIFICATES = os.environ.get("LEASEHOLD_TEST_CERTIFICATES")
 SETTING_UP = threading.Lock()
 
 
-class Names(PasswordTest):
+class WithoutTls(Proxy):
+    """The test's server, as if it had no TLS. `heard` has all requests."""
+
+    def __init__(self, url):
+        self.heard = []
+        super().__init__(url, self.heard.append)
+
+    def copy(self, source, sink, are_requests):
+        with contextlib.suppress(OSError):
+            if worlds.STORE == "mysql" and not are_requests:
+                head = source.recv(4, socket.MSG_WAITALL)
+                greeting = bytearray(source.recv(head[0], socket.MSG_WAITALL))
+                greeting[greeting.index(0) + 15] &= ~0x08  # CLIENT_SSL
+                for byte in head + greeting:
+                    sink.sendall(bytes([byte]))
+            elif worlds.STORE == "postgres" and are_requests:
+                # Only the requests for encryption are eight bytes long.
+                while source.recv(4, socket.MSG_WAITALL
+                                  | socket.MSG_PEEK) == b"\0\0\0\x08":
+                    source.recv(8, socket.MSG_WAITALL)
+                    source.sendall(b"N")
+        super().copy(source, sink, are_requests)
+
+
+class TlsTest(PasswordTest):
     stores = ("postgres", "mysql") if CERTIFICATES else ()
 
     def setUp(self):
         super().setUp()
         self.trust("ca.pem")
-        ca = self.world.path("ca.pem")
-        self.signed = f"&ssl-ca={ca}"
-        self.named = self.signed + "&ssl-mode=VERIFY_IDENTITY"
+        self.ca = ca = self.world.path("ca.pem")
+        self.named = f"&ssl-ca={ca}"
+        self.signed = self.named + "&ssl-mode=VERIFY_CA"
+        self.required = "&ssl-mode=REQUIRED"
         if worlds.STORE == "postgres":
             self.signed = f"&sslrootcert={ca}&sslmode=verify-ca"
             self.named = f"&sslrootcert={ca}&sslmode=verify-full"
+            self.required = "&sslmode=require"
             with SETTING_UP:
                 self.encrypt_postgres()
 
@@ -47,7 +75,23 @@ class Names(PasswordTest):
         self.expect(code, text, "schema", "apply", "--timeout=20s", "-s",
                     self.world.url.replace("127.0.0.1", host) + parameters)
 
-    def test_the_name_is_checked_on_request_and_before_the_password(self):
+    def through_soci(self, code, text, host, parameters, port=None):
+        backend = worlds.STORE.replace("postgres", "postgresql")
+        name = self.account.name
+        self.expect(code, text, "schema", "apply", "--timeout=20s", "-s",
+                    f"soci:{backend}://host={host} user={name} table=s{name} "
+                    f"port={port or self.account.admin.port} dbname=lease "
+                    f"password={FIRST} {parameters}")
+
+    def without_tls(self):
+        proxy = WithoutTls(self.world.url)
+        self.addCleanup(proxy.close)
+        self.world.url = proxy.url
+        return proxy
+
+
+class Names(TlsTest):
+    def test_the_name_is_checked_before_the_password(self):
         for host in "db.test", "db.test.", "localhost":
             self.reach(0, "", host, self.named)
         self.reach(0, "", "wrong.test", self.signed)
@@ -71,14 +115,17 @@ class Names(PasswordTest):
     def test_without_parameters_no_certificate_is_checked(self):
         for host in "wrong.test", "127.0.0.1":
             self.reach(0, "", host)
+            self.reach(0, "", host, self.required)
 
-    def test_mysql_encrypts_only_on_request(self):
-        if worlds.STORE != "mysql":
-            self.skipTest("libpq prefers TLS")
-        self.account.ask(f"alter user {self.account.name} require ssl")
-        for host in "db.test", "127.0.0.1":
-            self.reach(77, "", host)
-            self.reach(0, "", host, self.signed)
+    def test_a_server_without_tls_is_refused_before_the_login(self):
+        proxy = self.without_tls()
+        cause = ("the server does not offer it" if worlds.STORE == "mysql"
+                 else "server does not support SSL")
+        for mode in self.named, self.signed, self.required:
+            self.reach(69, cause, "db.test", mode)
+        self.assertEqual(proxy.heard, [])
+        self.reach(0, "", "db.test")
+        self.assertNotIn(FIRST.encode(), b"".join(proxy.heard))
 
     def test_each_connection_reads_the_files(self):
         pool = self.hold(url=self.world.url + self.signed)
@@ -104,3 +151,102 @@ class Names(PasswordTest):
             self.reach(0, "", "two.test", self.named)
             frozen.settimeout(0)
             frozen.accept()[0].close()
+
+
+class Mysql(TlsTest):
+    stores = ("mysql",) if CERTIFICATES else ()
+
+    def test_only_disabled_means_clear_text(self):
+        self.account.ask(f"alter user {self.account.name} require ssl")
+        for mode in "", "&ssl-mode=preferred", self.required, self.signed:
+            self.reach(0, "", "db.test", mode)
+        self.reach(77, "TLS", "db.test", "&ssl-mode=disabled")
+
+    def test_a_named_authority_is_checked_also_with_required(self):
+        for mode in self.required, "&ssl-mode=VERIFY_IDENTITY":
+            self.reach(69, "ssl-mode=verify-ca", "wrong.test",
+                       self.named + mode)
+
+    def test_a_socket_is_encrypted_on_request_and_has_no_name(self):
+        self.account.ask(f"alter user {self.account.name} require ssl")
+        self.world.url = (
+            self.world.url.replace(f":{self.account.admin.port}/", "/")
+            + "&socket=" + os.environ["LEASEHOLD_TEST_MYSQL_SOCKET"])
+        self.reach(77, "TLS", "")
+        self.reach(0, "", "", self.required)
+        self.reach(0, "", "", self.named)
+        self.trust("other/ca.pem")
+        self.reach(69, "signed by ssl-ca", "", self.named)
+
+    def test_an_error_in_place_of_the_greeting_keeps_its_meaning(self):
+        with socket.create_server(("127.0.0.1", 0)) as door:
+            def refuse():
+                with contextlib.suppress(OSError):
+                    while True:
+                        with door.accept()[0] as caller:  # error 3159
+                            caller.sendall(b"\x0b\0\0\0\xff\x57\x0cinsecure")
+            threading.Thread(target=refuse, daemon=True).start()
+            self.expect(77, "(error 3159); the server demands", "list", "-s",
+                        f"mysql://u@127.0.0.1:{door.getsockname()[1]}/lease")
+            door.shutdown(socket.SHUT_RDWR)
+
+    def test_a_large_checkpoint_passes_a_slower_link(self):
+        proxy = Proxy(self.world.url)
+        self.addCleanup(proxy.close)
+        proxy.listener.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        self.reach(0, "", "db.test")
+        self.expect(0, "", "run", "w", "-s", proxy.url, "--timeout=15s", "--",
+                    "sh", "-c", 'head -c 8M /dev/zero | "$0" checkpoint put',
+                    worlds.PROGRAM)
+
+    def test_soci_does_no_work_on_a_server_that_is_not_verified(self):
+        signed = f"sslca={self.ca}"
+        self.through_soci(69, "certificate for wrong", "wrong.test", signed)
+        port = self.without_tls().listener.getsockname()[1]
+        self.through_soci(69, "TLS", "db.test", signed, port)
+        self.assertEqual(self.account.ask(
+            f"show tables in lease like 's{self.account.name}%'"), "")
+        self.through_soci(0, "", "db.test", signed)
+        self.through_soci(0, "", "wrong.test", signed + " ssl-mode=verify-ca")
+
+
+class Postgres(TlsTest):
+    stores = ("postgres",) if CERTIFICATES else ()
+
+    def test_a_url_with_an_authority_needs_a_mode_that_checks_it(self):
+        for mode in "", "sslmode=disable", "sslmode=allow", "sslmode=prefer":
+            self.reach(78, "add sslmode=verify-full", "db.test",
+                       f"&sslrootcert={self.ca}&{mode}".rstrip("&"))
+            self.through_soci(78, "add sslmode=verify-full", "db.test",
+                              f"sslrootcert='{self.ca}' {mode}")
+        self.reach(78, "missing", "db.test", "&sslrootcert=no&ssl=true")
+        self.through_soci(78, "missing", "db.test",
+                          "sslrootcert=no sslmode=require")
+        self.through_soci(0, "", "wrong.test",
+                          f"sslrootcert='{self.ca}' sslmode=require")
+        self.reach(78, "add sslmode=verify-full", "db.test",
+                   "&sslrootcert=system&sslmode=require")
+
+    def test_the_mode_may_come_from_a_variable_or_a_service(self):
+        services = self.world.write("services", (
+            "[strict]\nsslmode=verify-full\n[lax]\nsslmode=prefer\n"))
+        for code, mode, more in (
+                (0, "require", ""), (78, "allow", ""),
+                (0, "disable", "&service=strict"),
+                (78, "verify-full", "&service=lax")):
+            url = self.world.url.replace("127.0.0.1", "db.test")
+            got = self.world.run(
+                "schema", "apply", "--timeout=20s", "-s",
+                f"{url}&sslrootcert={self.ca}{more}",
+                env={"PGSSLMODE": mode, "PGSERVICEFILE": services})
+            self.assertEqual(got.code, code, got.err)
+
+    def test_an_authority_that_vanishes_ends_no_check(self):
+        pool = self.hold(
+            url=f"{self.world.url}&sslrootcert={self.ca}{self.required}")
+        os.remove(self.ca)
+        self.account.cut()
+        self.await_refusal(pool, "does not exist")
+        self.trust("ca.pem")
+        self.await_renewals("c")
+        self.finish(pool)
