@@ -100,7 +100,8 @@ leasehold_add_test(order
 # Again, on other databases.
 set(mariadb "${PROJECT_SOURCE_DIR}/tests/support/mariadb_server" run)
 leasehold_test(outage.outage_suite.mysql
-  COMMAND ${mariadb} $<TARGET_FILE:outage_test>)
+  COMMAND "${PROJECT_SOURCE_DIR}/tests/support/mysql_tls" IP:127.0.0.1
+          ${mariadb} $<TARGET_FILE:outage_test>)
 leasehold_test(full_disk.full_disk_suite.mysql
   COMMAND "${PROJECT_SOURCE_DIR}/tests/support/small_disk" 180m
           ${mariadb} $<TARGET_FILE:full_disk_test>)

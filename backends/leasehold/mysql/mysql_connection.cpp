@@ -33,14 +33,19 @@ thread_local limit_clock::time_point wait_end;
 thread_local const MYSQL* waiting_connection = nullptr;
 
 /// Surrounds the calls of libmariadb on a connection that is logged in. Writes
-/// through OpenSSL can raise SIGPIPE, which must not reach the program.
+/// through OpenSSL can raise SIGPIPE, which must not reach the program. And
+/// libmariadb leaves errors in OpenSSL's queue, which would fail the thread's
+/// next call on any connection.
 class library_use {
 public:
-  explicit library_use(MYSQL* conn)
-    : is_encrypted_(mysql_get_ssl_cipher(conn) != nullptr) {
-    waiting_connection = conn;
+  explicit library_use(const mysql_login& of)
+    : is_encrypted_(mysql_get_ssl_cipher(of.handle.get()) != nullptr),
+      clear_errors_(of.clear_errors) {
+    waiting_connection = of.handle.get();
     if (!is_encrypted_)
       return;
+    if (clear_errors_ != nullptr)
+      clear_errors_();
     ::sigemptyset(&pipe_);
     ::sigaddset(&pipe_, SIGPIPE);
     ::pthread_sigmask(SIG_BLOCK, &pipe_, &before_);
@@ -56,6 +61,8 @@ public:
   ~library_use() {
     if (!is_encrypted_)
       return;
+    if (clear_errors_ != nullptr)
+      clear_errors_();
     const timespec no_wait{};
     if (!was_pending_)
       ::sigtimedwait(&pipe_, nullptr, &no_wait);
@@ -65,6 +72,7 @@ public:
 
 private:
   const bool is_encrypted_;
+  void (*const clear_errors_)();
   bool was_pending_ = false;
   sigset_t pipe_{};
   sigset_t before_{};
@@ -168,7 +176,7 @@ struct mysql_connection::session : mysql_login {
   ~session() {
     if (!handle)
       return;
-    const library_use scope{handle.get()};
+    const library_use scope{*this};
     // With a deadline in the past, closing sends the quit command only if that
     // does not block.
     wait_end = {};
@@ -283,7 +291,7 @@ mysql_reply mysql_connection::start_session(limit_clock::time_point end) {
   if (options_.tls_mode >= mysql_tls::required
       && mysql_get_ssl_cipher(conn()) == nullptr)
     return lost(false, missing_tls_text);
-  const library_use scope{conn()};
+  const library_use scope{*session_};
   wait_end = end;
   if (mysql_set_server_option(conn(), MYSQL_OPTION_MULTI_STATEMENTS_ON) != 0)
     return failed(0);
@@ -435,7 +443,7 @@ mysql_reply mysql_connection::run_once(std::string_view sql,
   conversation whole{*this};
   if (auto res = connect(end); !res.ok())
     return res;
-  const library_use scope{conn()};
+  const library_use scope{*session_};
   // The uploaded state belongs to the session, so nothing may reconnect below.
   if (state != nullptr)
     if (auto res = upload(*state, end); !res.ok())

@@ -255,6 +255,10 @@ mysql_login log_in_at(const std::string& host, login_attempt login) {
   current_login = nullptr;
   if (connected != nullptr) {
     login.turn.note_answer();
+    result.clear_errors = reinterpret_cast<void (*)()>(
+      symbol_beside(conn->methods, private_prefix() + "ERR_clear_error"));
+    if (result.clear_errors == nullptr)
+      find_loaded(result.clear_errors, "ERR_clear_error");
     return result;
   }
   if (current_check.fault != nullptr)

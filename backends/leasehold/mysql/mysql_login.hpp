@@ -13,6 +13,8 @@ struct mysql_login {
   std::unique_ptr<st_mysql, void (*)(st_mysql*)> handle{nullptr, nullptr};
   unsigned refused = 0;
   std::string problem = {};
+  /// Empties this thread's queue of OpenSSL errors; null without OpenSSL.
+  void (*clear_errors)() = nullptr;
 };
 
 /// Logs in, and blocks meanwhile. Returns if the server accepts the login or
