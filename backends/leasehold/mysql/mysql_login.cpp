@@ -39,6 +39,12 @@ void set_timeouts(MYSQL* conn, duration timeout) {
   ::mysql_options(conn, MYSQL_OPT_WRITE_TIMEOUT, &to_talk);
 }
 
+bool uses_openssl(MYSQL* conn) {
+  const char* library = "";
+  mariadb_get_info(conn, MARIADB_TLS_LIBRARY, static_cast<void*>(&library));
+  return std::string_view{library}.starts_with("OpenSSL");
+}
+
 struct certificate_check {
   MYSQL* conn = nullptr;
   const mysql_connection_options* options = nullptr;
@@ -81,13 +87,10 @@ void set_verification(MYSQL* conn, const mysql_connection_options& options) {
   static_assert(callback == MARIADB_OPT_TLS_VERIFICATION_CALLBACK);
 #endif
   current_check = {conn, &options};
-  const char* library = "";
-  mariadb_get_info(conn, MARIADB_TLS_LIBRARY, static_cast<void*>(&library));
   auto is_required = options.tls_mode >= mysql_tls::required;
   auto is_ours = is_required && mysql_get_client_version() >= 30400;
   if (is_ours
-      && (options.tls_mode == mysql_tls::required
-          || std::string_view{library}.starts_with("OpenSSL")))
+      && (options.tls_mode == mysql_tls::required || uses_openssl(conn)))
     ::mysql_options(conn, callback, reinterpret_cast<void*>(&on_certificate));
   // With verification, both versions demand TLS of the server.
   my_bool verifies = is_ours || options.checks_name() ? 1 : 0;
@@ -97,10 +100,48 @@ void set_verification(MYSQL* conn, const mysql_connection_options& options) {
     ::mysql_options(conn, MARIADB_OPT_TLS_PEER_FP, "");
 }
 
+/// Whether the next context of OpenSSL on this thread is that of a login which
+/// accepts any certificate.
+thread_local bool accepts_any_certificate = false;
+
+/// Without a CA, libmariadb parses all those of the system for each connection,
+/// which takes ten times as long as the rest of a login. A folder of CAs keeps
+/// it from that, but turns verification on. So we turn that off again when
+/// OpenSSL makes the context, to which libmariadb gives no access.
+void skip_system_authorities(MYSQL* conn) {
+  using verifier = int (*)(void*, void*);
+  using creation_hook = void (*)(void*, void*, void*, int, long, void*);
+  static void (*set_verifier)(void*, verifier, void*) = nullptr;
+  static const bool is_hooked = [] {
+    auto find = []<class Function>(Function*& function, const char* name) {
+      function = reinterpret_cast<Function*>(
+        symbol_beside(mysql_get_client_info(), private_prefix() + name));
+      return function != nullptr;
+    };
+    int (*add_hook)(int, long, void*, creation_hook, void*, void*) = nullptr;
+    auto on_context = [](void* context, void*, void*, int, long, void*) {
+      if (std::exchange(accepts_any_certificate, false))
+        set_verifier(
+          context, [](void*, void*) { return 1; }, nullptr);
+    };
+    constexpr int of_contexts = 1; // CRYPTO_EX_INDEX_SSL_CTX
+    return find(set_verifier, "SSL_CTX_set_cert_verify_callback")
+           && find(add_hook, "CRYPTO_get_ex_new_index")
+           && add_hook(of_contexts, 0, nullptr, on_context, nullptr, nullptr)
+                >= 0;
+  }();
+  if (!is_hooked || !uses_openssl(conn))
+    return;
+  accepts_any_certificate = true;
+  ::mysql_options(conn, MYSQL_OPT_SSL_CAPATH, "/dev/null");
+}
+
 void set_tls(MYSQL* conn, const mysql_connection_options& options) {
   const auto& files = options.tls;
   mysql_ssl_set(conn, or_null(files.key), or_null(files.certificate),
                 or_null(files.ca), nullptr, nullptr);
+  if (options.tls_mode <= mysql_tls::required)
+    skip_system_authorities(conn);
   if (!options.checks_name())
     return;
   // Forces TCP also for localhost, for which libmariadb would use a Unix
@@ -253,6 +294,7 @@ mysql_login log_in_at(const std::string& host, login_attempt login) {
     options.port, or_null(options.socket),
     CLIENT_FOUND_ROWS | CLIENT_MULTI_RESULTS);
   current_login = nullptr;
+  accepts_any_certificate = false;
   if (connected != nullptr) {
     login.turn.note_answer();
     result.clear_errors = reinterpret_cast<void (*)()>(

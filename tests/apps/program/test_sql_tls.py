@@ -162,6 +162,15 @@ class Mysql(TlsTest):
             self.reach(0, "", "db.test", mode)
         self.reach(77, "TLS", "db.test", "&ssl-mode=disabled")
 
+    def test_without_an_authority_those_of_the_system_are_not_read(self):
+        # Nobody writes to this pipe, so that a reader would hang.
+        os.mkfifo(pipe := self.world.path("system.pem"))
+        for mode in "", self.required:
+            got = self.world.run("schema", "apply", "--timeout=20s", "-s",
+                                 self.world.url + mode,
+                                 env={"SSL_CERT_FILE": pipe})
+            self.assertEqual(got.code, 0, got.err)
+
     def test_a_named_authority_is_checked_also_with_required(self):
         for mode in self.required, "&ssl-mode=VERIFY_IDENTITY":
             self.reach(69, "ssl-mode=verify-ca", "wrong.test",
