@@ -4,17 +4,11 @@
 // its own threads receives them.
 #pragma once
 
-#include <atomic>
 #include <csignal>
 #include <thread>
 #include <utility>
 
 namespace leasehold::internal {
-
-/// Whether stores are used only on threads that block all signals. If so, the
-/// MySQL store need not leave SIGPIPE ignored. `prepare_for_foreign_host` sets
-/// this flag.
-inline std::atomic<bool> stores_block_signals{false};
 
 /// Blocks all signals while it lives. A thread that is created meanwhile
 /// inherits that mask.

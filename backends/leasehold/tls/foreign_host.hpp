@@ -2,16 +2,13 @@
 #pragma once
 
 #include "leasehold/support/no_fork.hpp"
-#include "leasehold/support/threads.hpp"
 
 #include <openssl/crypto.h>
 
 namespace leasehold::internal {
 
 /// Prepares TLS and the stores for a process that may fork or exit at any time.
-/// The caller must use stores only on threads that block signals.
 inline void prepare_for_foreign_host() {
-  stores_block_signals = true;
   no_fork::enforce();
   // Without this flag, `exit` frees parts of OpenSSL that our threads still
   // use. It has no effect once the process has used OpenSSL.
