@@ -97,6 +97,7 @@ BOOST_AUTO_TEST_CASE(urls_of_hosted_redis_are_taken_or_put_right) {
   BOOST_TEST(has(problem("redis://a?ssl=true"), "rediss://"));
 }
 
+// contract 554
 BOOST_AUTO_TEST_CASE(a_url_of_sentinels_or_a_cluster_must_choose_replicas) {
   for (const std::string url : {"redis://a?sentinel=x", "redis://a,b?table=t",
                                 "redis://a?sentinel=x&layout=locks"}) {

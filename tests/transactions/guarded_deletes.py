@@ -123,6 +123,7 @@ class Deletes(unittest.TestCase):
         cursor.execute("select n, shard from imported order by n")
         return " ".join(f"{n}{shard or ''}" for n, shard in cursor.fetchall())
 
+    # contract 555
     def test_a_delete_needs_the_highest_token(self):
         for text in "delete from imported", "delete from imported where n = 1":
             self.refused(text)

@@ -91,6 +91,7 @@ class TlsTest(PasswordTest):
 
 
 class Names(TlsTest):
+    # contract 553
     def test_the_name_is_checked_before_the_password(self):
         for host in "db.test", "db.test.", "localhost":
             self.reach(0, "", host, self.named)
