@@ -12,6 +12,7 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <new>
@@ -159,6 +160,9 @@ std::string explain_tls(const std::string& problem,
     return problem + "; if the server's TLS is broken, add ssl-mode=disabled";
   if (options.tls.ca.empty())
     return problem;
+  if (::access(options.tls.ca.c_str(), R_OK) != 0)
+    return "ssl-ca " + options.tls.ca + " cannot be read: "
+           + std::generic_category().message(errno) + "; correct the path";
   if (problem.contains("Validation of SSL server certificate failed"))
     return problem + wrong_name_advice(options.host);
   return problem + "; the server needs a certificate "

@@ -148,8 +148,13 @@ std::vector<std::string> postgres_connection::take_notifications() {
   return std::exchange(notifications_, {});
 }
 
-int postgres_connection::count_hosts(const connection_options& options) {
-  return session::count_servers(options);
+std::vector<postgres_host>
+postgres_connection::hosts_of(const connection_options& options) {
+  return session::hosts_of(options);
+}
+
+std::string postgres_connection::host() const {
+  return session_ ? std::string{PQhost(conn())} + ':' + PQport(conn()) : "";
 }
 
 bool postgres_connection::needs_identity_check() const noexcept {
@@ -169,19 +174,19 @@ reply postgres_connection::connect(limit_clock::time_point end) {
     // A server without the table has another store, too.
     if (!got.ok() && got.sqlstate != "42P01")
       return got;
-    auto row = got.rows();
+    auto row = got.first_row();
     has_our_identity_
-      = row.next()
+      = got.ok()
         && digest_of_identity(row.bytes("name")) == options_.pin->get();
     if (has_our_identity_)
       return ok_reply<reply>();
     auto refusal = lost(
-      false, std::string{"the server "} + PQhost(conn()) + ':' + PQport(conn())
+      false, "the server " + host()
                + " has another store than the one that this process uses, "
                  "which no host serves now; list only a primary and its "
                  "standbys, or restart the process if the store was replaced");
     ++*skipped_hosts_;
-    if (tried >= count_hosts(options_))
+    if (tried >= session::count_servers(options_))
       return refusal;
   }
 }

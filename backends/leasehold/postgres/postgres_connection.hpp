@@ -159,6 +159,13 @@ struct connection_options {
   std::string identity_sql;
 };
 
+/// One of the hosts that a URI lists.
+struct postgres_host {
+  /// "HOST:PORT"
+  std::string name;
+  std::string uri;
+};
+
 /// The server is reachable, but refused the login or the database.
 struct refusal {
   std::string sqlstate;
@@ -178,9 +185,12 @@ public:
   /// Waits a limited time for connection attempts in progress.
   ~postgres_connection();
 
-  /// How many hosts the URI or libpq's variables list. 0 if they list none, or
-  /// leave that to a service file.
-  static int count_hosts(const connection_options& options);
+  /// The hosts that the URI or libpq's variables list. Empty if they list none,
+  /// or leave that to a service file.
+  static std::vector<postgres_host> hosts_of(const connection_options& options);
+
+  /// The `postgres_host::name` of the server; empty without a connection.
+  std::string host() const;
 
   /// Connects if needed. Returns `ok`, `lost`, or `refused` if the server
   /// rejects the login or has unsafe settings.

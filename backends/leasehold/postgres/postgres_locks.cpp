@@ -16,6 +16,10 @@ public:
     // nop
   }
 
+  const postgres_connection& connection() const noexcept {
+    return connection_;
+  }
+
 protected:
   lock_answer run(lock_verb verb, duration ttl,
                   std::span<const lock_call> calls,

@@ -7,11 +7,16 @@
 #include "leasehold/session/store_identity.hpp"
 #include "leasehold/support/lent_call.hpp"
 
-#include <memory>
 #include <utility>
 #include <vector>
 
 namespace leasehold::internal {
+
+/// Sets `options.pin` to the identity of the store behind `session`, which uses
+/// `connection`. Fails if another host answers, and has another store.
+failure pin_postgres_store(backend::store& session,
+                           const postgres_connection& connection,
+                           const connection_options& options);
 
 /// A `Store` that sets the pin of its URL before its first operation. From then
 /// on, `postgres_connection` uses no server that has another identity.
@@ -21,28 +26,25 @@ public:
   template <class... Arguments>
   explicit postgres_pinned_store(const postgres_options& options,
                                  const Arguments&... more)
-    : Store(options, more...), pin_(options.connection.pin) {
+    : Store(options, more...), hosts_(options.connection) {
     // nop
   }
 
   std::vector<outcome> execute(std::span<const operation> ops) override {
-    if (!pin_ || pin_->get() != 0 || is_searching_)
+    if (!hosts_.pin || hosts_.pin->get() != 0 || is_searching_)
       return Store::execute(ops);
     if (lent_call::leave())
       return std::vector(ops.size(),
                          result_of({ec::unavailable, ec::none, {}}));
     is_searching_ = true;
-    auto found = find_identity(*this, true);
+    auto why = pin_postgres_store(*this, this->connection(), hosts_);
     is_searching_ = false;
-    if (is_outage(found.why.code))
-      return std::vector(ops.size(), result_of(found.why));
-    // A store that refuses the record refuses other grants too, and says why.
-    pin_->settle_on(found.digest);
-    return Store::execute(ops);
+    return why.ok() ? Store::execute(ops)
+                    : std::vector(ops.size(), result_of(why));
   }
 
 private:
-  std::shared_ptr<identity_pin> pin_;
+  const connection_options hosts_;
   bool is_searching_ = false;
 };
 

@@ -209,6 +209,25 @@ int postgres_connection::session::count_servers(
   return static_cast<int>(servers_of(options.uri).size());
 }
 
+std::vector<postgres_host>
+postgres_connection::session::hosts_of(const connection_options& options) {
+  auto all = servers_of(options.uri);
+  std::vector<postgres_host> result;
+  for (std::size_t i = 0; i < all.size(); ++i) {
+    auto own = [i](const std::vector<std::string>& list) {
+      return list.size() == 1 ? list[0] : i < list.size() ? list[i] : "";
+    };
+    auto host = own(all.hosts).empty() ? own(all.addresses) : own(all.hosts);
+    auto port = own(all.ports).empty() ? "5432" : own(all.ports);
+    result.push_back({host + ':' + port,
+                      options.uri + "&host=" + percent_encode(own(all.hosts))
+                        + "&hostaddr=" + percent_encode(own(all.addresses))
+                        + "&port=" + percent_encode(own(all.ports))
+                        + "&target_session_attrs=any"});
+  }
+  return result;
+}
+
 duration
 postgres_connection::session::attempt_delay(const connection_options& options) {
   auto count = count_servers(options);

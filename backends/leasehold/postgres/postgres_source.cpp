@@ -128,6 +128,21 @@ void add_parameters(url_reader& in, connection_options& connection) {
   connection.uri += "client_encoding=UTF8";
 }
 
+source_parts postgres_leases(const postgres_options& options) {
+  return checked_by(
+    [options](backend::store& session, bool is_brief) {
+      return check_postgres_schema(options, postgres_connection_of(session),
+                                   is_brief);
+    },
+    {.display = options.display,
+     .table = options.table.plain(),
+     .open = [options] { return make_postgres_store(options); },
+     .apply_schema = [options] { return apply_postgres_schema(options); },
+     .statements = postgres_schema_statements(options),
+     .login = options.connection.login,
+     .open_transfer = [options] { return make_postgres_transfer(options); }});
+}
+
 source_parts configure_postgres(const std::string& text,
                                 const backend::store_options& given) {
   url_reader in{text, given, true};
@@ -154,27 +169,27 @@ source_parts configure_postgres(const std::string& text,
     = "postgresql://" + login + (in.user ? "@" : "") + location + "?";
   add_parameters(in, connection);
   options.display = in.display("postgresql://" + in.shown_user() + location);
-  if (in.has("service") || postgres_connection::count_hosts(connection) > 1) {
+  if (in.has("service")
+      || postgres_connection::hosts_of(connection).size() > 1) {
     connection.pin = std::make_shared<identity_pin>();
     connection.identity_sql
       = locks ? lock_sql(dialect::postgres, options.table, *locks)
                   .render("identity_of_locks")
               : sql_text{dialect::postgres, options.table}.render("identity");
   }
-  if (locks)
-    return postgres_locks(options, *locks);
-  return checked_by(
-    [options](backend::store& session, bool is_brief) {
-      return check_postgres_schema(options, postgres_connection_of(session),
-                                   is_brief);
-    },
-    {.display = options.display,
-     .table = options.table.plain(),
-     .open = [options] { return make_postgres_store(options); },
-     .apply_schema = [options] { return apply_postgres_schema(options); },
-     .statements = postgres_schema_statements(options),
-     .login = connection.login,
-     .open_transfer = [options] { return make_postgres_transfer(options); }});
+  auto result
+    = locks ? postgres_locks(options, *locks) : postgres_leases(options);
+  result.pin = connection.pin;
+  if (result.pin)
+    // Any operation compares the hosts first, and this one changes nothing.
+    result.inspect = [open = result.open] {
+      auto op = operation::read(token_access::make("-", "-", 1, 0));
+      auto got = open()->execute({&op, 1}).front();
+      return got.also == ec::config_invalid
+               ? failure{got.code, got.also, got.detail}
+               : failure{};
+    };
+  return result;
 }
 
 std::string libpq_version() {

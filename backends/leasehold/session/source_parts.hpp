@@ -50,6 +50,8 @@ struct source_parts {
   std::function<std::string()> read_seal = {};
   /// Asks a node for the identity of its store. Null for other stores.
   std::function<found_identity()> read_identity = {};
+  /// Null unless the URL may lead to several servers that are compared.
+  std::shared_ptr<identity_pin> pin = {};
   /// Keeps a session for the next `open`. Only `passing_login_on` sets it.
   session_taker pass_on = {};
 

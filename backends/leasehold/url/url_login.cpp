@@ -90,6 +90,13 @@ std::string with_absolute_paths(const std::string& given,
   for (auto& [key, value] : parts.query)
     if (is_file(key, value) && !value.empty() && value[0] != '/')
       value.insert(0, folder());
+  if (with_theirs && parts.scheme == "soci" && parts.hosts == "sqlite3")
+    for (auto& [key, value] : parts.query) {
+      auto is_quoted = value.size() > 1 && value.front() == '"';
+      auto path = is_quoted ? value.substr(1, value.size() - 2) : value;
+      if (is_one_of(key, {"db", "dbname"}) && !path.starts_with('/'))
+        value = '"' + folder() + path + '"';
+    }
   if (parts.scheme == "sqlite" && !parts.path.empty()
       && !std::string_view{"/:"}.contains(parts.encoded_path[0])) {
     parts.has_authority = true;

@@ -107,8 +107,9 @@ union all select x.name, x.owner, x.expires from x;
 -- identity_of_locks
 -- Runs at the start of each session if the URL lists several hosts. An owner
 -- begins with the 16 digits of its token.
-select substr("owner_token", 17) as name from "distributed_locks"
-where "lock_key" = 'leasehold:identity';
+select pg_is_in_recovery() as is_replica, (
+  select substr("owner_token", 17) from "distributed_locks"
+  where "lock_key" = 'leasehold:identity') as name;
 
 -- read_locks
 select null::text as name, null::text as owner,

@@ -270,8 +270,9 @@ where attrelid = '"leasehold_leases"'::regclass and attnum > 0;
 -- identity
 -- Runs at the start of each session if the URL lists several hosts. It agrees
 -- with `identity_search`.
-select coalesce(encode(checkpoint, 'escape'), prev_holder_id, holder_id) as name
-from "leasehold_leases" where work_id = 'leasehold:identity';
+select pg_is_in_recovery() as is_replica, (
+  select coalesce(encode(checkpoint, 'escape'), prev_holder_id, holder_id)
+  from "leasehold_leases" where work_id = 'leasehold:identity') as name;
 
 -- server
 -- Runs at the start of each session. `denied_user` is not null if row level
