@@ -211,6 +211,22 @@ class OneStore(NodeTest):
                         pool.told)
         self.assertEqual(self.world.run("list", "-o", "name").out, "")
 
+    def test_a_nested_command_keeps_to_the_store_of_the_outer_one(self):
+        a, b = (self.node_of(x) for x in "ab")
+        self.assertEqual(a.stop(), 0)
+        script = 'echo held; read -r line; leasehold run w -- echo ran; exit 0'
+        outer = self.world.spawn(
+            [worlds.PROGRAM, "-s", f"{a.url},{b.address}", "lock", "w",
+             "--ttl", "60s", "--", "sh", "-c", script], text=True,
+            env=self.world.environment({}), stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        self.assertEqual(outer.stdout.readline(), "held\n")
+        self.assertEqual(b.stop(), 0)
+        self.node_of("a", a.address)
+        print(file=outer.stdin, flush=True)
+        self.assertIn("serves another store", outer.stdout.readline())
+        outer.kill()
+
     def test_a_node_is_the_store_that_it_serves(self):
         a = self.node_of("a")
         path = self.world.config(command=["true"])
@@ -254,6 +270,10 @@ class LocalUsers(NodeTest):
             got = self.as_nobody(self.node(users=[user]),
                                  "checkpoint", "get", "w")
             self.assertEqual(got.stdout, shown, got.stderr)
+
+    def test_a_mistyped_user_is_told(self):
+        self.expect(0, 'no user "nobdy"', self.world.url, "config", "check",
+                    "-c", self.node_file(users=["nobdy"]))
 
     def test_users_beside_tls_are_refused(self):
         self.certificates()

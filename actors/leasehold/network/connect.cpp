@@ -87,6 +87,7 @@ internal::source_parts read_node_url(const std::string& text,
     {.display = internal::replace_all(shown, "%2F", "/"),
      .table = "",
      .open = [nodes] { return network::open_remote_store(nodes); }});
+  result.pin = {nodes, &nodes->store};
   network::ask_node_about_store(result, nodes);
   return result;
 }

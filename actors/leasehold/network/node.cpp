@@ -491,7 +491,9 @@ private:
 
   node_options options_;
   node_report report_{options_};
-  local_users users_{options_.users, "the node's option network.users"};
+  local_users users_{
+    options_.users,
+    "network.users in the node's configuration, and restart it"};
   endpoint where_;
   event_loop loop_;
   event_loop::timer timer_;

@@ -12,6 +12,7 @@
 #include "leasehold/store/first_contact.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
+#include "leasehold/store/same_store.hpp"
 #include "leasehold/support/socket.hpp"
 #include "leasehold/support/threads.hpp"
 #include "leasehold/text/output.hpp"
@@ -89,12 +90,16 @@ int run_service(const globals& flags,
          "--timeout: pools take it from their file; set store.timeout in "
            + flags.config);
   auto settings = require_valid(flags, read()).value;
+  auto url_in_file = settings.store.url;
   settle_store(flags, settings, restart_time(longest_ttl(settings)));
   settings_source origin;
   origin.name = flags.config;
   origin.read = [&] {
     auto got = read();
-    use_given_store(flags, got.value);
+    // Another URL in the file stays, so that the reload asks for a restart.
+    if (store_origin(flags) != "LEASEHOLD_STORE" || got.value.store.url.empty()
+        || is_same_url(got.value.store.url, url_in_file))
+      use_given_store(flags, got.value);
     return got;
   };
   auto source = internal::passing_login_on(open_store(settings));
@@ -232,7 +237,8 @@ void add_node(CLI::App& app, globals& flags, chosen& run) {
 
 Clients use the store URL leasehold://HOST:PORT and need no access to the
 database. To serve other machines, set up mutual TLS in the file's network
-section. Pools and elections in the file are not run; `pool` does both.)");
+section. Without TLS, other users than its own and root need network.users.
+Pools and elections in the file are not run; `pool` does both.)");
   auto listen = std::make_shared<std::string>();
   cmd->add_option("--listen", *listen,
                   "ADDRESS:PORT to listen on (default: network.listen, or "

@@ -11,6 +11,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <optional>
 #include <utility>
 
@@ -41,8 +42,10 @@ backend::store_source open_for(const globals& flags, run_settings& settings,
   settle_store(flags, file,
                std::min(restart_time(settings.ttl),
                         settings.wait.value_or(internal::max_duration)));
-  settings.nested_store = for_nested_commands(file.store);
-  return open_store(file);
+  auto source = open_store(file);
+  settings.nested_store
+    = std::bind_front(for_nested_commands, file.store, source);
+  return source;
 }
 
 /// A SQLite table is created on first use, like flock's file. On a shared

@@ -109,7 +109,7 @@ private:
     process::child_spec spec;
     spec.label = job.tok.work_id();
     spec.argv = command_for(settings_.argv, spec.label.substr(prefix_.size()));
-    spec.store = settings_.nested_store;
+    spec.store = settings_.nested_store();
     spec.output = process::output_mode::inherit;
     spec.ignored_signals = signals_.ignored;
     spec.passed = passed_;

@@ -17,7 +17,8 @@ namespace leasehold::process {
 namespace {
 
 launched launch_into(const descriptor& output,
-                     const std::vector<std::string>& argv, duration limit) {
+                     const std::vector<std::string>& argv, duration limit,
+                     const std::string& directory) {
   descriptor nothing{::open("/dev/null", O_RDWR | O_CLOEXEC)};
   launch_plan plan;
   // The command runs through a shell, so that a script without #! works.
@@ -25,6 +26,7 @@ launched launch_into(const descriptor& output,
   plan.arguments.insert(plan.arguments.end(), argv.begin(), argv.end());
   plan.programs = {plan.arguments.front()};
   plan.environment = merge_environment({"LEASEHOLD_STORE"}, {});
+  plan.directory = directory;
   plan.input = plan.error = nothing.get();
   plan.output = output.get();
   return launch(plan, internal::system_window_clock().now() + limit);
@@ -67,7 +69,8 @@ captured_output collect_output(const descriptor& output, const descriptor& line,
 } // namespace
 
 captured_output capture_output(const std::vector<std::string>& argv,
-                               duration limit, std::size_t max_bytes) {
+                               duration limit, std::size_t max_bytes,
+                               const std::string& directory) {
   auto not_started = [](int code) {
     return captured_output{{},
                            "could not be started: " + explain_shortage(code)};
@@ -75,7 +78,7 @@ captured_output capture_output(const std::vector<std::string>& argv,
   auto output = make_pipe();
   if (!output || !set_nonblocking(output->read))
     return not_started(errno);
-  auto started = launch_into(output->write, argv, limit);
+  auto started = launch_into(output->write, argv, limit, directory);
   if (started.error != 0)
     return not_started(started.error);
   auto result = collect_output(output->read, started.line, limit, max_bytes);

@@ -19,8 +19,10 @@ struct captured_output {
 /// Runs a command, and blocks until it has ended. A guard process is the
 /// command's parent, and kills it if it runs longer than `limit` or prints more
 /// than `max_bytes`. The command has no input, and its standard error is
-/// discarded. Works on any thread, with or without a supervisor in the process.
+/// discarded. An empty `directory` means ours. Works on any thread, with or
+/// without a supervisor in the process.
 captured_output capture_output(const std::vector<std::string>& argv,
-                               duration limit, std::size_t max_bytes);
+                               duration limit, std::size_t max_bytes,
+                               const std::string& directory);
 
 } // namespace leasehold::process

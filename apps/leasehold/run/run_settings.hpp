@@ -4,6 +4,7 @@
 #include "leasehold/duration.hpp"
 
 #include <csignal>
+#include <functional>
 #include <optional>
 #include <string>
 #include <vector>
@@ -81,8 +82,8 @@ struct run_settings {
   /// Print errors only.
   bool quiet = false;
 
-  /// See process::child_spec::store.
-  std::string nested_store;
+  /// Returns process::child_spec::store, once the lease is held.
+  std::function<std::string()> nested_store;
 
   /// The options that select this store, for commands suggested in messages.
   std::string store_flags;

@@ -45,7 +45,10 @@ backend::store_source parse_store(const config::store_options& store,
   read = credentials_from(store);
   if (read && use == store_use::connect && !store.password_command.empty())
     read = read_ahead(std::move(read));
-  return parse_store(store.url, options);
+  auto result = parse_store(store.url, options);
+  if (const auto& pin = result.parts().pin)
+    pin->settle_on(store.identity);
+  return result;
 }
 
 /// Makes `url` the store, and drops a password that is meant for another.
@@ -170,6 +173,8 @@ void use_given_store(const globals& flags, config::file& settings) {
   store.url_file = outer->url_file;
   store.password_file = outer->password_file;
   store.password_command = outer->password_command;
+  store.password_directory = outer->password_directory;
+  store.identity = outer->identity;
   if (store.table == config::store_options{}.table)
     store.table = outer->table;
 }

@@ -17,10 +17,11 @@ namespace {
 
 constexpr std::chrono::seconds password_command_limit{10};
 
-std::string run_password_command(const std::vector<std::string>& argv) {
+std::string run_password_command(const std::vector<std::string>& argv,
+                                 const std::string& directory) {
   auto name = "store.password-command " + internal::printable(argv.front());
   auto got = process::capture_output(argv, password_command_limit,
-                                     internal::max_secret_bytes);
+                                     internal::max_secret_bytes, directory);
   if (!got.problem.empty())
     throw std::runtime_error{name + " " + got.problem
                              + "; run it by hand to see why"};
@@ -33,7 +34,8 @@ std::function<std::string()>
 separate_password(const config::store_options& store,
                   const internal::url& url) {
   if (!store.password_command.empty())
-    return std::bind_front(run_password_command, store.password_command);
+    return std::bind_front(run_password_command, store.password_command,
+                           store.password_directory);
   if (!store.password_file.empty())
     return internal::password_reader("store.password-file",
                                      store.password_file);

@@ -5,6 +5,7 @@
 // no command line and no variable.
 #pragma once
 
+#include "leasehold/backend/open.hpp"
 #include "leasehold/config/options.hpp"
 
 #include <optional>
@@ -13,8 +14,9 @@
 namespace leasehold::app {
 
 /// The URL, the table and the sources of the password, in a form that holds in
-/// any working directory.
-std::string for_nested_commands(const config::store_options& store);
+/// any working directory. It also has the identity that `source` keeps to.
+std::string for_nested_commands(const config::store_options& store,
+                                const backend::store_source& source);
 
 /// What `for_nested_commands` has returned in the `leasehold` that runs this
 /// process. Nothing if there is none, or if that is a pool. Fails if it does

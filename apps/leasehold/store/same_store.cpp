@@ -61,10 +61,11 @@ store_comparison compare_stores(const backend::store_source& first,
   if (theirs.digest == 0 && !theirs.is_missing)
     return unknown_by(other, theirs.why);
   if (ours.digest == 0 && theirs.digest == 0)
-    return unknown_by(other, {ec::store_failed, ec::none,
-                              "neither store has an identity, or can be given "
-                              "one. "
-                                + theirs.why.detail});
+    return {.why
+            = {ec::store_failed, ec::none,
+               "neither has an identity yet, and none can be written, for "
+               "lack of a table or a right, or because of a seal; to "
+               "change that, run `schema apply` or `unseal` without the file"}};
   if (ours.digest == 0)
     ours = first.parts().identity(false);
   if (ours.digest == 0 && !ours.is_missing)

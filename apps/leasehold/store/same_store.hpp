@@ -12,7 +12,7 @@ namespace leasehold::app {
 struct store_comparison {
   bool is_same = false;
 
-  /// Why that is unknown. Its detail begins with the store that has failed.
+  /// Why that is unknown.
   backend::failure why = {};
 };
 

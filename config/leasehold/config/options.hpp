@@ -156,6 +156,10 @@ struct store_options {
   /// At most one of these two is set.
   std::string password_file = {};
   std::vector<std::string> password_command = {};
+  /// These two are no options, but come from an outer `leasehold`: where the
+  /// password command runs, and the digest of the store's identity, or 0.
+  std::string password_directory = {};
+  std::uint64_t identity = 0;
 };
 
 enum class log_level : std::uint8_t { error, warning, info, debug };

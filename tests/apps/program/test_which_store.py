@@ -4,6 +4,7 @@
 import json
 import os
 import shutil
+import signal
 import subprocess
 import uuid
 from urllib.parse import urlsplit
@@ -72,6 +73,14 @@ class UnknownStores(worlds.ProgramTest):
         path = self.world.config(command=["true"], url="sqlite:copy.db")
         self.assertEqual(self.world.run("list", "-c", path).code, 78)
 
+    def test_a_reload_tells_that_the_file_names_another_store(self):
+        path = self.world.config(command=["true"], name="pool.yaml")
+        pool = self.world.pool(path, env={"LEASEHOLD_STORE": self.world.url})
+        pool.await_event("released")
+        self.world.config(command=["true"], name="pool.yaml", url="sqlite:b.db")
+        pool.send(signal.SIGHUP)
+        pool.await_event("restart_needed")
+
     def test_a_store_that_cannot_be_read_is_not_passed_over(self):
         away = self.world.config(command=["true"], url="redis://127.0.0.1:1")
         unset = self.world.config(command=["true"], url="${NO_SUCH_URL}")
@@ -110,6 +119,14 @@ class Nested(worlds.ProgramTest):
         got = self.world.run("list", "-s", other, "-o", "name")
         self.assertEqual(got.out.split(), ["a", "b", "c"])
 
+    def test_a_relative_file_of_soci_is_found_from_another_folder(self):
+        for words in (["schema", "apply"],
+                      ["lock", "a", "--", "env", "-C", "/",
+                       "leasehold", "run", "w", "--", "true"], ["show", "w"]):
+            got = self.world.run("-s", "soci:sqlite3://db=soci.db", *words,
+                                 prefix=["env", "-C", self.world.folder])
+            self.assertEqual(got.code, 0, got.err)
+
     def test_the_command_of_a_pool_gets_no_store(self):
         pool = self.world.pool(self.world.config(
             command=["sh", "-c", 'leasehold list 2>&1; echo "code $?"']))
@@ -120,19 +137,30 @@ class Nested(worlds.ProgramTest):
 class NestedOnAServer(worlds.ProgramTest):
     stores = ("postgres",)
 
-    def test_the_table_and_the_password_file_are_passed_on(self):
+    def test_the_table_and_the_source_of_the_password_are_passed_on(self):
         self.world.write("password", "lease\n")
-        self.world.write("store.yaml", json.dumps({"version": 1, "store": {
-            "url": os.environ["LEASEHOLD_TEST_POSTGRES"].replace(
-                ":lease@", "@"),
-            "table": self.world.table, "password-file": "password",
-            "schema": "apply"}}))
-        got = self.world.run(
-            "lock", "outer", "-c", "store.yaml", "--", "env", "-C", "/",
-            "leasehold", "run", "w", "--", "true", store=False,
-            prefix=["env", "-C", self.world.folder])
-        self.assertEqual(got.code, 0, got.err)
-        self.assertEqual(self.world.show()["exit"], "finished")
+        url = os.environ["LEASEHOLD_TEST_POSTGRES"].replace(":lease@", "@")
+        for key, value in (("password-file", "password"),
+                           ("password-command", ["cat", "password"])):
+            self.world.write("store.yaml", json.dumps({"version": 1, "store": {
+                "url": url, "table": self.world.table, "schema": "apply",
+                key: value}}))
+            got = self.world.run(
+                "lock", "outer", "-c", "store.yaml", "--", "env", "-C", "/",
+                "leasehold", "run", key, "--", "true", store=False,
+                prefix=["env", "-C", self.world.folder])
+            self.assertEqual(got.code, 0, got.err)
+            self.assertEqual(self.world.show(key)["exit"], "finished")
+
+    def test_variables_of_libpq_lead_to_no_other_store(self):
+        self.assertEqual(self.world.run("schema", "apply").code, 0)
+        for url, code in ((self.world.url, 0),
+                          (self.world.url.replace("/lease?", "/?"), 78)):
+            got = self.world.run(
+                "-s", url, "lock", "a", "--", "env", "PGDATABASE=postgres",
+                "leasehold", "list", env={"PGDATABASE": "lease"})
+            self.assertEqual(got.code, code, got.err)
+        self.assertIn('"PGDATABASE=lease" to "PGDATABASE=postgres"', got.err)
 
     # contract 552
     def test_no_command_line_shows_the_password(self):
@@ -172,14 +200,14 @@ class SeveralHosts(worlds.ProgramTest):
             ["psql", "-qc", sql, os.environ["LEASEHOLD_TEST_POSTGRES_ADMIN"]],
             check=True)
 
+    def redirect(self, request):
+        return request.replace(b"database\0lease\0",
+                               f"database\0{self.other}\0".encode())
+
     def hosts(self, url):
         """Returns three hosts, of which the second has the other database,
         and a URL with all three."""
-        def redirect(request):
-            return request.replace(b"database\0lease\0",
-                                   f"database\0{self.other}\0".encode())
-
-        hosts = Proxy(url), Proxy(url, change=redirect), Proxy(url)
+        hosts = Proxy(url), Proxy(url, change=self.redirect), Proxy(url)
         for x in hosts[:2]:
             got = self.world.run("schema", "apply", "-s", x.url)
             self.assertEqual(got.code, 0, got.err)
@@ -191,9 +219,15 @@ class SeveralHosts(worlds.ProgramTest):
     def check_that_it_stays(self, parameters):
         hosts, url = self.hosts(
             self.world.url + "&sslmode=disable" + parameters)
+        for words in ["lock", "w", "--", "echo"], ["schema", "check"]:
+            got = self.world.run("-s", url, *words)
+            self.assertEqual((got.code, got.out), (78, ""), got.err)
+            self.assertIn("have different stores", got.err)
+        hosts[1].change = lambda request: b"no login"
         pool = self.world.pool(self.world.config(
             command=["true"], url=url, ttl="60s"))
         pool.await_event("released")
+        hosts[1].change = self.redirect
         hosts[0].close()
         hosts[0].cut()
         runs = len(pool.having("released"))

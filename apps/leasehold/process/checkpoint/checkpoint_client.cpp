@@ -88,7 +88,7 @@ checkpoint_result no_connection(const std::string& path, int error) {
       return failed_result(
         ec::store_failed,
         fmt::format("LEASEHOLD_SOCKET '{}': {}; only the user "
-                    "that runs the pool may use it",
+                    "that runs the command may use it",
                     path, reason));
     default:
       return failed_result(

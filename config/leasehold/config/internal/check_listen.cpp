@@ -6,6 +6,7 @@
 #include "leasehold/support/socket.hpp"
 
 #include <arpa/inet.h>
+#include <pwd.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -123,6 +124,12 @@ void check_network(const scope& root, network_options& network) {
                "and change leases; set ca, certificate and key under "
                "network.tls, or listen on 127.0.0.1");
   }
+  for (const auto& user : network.users)
+    if (user != "*" && !leasehold::internal::is_digits(user)
+        && ::getpwnam(user.c_str()) == nullptr)
+      root.warning("network.users", "network.users: this machine has no user ",
+                   leasehold::internal::printable(user),
+                   "; correct the name, unless it is a dynamic user");
   if (root.has("network.holder-prefix"))
     check_prefix(root, "network.holder-prefix", network.holder_prefix);
   if (root.has("network.work-prefixes") && network.work_prefixes.empty())
