@@ -296,7 +296,7 @@ network:
   #   key: /etc/leasehold/node.key
   # Without TLS, the node serves only its own user, root, and these users of
   # the machine. Each is a name or an ID, and "*" stands for all.
-  # users: [alice, www-data]
+  # users: [nobody, 1000]
   # Clients can act only as holders whose ID starts with this.
   # holder-prefix: billing-
   # Clients can see and change only work whose ID starts with one of these.

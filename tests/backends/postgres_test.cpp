@@ -335,7 +335,7 @@ BOOST_AUTO_TEST_CASE(a_silent_server_does_not_keep_us_from_the_next) {
   auto st = source(20s, url).open();
   BOOST_TEST(acquire(*st, "job").ok());
   terminate_sessions();
-  BOOST_TEST(st->list({}).rows.size() == 1u);
+  BOOST_TEST(st->list({.work_id = "job"}).rows.size() == 1u);
   ::close(fd);
 }
 

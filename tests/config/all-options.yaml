@@ -63,7 +63,7 @@ sweep: {older: 30d, every: 1h, include-expired: false, all-under: [upload-], dry
 
 network:
   listen: 127.0.0.1:4800         # left out: the store is not served
-  users: [alice, 33]
+  users: [nobody, 1000]
   holder-prefix: billing-
   work-prefixes: [billing/]
   max-connections: 500

@@ -226,7 +226,7 @@ class Balanced(LoadTest):
         self.tell_balancer("disable server leasehold/node-b")
         pool = self.holder(url + "?spread=1s")
         worlds.wait_for(lambda: self.renewals(nodes[0]) > 10, 20, "renewals")
-        self.assertEqual(self.renewals(nodes[1]), 0)
+        self.assertEqual(self.metric(nodes[1], "operations_total"), 0)
         self.tell_balancer("enable server leasehold/node-b")
         # The balancer only evens out connections, so the one that renews may
         # stay on the first node. Any operations on the second node count.
@@ -240,7 +240,10 @@ class Balanced(LoadTest):
         nodes = [self.watched_node(), self.watched_node()]
         self.holder(f"{nodes[0].url},{nodes[1].address}")
         worlds.wait_for(lambda: self.renewals(nodes[0]) > 10, 20, "renewals")
-        self.assertEqual(self.metric(nodes[1], "operations_total"), 0)
+        # The second node is only greeted, which counts as a list.
+        self.assertEqual(
+            self.metric(nodes[1], "operations_total"),
+            self.metric(nodes[1], 'operations_total{operation="list"'))
         for value, text in (("", "needs a duration"), ("yes", "no duration"),
                             ("5ms", "between 1s and 24h")):
             self.expect(78, text, f"{nodes[0].url}?spread={value}", "list")

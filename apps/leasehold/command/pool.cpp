@@ -96,6 +96,8 @@ int run_service(const globals& flags,
   origin.name = flags.config;
   origin.read = [&] {
     auto got = read();
+    if (!got.ok())
+      return got;
     // Another URL in the file stays, so that the reload asks for a restart.
     if (store_origin(flags) != "LEASEHOLD_STORE" || got.value.store.url.empty()
         || is_same_url(got.value.store.url, url_in_file))

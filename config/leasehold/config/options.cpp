@@ -331,7 +331,7 @@ constexpr std::array options{
   option{"network.users", words, "", "",
     "Without TLS, the node serves only its own user, root, and these users of "
     "the machine. Each is a name or an ID, and \"*\" stands for all.",
-    "[alice, www-data]"},
+    "[nobody, 1000]"},
   option{"network.holder-prefix", text, "", "",
     "Clients can act only as holders whose ID starts with this.",
     "billing-"},

@@ -205,7 +205,7 @@ wait
     def test_a_schedule_gets_a_growing_pause_unless_the_file_says_so(self):
         def shown(line, defaults="{}", code=0):
             got = self.call("config", "show", "-c", self.world.write("c", (
-                f"version: 1\nstore: 'memory:'\ndefaults: {defaults}\n"
+                f"version: 1\ndefaults: {defaults}\n"
                 f"pools: [{{name: p, work: w, run: 'true', {line}}}]")),
                 code=code)
             return got.out + got.err

@@ -77,7 +77,7 @@ class UnknownStores(worlds.ProgramTest):
         path = self.world.config(command=["true"], name="pool.yaml")
         pool = self.world.pool(path, env={"LEASEHOLD_STORE": self.world.url})
         pool.await_event("released")
-        self.world.config(command=["true"], name="pool.yaml", url="sqlite:b.db")
+        self.world.config(command=["true"], name="pool.yaml", url="sqlite:b")
         pool.send(signal.SIGHUP)
         pool.await_event("restart_needed")
 
