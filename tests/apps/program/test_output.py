@@ -208,7 +208,7 @@ class Output(worlds.ProgramTest):
         url, _, table = self.world.url.partition("?")
         if table:
             path = self.world.write("table.yaml", f"""version: 1
-store: {{url: "postgresql://u@127.0.0.1:1/x", table: {self.world.table}}}
+store: {{table: {self.world.table}}}
 pools: [{{name: p, work: {{list: [w]}}, run: {{command: ["true"]}}}}]
 """)
             got = self.world.run("list", "-o", "name", "-c", path,

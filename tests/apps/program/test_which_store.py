@@ -19,6 +19,13 @@ SERVERS = "postgres", "mysql", "redis", "etcd"
 class VariableAndFile(worlds.ProgramTest):
     stores = "sqlite", *SERVERS
 
+    def setUp(self):
+        super().setUp()
+        if worlds.STORE == "mysql":
+            # The usual user cannot create tables.
+            self.world.url = (os.environ["LEASEHOLD_TEST_MYSQL"]
+                              + "?table=" + self.world.table)
+
     def other_store(self):
         if worlds.STORE == "sqlite":
             return "sqlite:" + self.world.path("other.db")
