@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/postgres/postgres_pinned_store.hpp"
 
+#include "leasehold/support/text.hpp"
 #include "leasehold/support/threads.hpp"
 
 #include <future>
@@ -48,7 +49,7 @@ failure pin_postgres_store(backend::store& session,
   for (auto& [name, differs] : answers)
     if (differs.get())
       return {ec::store_failed, ec::config_invalid,
-              "PostgreSQL: the servers " + ours + " and " + name
+              "PostgreSQL: the servers " + join({ours, name}, " and ")
                 + " have different stores, so a lease could have two holders; "
                   "list only a primary and its standbys in the URL"};
   options.pin->settle_on(found.digest);

@@ -219,7 +219,7 @@ postgres_connection::session::hosts_of(const connection_options& options) {
     };
     auto host = own(all.hosts).empty() ? own(all.addresses) : own(all.hosts);
     auto port = own(all.ports).empty() ? "5432" : own(all.ports);
-    result.push_back({host + ':' + port,
+    result.push_back({join({host, port}, ":"),
                       options.uri + "&host=" + percent_encode(own(all.hosts))
                         + "&hostaddr=" + percent_encode(own(all.addresses))
                         + "&port=" + percent_encode(own(all.ports))
