@@ -3,6 +3,7 @@
 
 #include "leasehold/config/load_part.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/store/choice.hpp"
 #include "leasehold/store/outer_store.hpp"
 #include "leasehold/text/output.hpp"
 
@@ -29,8 +30,7 @@ config::load_result read_config(const globals& flags) {
 config::load_result read_store_config(const globals& flags) {
   // LEASEHOLD_STORE excuses no fault of the URL, with which it must be
   // compared.
-  auto has_option
-    = !flags.store.empty() && !is_exported("LEASEHOLD_STORE", flags.store);
+  auto has_option = store_origin(flags) == "--store";
   return excuse_url(
     flags, config::load_store(flags.config, from_environment, has_option));
 }
