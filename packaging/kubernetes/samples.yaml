@@ -48,7 +48,9 @@ kind: CronJob
 metadata:
   name: export
 spec:
+  # Change --every below along with these two.
   schedule: "0 2 * * *"
+  timeZone: Etc/UTC
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
@@ -70,9 +72,10 @@ spec:
               args:
                 - run
                 - export
-                # Each night starts at step 1. After a kill, the next pod waits
-                # for the lease to expire, and resumes.
-                - --every=day
+                # A pod is not told its Job's time, so this names the night. It
+                # starts at step 1, and succeeds once. After a kill, the next
+                # pod waits for the lease to expire, and resumes.
+                - --every=CRON_TZ=UTC 0 2 * * *
                 - --
                 - sh
                 - -ec
