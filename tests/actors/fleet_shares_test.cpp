@@ -269,14 +269,17 @@ BOOST_AUTO_TEST_CASE(a_pool_gives_nothing_to_a_member_of_another_group) {
   BOOST_TEST(heard->interrupts == 0);
 }
 
-// contract 322
-BOOST_AUTO_TEST_CASE(a_pool_works_on_a_store_that_cannot_list) {
+// contract 557
+BOOST_AUTO_TEST_CASE(a_pool_takes_no_lease_until_it_can_read_the_pauses) {
   script->refuse_lists = ec::store_failed;
   use_units(3, share_mode::even);
   join("a");
   advance(5s);
-  BOOST_TEST(starts == 3);
+  BOOST_TEST(data.list({}).rows.empty());
   BOOST_TEST(heard->warnings.size() == 1u);
+  script->refuse_lists = ec::none;
+  advance(10s);
+  BOOST_TEST(starts == 3);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

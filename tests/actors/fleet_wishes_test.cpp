@@ -66,6 +66,22 @@ BOOST_AUTO_TEST_CASE(nothing_starts_while_the_wishes_are_out_of_reach) {
   BOOST_TEST(starts == 1);
 }
 
+// contract 557
+BOOST_AUTO_TEST_CASE(a_run_fails_if_the_store_refuses_to_list_the_pauses) {
+  script->refuse_lists = ec::store_failed;
+  for (auto reads_first : {false, true}) {
+    runner_options options;
+    options.lease = a;
+    options.work = puppets();
+    options.policy.reads_wishes_first = reads_first;
+    auto out
+      = call<run_result>(track(*spawn_runner(sys, options)), run_work{"w"});
+    advance(1s);
+    BOOST_TEST(render(out->failed).contains("the pauses cannot be read"));
+  }
+  BOOST_TEST(starts == 0);
+}
+
 // contract 324
 BOOST_AUTO_TEST_CASE(a_worker_learns_why_it_is_stopped) {
   on_stop = nullptr;

@@ -41,8 +41,8 @@ void view_poller::check(std::function<void()> then) {
 
 veto view_poller::verdict(std::string_view work_id,
                           std::string_view holder_id) const {
-  if (is_outage(last_code_))
-    return {ec::unavailable, last_detail_};
+  if (!failure_.ok())
+    return {ec::unavailable, failure_.detail};
   return veto_of(obstacle(seen(), work_id, holder_id), work_id);
 }
 
@@ -81,9 +81,10 @@ internal::look_request view_poller::terms_for(bool is_poll) const {
 void view_poller::take(const internal::look_reply& reply, bool is_poll) {
   auto& got = *reply.got;
   last_serial_ = std::max(last_serial_, got.serial);
-  last_code_ = got.records.code;
-  last_detail_ = got.records.detail;
-  if (last_code_ != ec::none) {
+  failure_ = {got.records.code, got.records.also, got.records.detail};
+  if (!failure_.ok()) {
+    if (!is_outage(failure_.code))
+      failure_.detail.insert(0, std::string{unread_pauses} + ": ");
     // Count the next poll from the end of this failed one. Otherwise lists that
     // time out would keep the store's session busy without a break.
     if (poll_at_ != not_planned && is_poll)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/backend/open.hpp"
 #include "leasehold/fleet/port.hpp"
 #include "leasehold/fleet/view.hpp"
 #include "leasehold/fleet/wishes.hpp"
@@ -9,6 +10,9 @@
 #include <vector>
 
 namespace leasehold::fleet {
+
+inline constexpr std::string_view unread_pauses
+  = "no work starts, since the pauses cannot be read";
 
 /// Keeps a view of the fleet up to date, from the snapshots that all pollers of
 /// the process share.
@@ -53,9 +57,13 @@ public:
   void check(std::function<void()> then);
 
   /// Whether `holder_id` may start the unit, according to the operators'
-  /// requests in the last read. It may not if that read met an outage. A store
-  /// that cannot list such requests counts as having none.
+  /// requests in the last read. It may not if that read has failed.
   veto verdict(std::string_view work_id, std::string_view holder_id) const;
+
+  /// Why the last read has failed; ok if it has not.
+  const backend::failure& failure() const noexcept {
+    return failure_;
+  }
 
   void tick();
 
@@ -72,8 +80,7 @@ private:
   std::shared_ptr<const view> seen_ = std::make_shared<view>();
   /// The store's clock minus that of the actor.
   std::int64_t clock_offset_us_ = 0;
-  ec last_code_ = ec::none;
-  std::string last_detail_;
+  backend::failure failure_;
   moment poll_at_ = not_planned;
   std::uint64_t last_serial_ = 0;
   /// Snapshots that began up to this time are too old for the last call of

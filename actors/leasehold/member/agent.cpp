@@ -357,7 +357,7 @@ void agent::on_read(const view_poller::news& what) {
   if (!running_)
     return;
   if (what.got.records.code != ec::none) {
-    on_failure(what.got.records);
+    on_failure(what.got);
     return;
   }
   // Tell the planner also about failed writes of the member record. Reads alone
@@ -393,14 +393,31 @@ void agent::on_read(const view_poller::news& what) {
   tick();
 }
 
-void agent::on_failure(const backend::listing& got) {
-  if (is_outage(got.code))
-    planner_.note_outage(io_.now());
-  if (!is_outage(got.code)) {
-    if (got.also != ec::schema_missing || how_.wanted.schedule)
+void agent::on_refusal(const snapshot& read) {
+  auto& got = read.records;
+  if (got.also == ec::schema_missing) {
+    // The slots try their leases, and report what is missing.
+    if (how_.wanted.schedule)
       warn("members and wishes cannot be read", got.code, got.detail);
     set_limit(std::nullopt);
-  } else if (!polled_us_) {
+  } else if (!read.has_members) {
+    warn(std::string{unread_pauses}, got.code, got.detail);
+    set_limit(0);
+  } else {
+    view_poller_.check([this, code = got.code, detail = got.detail] {
+      if (!running_ || !view_poller_.failure().ok())
+        return;
+      warn("the members cannot be read", code, detail);
+      set_limit(std::nullopt);
+    });
+  }
+}
+
+void agent::on_failure(const snapshot& read) {
+  if (!is_outage(read.records.code))
+    return on_refusal(read);
+  planner_.note_outage(io_.now());
+  if (!polled_us_) {
     // The store has been unreachable since the start. Let slots try their
     // leases all the same, so that they report the outage.
     set_limit(is_greedy() ? std::nullopt : std::optional{1u});

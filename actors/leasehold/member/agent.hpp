@@ -123,7 +123,11 @@ private:
 
   void on_read(const view_poller::news& what);
 
-  void on_failure(const backend::listing& got);
+  void on_failure(const snapshot& read);
+
+  /// Without the members, the pool takes all that it gets. Without the wishes,
+  /// it starts nothing.
+  void on_refusal(const snapshot& read);
 
   void on_membership(const backend::outcome& got);
 

@@ -357,8 +357,10 @@ private:
   void decide(call& x) {
     if (x.is_stopped)
       return end_run(x, stopped_before_start());
-    if (policy_.reads_wishes_first && is_outage(last_read_.code))
-      return on_report(x, last_read_);
+    if (policy_.reads_wishes_first && poller_->failure().code != ec::none) {
+      auto& why = poller_->failure();
+      return on_report(x, failed_run(why.code, why.detail, why.also));
+    }
     auto veto = fleet::veto_of(obstacle_to(x), x.request.work_id);
     if (veto.code == ec::none)
       return attempt(x, time_left(x));
@@ -523,6 +525,10 @@ private:
       enter(x, call_stage::attempting);
       x.number = plan.start.number;
       auto veto = poller_->verdict(x.request.work_id, holder_id_);
+      // Unlike an outage, a refusal to list the pauses ends the call.
+      if (auto why = poller_->failure().code;
+          !is_outage(why) && why != ec::none)
+        veto.code = why;
       auto is_dry_run = options_->terms.is_dry_run;
       if (veto.code == ec::none && !plan.warning.empty())
         (policy_.on_old_state ? policy_.on_old_state : log_line)(
@@ -532,8 +538,6 @@ private:
   }
 
   void on_wishes(const fleet::view_poller::news& news) {
-    auto& read = news.got.records;
-    last_read_ = failed_run(read.code, read.detail, read.also);
     if (news.former != nullptr
         || (news.is_poll && !poller_->seen().wishes.empty()))
       review_all();
@@ -641,8 +645,6 @@ private:
   /// Reads the operators' pause and handover requests. Absent if those do not
   /// apply.
   std::optional<fleet::view_poller> poller_;
-  /// The error of the poller's last read, if any.
-  run_report last_read_;
   /// Set by an exit message.
   caf::error exit_reason_;
   /// All calls were stopped with stop_mode::now.
