@@ -32,8 +32,8 @@ store:
   schema: apply
   # Number of sessions for ordinary requests. Renewals have their own.
   sessions: 2
-  # Timeout for one request to the store. The default is lowered automatically
-  # to fit a short ttl.
+  # Timeout for one request to the store. The default is 12s on Kubernetes, and
+  # is lowered to fit a short ttl.
   timeout: 3s
 
 # For all pools and elections; each may override them.

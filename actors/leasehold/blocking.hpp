@@ -141,10 +141,10 @@ struct client_options {
   /// rates. Absent means ttl / 100 + 10 ms. Cut to ttl / 4, also if given.
   std::optional<duration> margin{};
 
-  /// Timeout for one answer of the store. Must be positive. Should be well
-  /// below ttl, which is not checked: a store that is silent for longer than
-  /// the window costs the lease.
-  duration store_timeout = std::chrono::seconds{5};
+  /// Timeout for one answer of the store. Zero means 5 s, and on Kubernetes
+  /// 12 s. Should be well below ttl, which is not checked: a store that is
+  /// silent for longer than the window costs the lease.
+  duration store_timeout{0};
 
   /// What a client that is built from a URL or a source does about the tables
   /// when it is built. Anything but `off` asks the store then.
@@ -525,8 +525,9 @@ using store_factory = std::function<backend::store_ptr()>;
 class client {
 public:
   /// Opens what a URL names (see backend::store_source) and ends each of its
-  /// own calls within the smaller of 3 s and store_timeout. Programs that use
-  /// this constructor, or the next, link leasehold::sql or a single store.
+  /// own calls within store_timeout, and except on Kubernetes within 3 s.
+  /// Programs that use this constructor, or the next, link leasehold::sql or a
+  /// single store.
   ///
   /// Asks no store unless options.schema says so. All constructors throw
   /// `error` if an option is wrong: config_invalid and holder_invalid,
@@ -643,7 +644,7 @@ namespace internal {
 inline backend::store_source open_url(std::string_view url,
                                       const client_options& options) {
   auto got = backend::store_source::parse(
-    url, leasehold::internal::options_for(options.store_timeout,
+    url, leasehold::internal::options_for(url, options.store_timeout,
                                           options.max_state_bytes));
   if (auto* bad = std::get_if<backend::failure>(&got))
     throw error{{bad->code, bad->also, bad->detail}};

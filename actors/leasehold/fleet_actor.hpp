@@ -11,11 +11,10 @@
 namespace leasehold {
 
 /// Spawns a FLEET, which pauses work, hands it over and finds holders. Pools do
-/// not need one. `store_timeout` limits each call to the store. Fails with
-/// config_invalid.
+/// not need one. `store_timeout` limits each call to the store, as in
+/// lease_options. Fails with config_invalid.
 spawned<fleet_actor> spawn_fleet(caf::actor_system& sys, backend_actor store,
-                                 duration store_timeout
-                                 = std::chrono::seconds{5});
+                                 duration store_timeout = {});
 
 /// Returns the FLEET `control` with the interface that triggers and resets
 /// units.

@@ -43,8 +43,8 @@ caf::expected<lease_plan> default_plan(const caf::actor_system& sys,
                                        const std::string& url = {});
 
 inline prepared_store prepare_planned(const lease_plan& plan) {
-  auto limits
-    = options_for(plan.options.store_timeout, plan.options.max_state_bytes);
+  auto limits = options_for(plan.url, plan.options.store_timeout,
+                            plan.options.max_state_bytes);
   return prepare_store(plan.url, limits, plan.schema);
 }
 

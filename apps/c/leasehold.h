@@ -75,7 +75,7 @@ typedef struct leasehold_options {
   const char* contact;    /* for leasehold_find_holder; at most 512 bytes */
   const char* schema;     /* "check", "off", or "apply" as on SQLite */
   double ttl;             /* 30: how long a crash may go unnoticed */
-  double store_timeout;   /* 5 */
+  double store_timeout;   /* 5; on Kubernetes 12 */
   size_t max_state_bytes; /* 16 MiB */
 } leasehold_options;
 

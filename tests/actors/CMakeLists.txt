@@ -51,6 +51,7 @@ leasehold_add_test(actors_threads
           embedding_test.cpp grouped_wakes_test.cpp
           fleet_calls_test.cpp function_worker_test.cpp lease_config_test.cpp
           lease_service_test.cpp lock_test.cpp pool_main_test.cpp steps_test.cpp
+          slow_store_test.cpp
   LINK leasehold::actors leasehold::sql
   LABELS threads realtime)
 
@@ -58,7 +59,7 @@ leasehold_add_test(actors_threads
 if(LEASEHOLD_UNITY)
   set_target_properties(actors_test actors_threads_test entities_test fleet_test
     PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 7)
-  set_target_properties(actors_threads_test PROPERTIES UNITY_BUILD_BATCH_SIZE 12)
+  set_target_properties(actors_threads_test PROPERTIES UNITY_BUILD_BATCH_SIZE 13)
 endif()
 
 leasehold_add_test(actors_wake

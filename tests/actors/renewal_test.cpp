@@ -413,6 +413,20 @@ BOOST_AUTO_TEST_CASE(an_answer_on_its_way_at_stop_has_no_effect) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_release_gets_the_time_that_a_renewal_on_its_way_adds) {
+  auto got = acquire(a, "w");
+  script->only = backend::op_kind::release;
+  script->refuse = ec::unavailable;
+  script->during = [&] {
+    post_anon(a, release_request{got.tok, exit_mode::finished});
+    run();
+  };
+  advance(35s);
+  script->refuse = ec::none;
+  advance(1s);
+  BOOST_TEST(row_of("w")->exit == exit_mode::finished);
+}
+
 // contract 120
 BOOST_AUTO_TEST_CASE(never_renews_after_a_release) {
   auto got = acquire(a, "w");
@@ -454,6 +468,8 @@ BOOST_AUTO_TEST_CASE(a_grant_that_was_long_on_its_way_is_renewed_in_time) {
   script->during = [this] { set_time(base::now() + 20s); };
   auto got = acquire(c, "w");
   BOOST_TEST((got.window->left() == 10s));
+  advance(1s);
+  BOOST_TEST(renewals() == 1u);
   advance(5min);
   BOOST_TEST(got.window->held());
 }

@@ -22,6 +22,7 @@ leasehold_add_test(sql
     allocation_test.cpp
     login_test.cpp
     open_test.cpp
+    server_clock_test.cpp
     shared_sessions_test.cpp
     sqlite_test.cpp
     threads_test.cpp

@@ -4,8 +4,8 @@
 #include "leasehold/backend/open.hpp"
 #include "leasehold/backend/rules.hpp"
 #include "leasehold/config/load_part.hpp"
-#include "leasehold/etcd/cluster_clock.hpp"
 #include "leasehold/etcd/entry.hpp"
+#include "leasehold/etcd/member_date.hpp"
 #include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/kubernetes/expiry.hpp"
@@ -101,7 +101,7 @@ void kubernetes_reply(std::string_view text) {
   }
   for (auto& x : read_answer(bytes).leases)
     if (x.damage.empty()) {
-      lease_cache{}.note(x, {1, 1, 1}).record_at({2, 2, 2});
+      lease_cache{}.note(x, {1, 1}, 1).record_at({2, 2});
       x.rec.exit = exit_mode::finished;
       HOLDS(read_answer(to_json("t", x)).leases.at(0).rec == x.rec);
     }

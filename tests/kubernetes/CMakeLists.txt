@@ -20,6 +20,7 @@ function(add_cluster_test name script)
 endfunction()
 
 add_cluster_test(cases kubernetes/cases.py $<TARGET_FILE:leasehold>)
+add_cluster_test(bad_hours kubernetes/bad_hours.py "${PROJECT_BINARY_DIR}")
 # This store has no passwords and no `after-restore`.
 add_cluster_test(program apps/program/run.py $<TARGET_FILE:leasehold> kubernetes
   -test_new_user -test_passwords -test_token_jumps)

@@ -34,6 +34,13 @@ def kubectl(*words, text=None):
                           cwd=worlds.ROOT).stdout
 
 
+def clock(off):
+    """The prefix for a command whose wall clock is wrong."""
+    library, = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+    return ["env", "FAKETIME_DONT_FAKE_MONOTONIC=1", f"LD_PRELOAD={library}",
+            f"FAKETIME={off}"]
+
+
 class ClusterTest(worlds.ProgramTest):
     def setUp(self):
         super().setUp()
@@ -84,12 +91,6 @@ class Clocks(ClusterTest):
             self.finish(holder)
 
     def test_a_healthy_holder_stays_if_one_client_has_a_wrong_clock(self):
-        library, = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
-
-        def clock(off):
-            return ["env", "FAKETIME_DONT_FAKE_MONOTONIC=1",
-                    f"LD_PRELOAD={library}", f"FAKETIME={off}"]
-
         for of_holder, of_rival in ("-1h", "+0"), ("+0", "+1h"):
             holder = self.hold("w", "--ttl", "3s", prefix=clock(of_holder))
             self.call("run", "w", "--", "true", code=75,
@@ -108,12 +109,11 @@ class Clocks(ClusterTest):
         time.sleep(3 + 3 + 1)
         self.call("run", "w", "--", "true")
 
-    def test_the_check_of_the_schema_tells_of_the_clocks(self):
-        self.assertNotIn("clock", self.call("schema", "check").err)
-        for skew, text in (-600, "behind ours"), (None, "no header Date"):
+    def test_the_check_of_the_schema_warns_only_of_a_missing_date(self):
+        for skew in 0, -600, None:
             self.relay.skew = lambda skew=skew: skew
             got = self.call("schema", "check")
-            self.assertIn(text, got.out + got.err)
+            self.assertEqual("clock" in got.out + got.err, skew is None)
 
 
 # contract 510
@@ -188,7 +188,7 @@ class Tokens(ClusterTest):
 
 # contract 511
 class GoodGuest(ClusterTest):
-    def test_nothing_is_sent_for_as_long_as_a_429_asks(self):
+    def test_a_request_waits_for_as_long_as_its_429_asks(self):
         self.relay.once("POST", lambda *_: relay.status(429, Retry_After=2))
         self.call("run", "w", "--", "true")
         times = [x.at for x in self.relay.seen]
@@ -386,6 +386,8 @@ class Guide(worlds.ProgramTest):
 
     def setUp(self):
         super().setUp()
+        self.addCleanup(kubectl, "delete", "--ignore-not-found", "-f",
+                        "packaging/kubernetes/lease-policy.yaml")
         saved = [ACCOUNT / "token", ACCOUNT / "namespace",
                  Path(os.environ["KUBECONFIG"])]
         for x in saved:

@@ -35,9 +35,9 @@ struct watcher {
   /// Reads `x` so many seconds after noon, with clocks that are that far ahead.
   bool sees_held(const lease_object& x, std::int64_t at, std::int64_t wall = 0,
                  std::int64_t date = 0) {
-    const moment now{noon + (at + wall) * second, (1000 + at) * second,
-                     noon + (at + date) * second};
-    return cache.note(x, now).record_at(now).is_held(now.wall_us);
+    const moment now{noon + (at + date) * second, (1000 + at) * second};
+    auto surely_us = noon + (at + std::min(wall, date)) * second;
+    return cache.note(x, now, surely_us).record_at(now).is_held(now.now_us);
   }
 };
 

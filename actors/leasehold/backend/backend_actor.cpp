@@ -11,6 +11,7 @@
 #include "leasehold/caf_extensions/placement.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/support/lent_call.hpp"
+#include "leasehold/support/overlapping_calls.hpp"
 
 #include <algorithm>
 #include <exception>
@@ -49,6 +50,20 @@ std::size_t count_of(const std::vector<backend::operation>& ops,
                      backend::op_kind kind) {
   return static_cast<std::size_t>(
     std::ranges::count(ops, kind, &backend::operation::kind));
+}
+
+/// A renewal may overtake other operations, as it does behind a ROUTER.
+std::set<std::string>
+ordered_work_ids(const std::vector<backend::operation>& ops) {
+  std::set<std::string> result;
+  for (const auto& op : ops)
+    if (op.kind != backend::op_kind::renew)
+      result.insert(op.work_id);
+  return result;
+}
+
+store_facts facts_about(backend::store& x) {
+  return {!x.may_wait(), x.overlap() ? x.overlap()->timeout : duration::zero()};
 }
 
 constexpr const char* threw_text = "the store threw an exception";
@@ -105,14 +120,26 @@ private:
 };
 
 backend_serializer::backend_serializer(caf::actor_config& cfg,
-                                       backend::store_ptr store)
-  : backend_impl::base(cfg), shares{{!store->may_wait()}},
+                                       std::shared_ptr<backend::store> store)
+  : backend_impl::base(cfg), shares{facts_about(*store)},
     store_(std::move(store)) {
   // nop
 }
 
 const char* backend_serializer::name() const {
   return "leasehold.backend";
+}
+
+template <class Result, class Call>
+caf::result<Result> backend_serializer::query(Call call) {
+  if (store_->overlap() == nullptr)
+    return guarded<Result>(call);
+  auto promise = make_response_promise<Result>();
+  slow_.run(
+    {}, [call] { return guarded<Result>(call); },
+    [promise](Result got) mutable { promise.deliver(std::move(got)); });
+  watch_slow_calls();
+  return promise;
 }
 
 backend_serializer::behavior_type backend_serializer::make_behavior() {
@@ -136,7 +163,7 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
         return post(this, request).delegate(backend_actor{this});
       if (is_late(limit_here(this, request.not_after)))
         return failed_with<backend::listing>(ec::deadline_exceeded, late_text);
-      return guarded<backend::listing>([&] {
+      return query<backend::listing>([this, request] {
         auto page = store_->list(request.query);
         undo_operator_lapses(page);
         return page;
@@ -148,8 +175,8 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
       if (is_late(limit_here(this, request.not_after)))
         return failed_with<backend::sweep_result>(ec::deadline_exceeded,
                                                   late_text);
-      return guarded<backend::sweep_result>(
-        [&] { return store_->sweep(request.query); });
+      return query<backend::sweep_result>(
+        [this, request] { return store_->sweep(request.query); });
     },
     [this](const watch_freed& request) {
       if (is_at_home())
@@ -159,6 +186,7 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
     },
     [this](const flush&) { on_flush(); },
     [this](const wake&) {
+      watch_slow_calls();
       if (!queue_.empty())
         plan_flush();
     },
@@ -187,8 +215,40 @@ bool backend_serializer::fits_lent_thread() const {
              || (op.request != 0 && !spent_requests_.contains(op.request)));
 }
 
+void backend_serializer::watch_slow_calls() {
+  // The threads of the calls send no message, since they would need a handle
+  // to this actor, and might drop the last one.
+  constexpr auto look_interval = std::chrono::milliseconds{20};
+  if (store_->overlap() == nullptr)
+    return;
+  slow_.collect();
+  if (!held_.empty())
+    plan_flush();
+  if (slow_.empty())
+    return;
+  alarm_.set(0, clock().now() + look_interval);
+  alarm_.arm(this, backend_impl{this});
+}
+
+void backend_serializer::hold_back() {
+  auto in_use = slow_.work_ids();
+  std::ranges::move(std::exchange(queue_, {}), std::back_inserter(held_));
+  for (auto& x : std::exchange(held_, {})) {
+    auto own = ordered_work_ids(x.request.ops);
+    auto must_wait
+      = std::ranges::any_of(own, [&](auto& id) { return in_use.contains(id); });
+    if (must_wait)
+      in_use.merge(own);
+    (must_wait ? held_ : queue_).push_back(std::move(x));
+  }
+}
+
 void backend_serializer::on_exit() {
   is_at_home();
+  if (auto* calls = store_->overlap())
+    calls->is_closing = true;
+  slow_.collect(max_duration);
+  hold_back();
   for (auto& item : queue_)
     item.promise.deliver(store_reply{all_failed(
       item.request.ops.size(), ec::unavailable, "the store was shut down")});
@@ -270,6 +330,8 @@ void backend_serializer::on_flush() {
   expects_flush_ = false;
   if (!fits_lent_thread() && !is_at_home())
     return plan_flush();
+  if (!slow_.empty() || !held_.empty())
+    hold_back();
   std::size_t queued = 0;
   auto is_urgent = false;
   for (auto x = queue_.begin(); x != queue_.end() && queued < statement_rows;
@@ -308,6 +370,14 @@ void backend_serializer::run_batch(std::size_t spared) {
     if (op.request != 0 && spent_requests_.contains(op.request))
       op.request = 0;
   call.began = clock().now();
+  if (store_->overlap() != nullptr) {
+    auto own = std::make_shared<batch>(std::move(call));
+    slow_.run(
+      ordered_work_ids(own->ops),
+      [this, ops = &own->ops] { return execute(*ops); },
+      [this, own](auto got) { answer(*own, std::move(got)); });
+    return watch_slow_calls();
+  }
   auto* lent = store_->may_wait() ? lent_thread::current() : nullptr;
   if (lent == nullptr)
     return answer(call, execute(call.ops));
@@ -408,11 +478,18 @@ backend_actor internal::spawn_backends(caf::actor_system& sys,
   using namespace internal;
   // The last two are for lists and sweeps, and for renewals.
   auto count = std::max<std::size_t>(sessions, 1) + 2;
-  std::vector<backend::store_ptr> stores(count);
-  std::ranges::generate(stores, std::cref(factory));
+  std::vector<backend::store_ptr> stores;
+  stores.push_back(factory());
   std::vector<backend_actor> all;
-  for (auto& x : share_sessions(std::move(stores)))
-    all.push_back(spawn_backend(sys, std::move(x)));
+  if (stores.front()->overlap() != nullptr) {
+    const std::shared_ptr<backend::store> one = std::move(stores.front());
+    while (all.size() < count)
+      all.emplace_back(sys.spawn<backend_serializer, caf::detached>(one));
+  } else {
+    std::generate_n(std::back_inserter(stores), count - 1, std::cref(factory));
+    for (auto& x : share_sessions(std::move(stores)))
+      all.push_back(spawn_backend(sys, std::move(x)));
+  }
   auto bulk = all.end() - 2;
   return spawn_placed<router>(
     sys, senders_thread, std::vector(all.begin(), bulk), all.back(), *bulk);

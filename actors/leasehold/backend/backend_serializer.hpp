@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/backend/batch_wait.hpp"
+#include "leasehold/backend/slow_calls.hpp"
 #include "leasehold/backend/store_requests.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/protocol/alarms.hpp"
@@ -17,7 +18,7 @@ namespace leasehold::internal {
 
 using backend_impl = backend_actor::extend_with<actor_with<
   // To itself: `flush` sends the queued requests to the store, and `wake` ends
-  // the wait for a batch to fill.
+  // the wait for a batch to fill, or looks for slow calls that have ended.
   caf::result<void>(flush), caf::result<void>(wake)>>;
 
 class freed_hub;
@@ -35,11 +36,13 @@ class freed_hub;
 ///        '--> store.execute(all of queue_) --> answers
 ///
 /// This actor blocks while the store works, so it needs a thread of its own
-/// unless the store never waits. A lone call may run on a lent thread.
+/// unless the store never waits. A lone call may run on a lent thread. If the
+/// store's calls may overlap, the next batch does not wait for a slow one.
 class backend_serializer : public backend_impl::base,
                            public shares<const store_facts> {
 public:
-  backend_serializer(caf::actor_config& cfg, backend::store_ptr store);
+  backend_serializer(caf::actor_config& cfg,
+                     std::shared_ptr<backend::store> store);
 
   const char* name() const override;
 
@@ -77,6 +80,17 @@ private:
 
   bool is_late(actor_time not_after);
 
+  /// Makes a list or a sweep.
+  template <class Result, class Call>
+  caf::result<Result> query(Call call);
+
+  /// Answers the slow calls that have ended, and plans a look at the others.
+  void watch_slow_calls();
+
+  /// Divides the requests between `queue_` and `held_`, so that the operations
+  /// on each work ID keep their order.
+  void hold_back();
+
   /// Moves the requests that only acquire to the end of the queue, if a release
   /// is queued too, and returns how many it moved. No request is moved twice.
   /// The callers that release will acquire next, and can then share a batch
@@ -102,11 +116,14 @@ private:
 
   void subscribe(const watch_freed& request);
 
-  backend::store_ptr store_;
+  std::shared_ptr<backend::store> store_;
   std::shared_ptr<freed_hub> hub_;
   /// Declared after `store_`, so that it is destroyed before the store.
   std::unique_ptr<backend::listener> listener_;
   std::deque<waiting> queue_;
+  slow_calls slow_;
+  /// The requests that must follow a slow call.
+  std::deque<waiting> held_;
   /// See lent_call.
   std::optional<batch> left_;
   bool expects_flush_ = false;

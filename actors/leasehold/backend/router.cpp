@@ -26,7 +26,7 @@ struct gathering {
 router::router(caf::actor_config& cfg, std::vector<backend_actor> workers,
                backend_actor renewals, backend_actor bulk)
   : backend_actor::base(cfg), shares<const session_map>{{workers.size()}},
-    shares<const store_facts>{{is_in_memory(bulk)}},
+    shares<const store_facts>{*shared_by<const store_facts>(bulk)},
     workers_(std::move(workers)), renewals_(std::move(renewals)),
     bulk_(std::move(bulk)) {
   // nop

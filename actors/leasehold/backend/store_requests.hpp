@@ -35,7 +35,21 @@ bool is_remote(Self* self, const Handle& whom) {
 /// What a BACKEND shares about its store.
 struct store_facts {
   bool is_in_memory = false;
+  /// How long a call of a healthy store may take; zero if that is not long.
+  duration slowest_call{0};
 };
+
+inline duration slowest_call_of(const backend_actor& store) {
+  auto* facts = shared_by<const store_facts>(store);
+  return facts != nullptr ? facts->slowest_call : duration::zero();
+}
+
+/// How long to wait for an answer of `store`. Zero in `given` means a default.
+inline duration timeout_on(const backend_actor& store, duration given) {
+  return given != duration::zero() ? std::min(given, max_duration)
+                                   : std::max<duration>(std::chrono::seconds{5},
+                                                        slowest_call_of(store));
+}
 
 /// Whether the store is in this process, so that no other can wait for it.
 inline bool is_in_memory(const backend_actor& store) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/blocking/host.hpp"
 
+#include "leasehold/backend/store_requests.hpp"
 #include "leasehold/backend_actor.hpp"
 #include "leasehold/blocking/open_call.hpp"
 #include "leasehold/lease_actor.hpp"
@@ -48,17 +49,15 @@ host::config::config() {
 }
 
 host::host(lease_options options, std::vector<backend::store_ptr> sessions)
-  : random(options.random),
-    answer_limit_(
-      std::min(options.store_timeout, leasehold::internal::max_duration)
-      + answer_slack),
-    sys_(cfg_) {
+  : random(options.random), sys_(cfg_) {
   sys_.spawn([this] { running_host = this; });
   // The order stays, because the first session may be connected already.
   auto next = [pos = sessions.begin()]() mutable { return std::move(*pos++); };
   store_ = sessions.size() > 1 ? leasehold::internal::spawn_backends(
              sys_, next, sessions.size() - extra_sessions)
                                : spawn_backend(sys_, next());
+  answer_limit_ = leasehold::internal::timeout_on(store_, options.store_timeout)
+                  + answer_slack;
   lease_ = *spawn_lease(sys_, store_, std::move(options));
 }
 

@@ -203,7 +203,7 @@ private:
   };
 
   pid_t process_ = ::getpid();
-  duration answer_limit_;
+  duration answer_limit_{};
   std::atomic<bool> closed_{false};
   config cfg_;
   caf::actor_system sys_;

@@ -212,12 +212,12 @@ spawned<fleet_actor> spawn_fleet(caf::actor_system& sys, backend_actor store,
                                  duration store_timeout) {
   if (!store)
     return fail(ec::nil_backend, {}, ec::config_invalid);
-  if (store_timeout <= duration::zero())
+  if (store_timeout < duration::zero())
     return fail(ec::config_invalid, "a store_timeout of "
                                       + internal::format_duration(store_timeout)
                                       + " is invalid; it must be positive");
-  return fleet_actor{sys.spawn<fleet::fleet_server>(
-    std::move(store), std::min(store_timeout, internal::max_duration))};
+  auto limit = internal::timeout_on(store, store_timeout);
+  return fleet_actor{sys.spawn<fleet::fleet_server>(std::move(store), limit)};
 }
 
 } // namespace leasehold

@@ -374,6 +374,7 @@ spawned<lease_actor> spawn_lease(caf::actor_system& sys, backend_actor store,
     return fail(ec::nil_backend, {}, ec::config_invalid);
   if (auto err = check(options))
     return err;
+  options.store_timeout = internal::timeout_on(store, options.store_timeout);
   auto make_where
     = options.own_threads ? internal::own_thread_with_grouped_wakes : nullptr;
   auto stays = options.own_threads

@@ -54,7 +54,7 @@ caf::error check(const lease_options& options) {
   if (options.peers)
     if (auto contact = options.peers->contact(options.contact); !contact)
       return contact.error();
-  if (options.store_timeout <= duration::zero())
+  if (options.store_timeout < duration::zero())
     return fail(ec::config_invalid,
                 "a store_timeout of "
                   + internal::format_duration(options.store_timeout)
@@ -68,8 +68,6 @@ lease_options internal::filled_in(lease_options options) {
   options.renew = terms.renew;
   options.margin = terms.margin;
   options.warn_below = terms.warn_below;
-  options.store_timeout
-    = std::min(options.store_timeout, internal::max_duration);
   options.retry = internal::normalized(options.retry);
   if (options.peers)
     if (auto contact = options.peers->contact(options.contact))

@@ -36,6 +36,7 @@ renewal::renewal(caf::actor_config& cfg, backend_actor store,
                  caf::actor_addr lease, lease_options options)
   : renewal_impl::base(cfg), store_(std::move(store), options.store_timeout),
     lease_(std::move(lease)), options_(std::move(options)),
+    slowest_call_(slowest_call_of(store_.store())),
     quantum_(quantum_of(options_.renew)),
     flow_(options_.store_timeout, statement_rows) {
   // nop
@@ -116,15 +117,19 @@ void renewal::on_state_wait(state_wait& news) {
   alarms_.arm(this, renewal_impl{this});
 }
 
+duration renewal::interval(const lease_terms& terms) const {
+  if (terms.renew > terms.ttl / 2)
+    return terms.renew;
+  auto fifth = terms.ttl / 5;
+  return std::min(terms.renew, std::max(2 * fifth, 4 * fifth - slowest_call_));
+}
+
 duration renewal::first_wait(const keep& what) const {
   auto& terms = *what.terms;
   auto whole = terms.window();
   auto left = std::min(duration_cast<duration>(what.window->left()), whole);
-  auto part
-    = static_cast<double>(left.count()) / static_cast<double>(whole.count());
-  duration wait{static_cast<duration::rep>(
-    static_cast<double>(terms.renew.count()) * part)};
-  return std::max(wait, std::min(terms.renew, options_.retry.first));
+  return std::max(interval(terms) - (whole - left),
+                  std::min(terms.renew, options_.retry.first));
 }
 
 void renewal::warn_if_low(entry& x) {
@@ -227,6 +232,10 @@ void renewal::send_due() {
         || pos->second.held.window->why_lost() != ec::none)
       continue;
     auto& held = pos->second.held;
+    if (!held.hold && !pos->second.has_waiting_state) {
+      end(pos->first, ec::none);
+      continue;
+    }
     ids.push_back(pos->first);
     ops.push_back(backend::operation::renew(held.tok, held.terms->ttl));
     if (pos->second.has_mark) {
@@ -282,7 +291,7 @@ void renewal::settle(lease_id id, window_time sent, time_point began,
       return;
     }
     x.attempt = 1;
-    x.due = began + x.held.terms->renew;
+    x.due = began + interval(*x.held.terms);
     if (auto bad = std::exchange(x.bad, nullptr); bad && bad->warned)
       report(x.held,
              {.kind = event_kind::window_safe,
@@ -313,6 +322,8 @@ void renewal::settle(lease_id id, window_time sent, time_point began,
     x.due = now + wait;
     ++x.attempt;
   }
+  if (!x.held.hold && !x.has_waiting_state)
+    return end(id, ec::none);
   arm(id, x);
 }
 
@@ -325,7 +336,8 @@ void renewal::forget(const drop_hold& what) {
     overruns_.watch(this, renewal_impl{this}, pos->second.held);
     pos->second.held.hold = nullptr;
     pos->second.held.managed = false;
-    if (!pos->second.has_waiting_state)
+    // A release may need the time that a renewal on its way still adds.
+    if (!pos->second.has_waiting_state && !pos->second.in_flight)
       end(id, ec::none);
     return;
   }

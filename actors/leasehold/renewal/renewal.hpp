@@ -90,9 +90,14 @@ private:
 
   void on_state_wait(state_wait& news);
 
-  /// The interval before the first renewal. Of a window that is partly over it
-  /// takes the same part: a grant that was long on its way, or that is kept
-  /// late, must not run out before its first renewal.
+  /// The time from sending one renewal until the next. It is up to a fifth
+  /// shorter than `terms.renew` if the store's calls may be so slow that the
+  /// answer, or a second attempt, would come after commands have been stopped.
+  duration interval(const lease_terms& terms) const;
+
+  /// The wait before the first renewal. Its interval counts from when the
+  /// window began: a grant that was long on its way, or that is kept late, must
+  /// not run out before its first renewal.
   duration first_wait(const keep& what) const;
 
   void look();
@@ -145,6 +150,8 @@ private:
   /// Keeps the LEASE alive while it holds leases, until they are abandoned.
   caf::strong_actor_ptr busy_lease_;
   lease_options options_;
+  /// See store_facts.
+  duration slowest_call_;
   /// Leases due within so long of each other share a request. The span is
   /// shorter if the first of them has a shorter interval than the default.
   duration quantum_;

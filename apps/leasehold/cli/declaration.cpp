@@ -91,9 +91,9 @@ void add_options(CLI::App& app, globals& flags) {
     ->envname("LEASEHOLD_OUTPUT");
   app
     .add_option("--timeout", flags.timeout,
-                "Store timeout (default: from the file, or 5s); for "
-                "checkpoint, how long to wait for a reply (default: while the "
-                "lease lasts)")
+                "Store timeout (default: from the file, or 5s; 12s on "
+                "Kubernetes); for checkpoint, how long to wait for a reply "
+                "(default: while the lease lasts)")
     ->envname("LEASEHOLD_TIMEOUT");
   add_choice(app, "--color", flags.color,
              "When to use color; auto: on a terminal, unless NO_COLOR is set",

@@ -182,6 +182,7 @@ config::load_result node_settings(const globals& flags,
     x.elections.clear();
   } else {
     x.store.timeout = timeout_of(flags, x.store.timeout);
+    x.store.has_timeout = !flags.timeout.empty();
     if (http.empty())
       x.network.listen = node_options{}.listen;
     // As for `run`, a SQLite file is created on first use.

@@ -8,6 +8,7 @@
 #include "leasehold/store/outer_store.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/output.hpp"
+#include "leasehold/url/default_timeout.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -25,23 +26,25 @@ constexpr duration max_store_timeout = 5s;
 constexpr duration min_store_timeout = 100ms;
 
 // A store that is silent must leave time for another attempt.
-duration timeout_for(const run_settings& settings) {
-  return std::clamp<duration>((settings.ttl - settings.renew) / 2,
-                              min_store_timeout, max_store_timeout);
+duration timeout_for(const run_settings& settings, std::string_view url) {
+  auto slack = settings.ttl - settings.renew;
+  return internal::has_webhooks(url)
+           ? internal::webhook_timeout(slack)
+           : std::clamp(slack / 2, min_store_timeout, max_store_timeout);
 }
 
 /// The store, with its timeout in `settings`, and what is to be done about its
 /// table.
 backend::store_source open_for(const globals& flags, run_settings& settings,
                                std::optional<config::schema_policy>& policy) {
-  settings.store_timeout = timeout_of(flags, timeout_for(settings));
   auto file = store_settings(flags);
   if (!flags.config.empty())
     policy = file.store.schema;
-  file.store.timeout = settings.store_timeout;
   settle_store(flags, file,
                std::min(restart_time(settings.ttl),
                         settings.wait.value_or(internal::max_duration)));
+  settings.store_timeout = file.store.timeout
+    = timeout_of(flags, timeout_for(settings, file.store.url));
   auto source = open_store(file);
   settings.nested_store
     = std::bind_front(for_nested_commands, file.store, source);

@@ -63,6 +63,10 @@ public:
     return session_->may_wait();
   }
 
+  internal::overlapping_calls* overlap() noexcept override {
+    return session_->overlap();
+  }
+
 private:
   void enter(session_state next) {
     const std::lock_guard guard{board_.mtx_};

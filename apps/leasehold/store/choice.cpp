@@ -10,6 +10,7 @@
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
+#include "leasehold/url/default_timeout.hpp"
 #include "leasehold/url/url_login.hpp"
 
 #include <fmt/format.h>
@@ -93,6 +94,30 @@ void require_same_store(const globals& flags, config::store_options store,
                 why.ok() ? "" : "\n  " + why.detail));
 }
 
+void take_given_url(const globals& flags, config::store_options& store) {
+  if (!flags.store.empty())
+    return replace_url(store, flags.store);
+  if (!store.url.empty())
+    return;
+  const auto& outer = outer_store();
+  if (!outer)
+    fail(exit_code::usage,
+         std::getenv("LEASEHOLD_SOCKET") != nullptr
+           ? "no store given; the commands of a pool do not inherit its store, "
+             "whose URL may contain a password; specify one with --config FILE "
+             "or --store URL"
+           : "no store given; specify one with --store URL, LEASEHOLD_STORE or "
+             "--config FILE");
+  store.url = outer->url;
+  store.url_file = outer->url_file;
+  store.password_file = outer->password_file;
+  store.password_command = outer->password_command;
+  store.password_directory = outer->password_directory;
+  store.identity = outer->identity;
+  if (store.table == config::store_options{}.table)
+    store.table = outer->table;
+}
+
 } // namespace
 
 config::file store_settings(const globals& flags) {
@@ -101,6 +126,7 @@ config::file store_settings(const globals& flags) {
   if (!flags.config.empty())
     result = require_valid(flags, read_store_config(flags)).value;
   result.store.timeout = timeout_of(flags, result.store.timeout);
+  result.store.has_timeout |= !flags.timeout.empty();
   return result;
 }
 
@@ -155,28 +181,14 @@ bool is_file_given(const globals& flags) {
 }
 
 void use_given_store(const globals& flags, config::file& settings) {
-  auto& store = settings.store;
-  if (!flags.store.empty())
-    return replace_url(store, flags.store);
-  if (!store.url.empty())
+  take_given_url(flags, settings.store);
+  if (settings.store.has_timeout || !internal::has_webhooks(settings.store.url))
     return;
-  const auto& outer = outer_store();
-  if (!outer)
-    fail(exit_code::usage,
-         std::getenv("LEASEHOLD_SOCKET") != nullptr
-           ? "no store given; the commands of a pool do not inherit its store, "
-             "whose URL may contain a password; specify one with --config FILE "
-             "or --store URL"
-           : "no store given; specify one with --store URL, LEASEHOLD_STORE or "
-             "--config FILE");
-  store.url = outer->url;
-  store.url_file = outer->url_file;
-  store.password_file = outer->password_file;
-  store.password_command = outer->password_command;
-  store.password_directory = outer->password_directory;
-  store.identity = outer->identity;
-  if (store.table == config::store_options{}.table)
-    store.table = outer->table;
+  auto slack = internal::max_duration;
+  for (auto* group : {&settings.pools, &settings.elections})
+    for (auto& each : *group)
+      slack = std::min(slack, each.ttl - each.renew);
+  settings.store.timeout = internal::webhook_timeout(slack);
 }
 
 void settle_store(const globals& flags, config::file& settings,

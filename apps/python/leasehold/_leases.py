@@ -49,7 +49,7 @@ class Leases:
 
     def __init__(self, url: str | None = None, *, holder: str | None = None,
                  ttl: "float | timedelta" = 30, contact: str | None = None,
-                 store_timeout: "float | timedelta" = 5,
+                 store_timeout: "float | timedelta | None" = None,
                  max_state_bytes: int | None = None,
                  schema: str | None = None, lazy: bool = False) -> None:
         options = c.Options(

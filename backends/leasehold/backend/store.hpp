@@ -22,6 +22,12 @@
 /// A *lapsed* lease is one whose expiry has passed without a release; *now* is
 /// always the store's clock. A row matches an operation if work ID, holder and
 /// number are all equal; equality, not order, decides.
+namespace leasehold::internal {
+
+struct overlapping_calls;
+
+} // namespace leasehold::internal
+
 namespace leasehold::backend {
 
 enum class op_kind : std::uint8_t {
@@ -433,6 +439,11 @@ public:
   /// needs one of its own.
   virtual bool may_wait() const noexcept {
     return true;
+  }
+
+  /// Internal: not null if calls may overlap.
+  virtual internal::overlapping_calls* overlap() noexcept {
+    return nullptr;
   }
 };
 

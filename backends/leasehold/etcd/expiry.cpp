@@ -11,9 +11,6 @@ namespace {
 /// reported as held for this much longer. Waiters then ask again.
 constexpr std::int64_t recheck_us = 250'000;
 
-/// How long `entry_cache` keeps a lapsed lease that is not read again.
-constexpr std::int64_t memory_us = 60'000'000;
-
 } // namespace
 
 bool observed_entry::may_have_lapsed(moment at) const noexcept {
@@ -34,31 +31,15 @@ backend::record observed_entry::record_at(moment at) const {
 }
 
 observed_entry entry_cache::note(observed_entry x, moment at) {
-  std::lock_guard guard{mtx_};
-  if (at.running_us > next_cleaning_us_) {
-    std::erase_if(all_, [at](auto& each) {
-      return each.second.kept_until_us < at.running_us;
+  if (x.stored.lasts_us < 0)
+    erase(x.work_id);
+  else
+    replace(x, at.running_us, [&x](const observed_entry& known) {
+      return known.stored == x.stored
+               ? std::min(x.ended_after_us, known.ended_after_us)
+               : x.ended_after_us;
     });
-    next_cleaning_us_ = at.running_us + memory_us;
-  }
-  if (x.stored.lasts_us < 0) {
-    all_.erase(x.work_id);
-    return x;
-  }
-  auto& known = all_[x.work_id];
-  if (known.seen.stored == x.stored)
-    x.ended_after_us = std::min(x.ended_after_us, known.seen.ended_after_us);
-  known = {x, std::max(x.ended_after_us, at.running_us) + memory_us};
   return x;
-}
-
-std::optional<observed_entry>
-entry_cache::find(const std::string& work_id) const {
-  std::lock_guard guard{mtx_};
-  auto pos = all_.find(work_id);
-  if (pos == all_.end())
-    return std::nullopt;
-  return pos->second.seen;
 }
 
 std::int64_t timer_pool::find(std::int64_t lasts_us, moment at) const {

@@ -4,16 +4,17 @@
 // explains why this is safe.
 #pragma once
 
-#include "leasehold/etcd/cluster_clock.hpp"
 #include "leasehold/etcd/entry.hpp"
+#include "leasehold/session/seen_cache.hpp"
+#include "leasehold/session/server_clock.hpp"
 
 #include <chrono>
 #include <map>
 #include <mutex>
-#include <optional>
-#include <unordered_map>
 
 namespace leasehold::internal::etcd {
+
+using moment = server_clock::moment;
 
 /// A record's main key (`entry`) as this process has read or written it, with
 /// the time by which its lease has certainly ended.
@@ -35,26 +36,10 @@ struct observed_entry {
   backend::record record_at(moment at) const;
 };
 
-/// The latest entry that the sessions of a source have seen for each lease that
-/// is not released. Dropping an entry only delays the takeover of its lease.
-/// Thread-safe.
-class entry_cache {
-public:
+struct entry_cache : seen_cache<observed_entry> {
   /// Stores and returns `x`. If the same write was seen before, the earlier
   /// `ended_after_us` is kept.
   observed_entry note(observed_entry x, moment at);
-
-  std::optional<observed_entry> find(const std::string& work_id) const;
-
-private:
-  struct slot {
-    observed_entry seen;
-    std::int64_t kept_until_us = 0;
-  };
-
-  mutable std::mutex mtx_;
-  std::unordered_map<std::string, slot> all_;
-  std::int64_t next_cleaning_us_ = 0;
 };
 
 /// The timers (leases of etcd) that a source has started. Writes whose leases

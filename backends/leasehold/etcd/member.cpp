@@ -90,7 +90,7 @@ std::unique_ptr<member> open_member(const std::shared_ptr<cluster>& all,
   // new deadline.
   end = limit_clock::now() + all->timeout;
   if (all->clock.is_unset() || !all->clock.has_date())
-    all->clock.set(open_socket(*all, to, address, "", end, stop), end);
+    set_clock(all->clock, open_socket(*all, to, address, "", end, stop), end);
   return result;
 }
 

@@ -3,11 +3,11 @@
 // Finding a member of the cluster that works, and logging in there.
 #pragma once
 
-#include "leasehold/etcd/cluster_clock.hpp"
 #include "leasehold/etcd/entry.hpp"
 #include "leasehold/etcd/errors.hpp"
 #include "leasehold/etcd/grpc_channel.hpp"
 #include "leasehold/etcd/login_token.hpp"
+#include "leasehold/etcd/member_date.hpp"
 #include "leasehold/session/highest_number.hpp"
 #include "leasehold/tls/store_tls.hpp"
 
@@ -39,7 +39,7 @@ struct cluster_settings {
 /// What the sessions of a source have learned of their cluster.
 struct cluster : cluster_settings {
   login_token token;
-  cluster_clock clock;
+  server_clock clock;
 
   /// A counter that selects the etcd server to use. Raising it moves on to the
   /// next host and, after the last host, to each host's next address. All

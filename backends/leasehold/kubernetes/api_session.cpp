@@ -8,15 +8,19 @@
 #include <netdb.h>
 #include <poll.h>
 
-#include <thread>
-
 namespace leasehold::internal::kubernetes {
 
 namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::size_t most_in_flight = 8;
+constexpr std::size_t usual_in_flight = 8;
+
+/// If each write waits for a webhook, they must all wait side by side.
+constexpr std::size_t most_in_flight = 512;
+
+/// An answer that takes longer than this is slow.
+constexpr auto slow_answer = 250ms;
 
 constexpr std::array methods{"GET", "GET", "POST", "PUT", "DELETE"};
 
@@ -55,6 +59,12 @@ std::string checked_token(std::string token) {
     throw wrong_setup("the token has a space or a character that is not ASCII; "
                       "give only what `kubectl create token` prints");
   return token;
+}
+
+std::string time_ran_out(bool is_writing) {
+  return std::string{too_late}
+         + (is_writing ? " to a write, which an admission webhook may hold up"
+                       : "");
 }
 
 /// The server's words, without the token, and without the record that an
@@ -134,36 +144,52 @@ void api_session::add(api_request request, on_result then) {
                   {std::move(request), std::move(then)});
 }
 
-void api_session::run() {
+void api_session::run(duration limit, const std::atomic<bool>& gives_up) {
   // An exception must not leave callbacks behind that refer to this call.
   auto reset = [](api_session* self) {
     self->waiting_.clear();
     self->in_flight_.clear();
-    self->is_running_ = false;
+    self->refused_.clear();
+    self->idle_.resize(std::min(self->idle_.size(), usual_in_flight));
+    self->is_running_ = self->is_slow_ = false;
   };
   const std::unique_ptr<api_session, decltype(reset)> guard{this};
   is_running_ = true;
-  end_ = limit_clock::now() + shared.timeout;
+  end_ = limit_clock::now() + limit;
   stopped_by_ = {};
-  while (!waiting_.empty() || !in_flight_.empty())
-    if (waiting_.empty() || in_flight_.size() == most_in_flight || !send_next())
+  while (!waiting_.empty() || !in_flight_.empty() || !refused_.empty()) {
+    auto most = is_slow_ ? most_in_flight : usual_in_flight;
+    if (waiting_.empty() || in_flight_.size() >= most || !send_next())
       receive_next();
+    review_refused(gives_up);
+  }
+}
+
+bool api_session::has_time_to_write() const {
+  return limit_clock::now() + shared.write_time.load() * 11 / 10 < end_;
+}
+
+void api_session::review_refused(bool gives_up) {
+  auto now = limit_clock::now();
+  std::erase_if(refused_, [&](exchange& x) {
+    if (gives_up || now >= end_) {
+      api_result result{x.refusal};
+      x.then(result);
+    } else if (now >= x.not_before) {
+      waiting_.push_front(std::move(x));
+    } else {
+      return false;
+    }
+    return true;
+  });
 }
 
 bool api_session::send_next() {
-  auto quiet_until = shared.quiet_until.load();
-  auto now = limit_clock::now();
-  if (now < quiet_until && !in_flight_.empty())
-    return false;
-  if (stopped_by_.ok() && std::max(now, quiet_until) >= end_)
-    stopped_by_ = {ec::unavailable, ec::none,
-                   now < quiet_until
-                     ? "the API server has too many requests, and asks for a "
-                       "pause (429)"
-                     : "no time left for this operation"};
+  if (stopped_by_.ok() && limit_clock::now() >= end_)
+    stopped_by_
+      = {ec::unavailable, ec::none, "no time left for this operation"};
   std::unique_ptr<connection> on;
   if (stopped_by_.ok()) {
-    std::this_thread::sleep_until(quiet_until);
     failure why;
     on = take_connection(why);
     // The connections that are there can do the rest.
@@ -178,6 +204,7 @@ bool api_session::send_next() {
     x.then(refusal);
     return true;
   }
+  x.sent_at = limit_clock::now();
   try {
     on->channel.send(text_of(x.request, *on), end_);
   } catch (const std::runtime_error& e) {
@@ -201,6 +228,9 @@ std::string api_session::text_of(const api_request& request,
           + percent_encode(on.name_space) + "/leases"
           + (request.name.empty() ? "" : '/' + request.name)
           + "?timeout=" + std::to_string(left.count()) + "ms"
+          + (request.kind == verb::create || request.kind == verb::update
+               ? "&fieldManager=leasehold"
+               : "")
           + request.parameters + " HTTP/1.1\r\nHost: " + url_host(shared.host)
           + ':' + std::to_string(shared.port)
           + "\r\nUser-Agent: leasehold\r\nAccept: application/json\r\n";
@@ -215,94 +245,122 @@ std::string api_session::text_of(const api_request& request,
 // -- replies ------------------------------------------------------------------
 
 void api_session::receive_next() {
-  for (;;) {
-    auto left
-      = std::chrono::ceil<std::chrono::milliseconds>(end_ - limit_clock::now());
-    std::vector<pollfd> all;
-    for (auto pos = in_flight_.begin(); pos != in_flight_.end(); ++pos) {
-      std::optional<http_reply> reply;
-      std::string problem{left > 0ms ? "" : too_late};
-      try {
-        reply = pos->on->channel.receive();
-      } catch (const std::runtime_error& e) {
-        problem = e.what();
-      }
-      if (reply || !problem.empty()) {
-        auto x = std::move(*pos);
-        in_flight_.erase(pos);
-        return reply ? on_reply(std::move(x), *reply)
-                     : lose(std::move(x), true, problem);
-      }
-      all.push_back({pos->on->channel.native(), POLLIN, 0});
+  std::vector<pollfd> all;
+  for (auto pos = in_flight_.begin(); pos != in_flight_.end(); ++pos) {
+    if (try_to_end(*pos)) {
+      in_flight_.erase(pos);
+      return;
     }
-    ::poll(all.data(), all.size(), static_cast<int>(left.count()));
+    all.push_back({pos->on->channel.native(), POLLIN, 0});
   }
+  auto left
+    = std::chrono::ceil<std::chrono::milliseconds>(end_ - limit_clock::now());
+  auto wait = std::clamp(left, 0ms, slow_answer);
+  if (::poll(all.data(), all.size(), static_cast<int>(wait.count())) == 0)
+    is_slow_ = true;
+}
+
+bool api_session::try_to_end(exchange& x) {
+  std::optional<http_reply> reply;
+  std::string problem;
+  try {
+    reply = x.on->channel.receive();
+  } catch (const std::runtime_error& e) {
+    problem = e.what();
+  }
+  auto now = limit_clock::now();
+  if (reply) {
+    on_reply(std::move(x), *reply);
+  } else if (now >= end_) {
+    // At the same time the server gives up, and may close the connection.
+    problem = time_ran_out(is_write(x.request.kind));
+    lose(std::move(x), true, problem);
+  } else if (!problem.empty()) {
+    lose(std::move(x), true, problem);
+  } else if (now > x.sent_at + slow_answer && x.request.is_outrun
+             && x.request.is_outrun()) {
+    api_result result{.is_stale = true};
+    x.then(result);
+  } else {
+    return false;
+  }
+  return true;
 }
 
 void api_session::on_reply(exchange x, const http_reply& reply) {
-  shared.date_offset_us
-    = reply.date_us ? *reply.date_us - read_machine_time().running_us : 0;
+  auto now = limit_clock::now();
+  auto running_us = read_machine_time().running_us;
+  shared.clock.note(reply.date_us, running_us - (now - x.sent_at) / 1us);
+  shared.date_offset_us = reply.date_us ? *reply.date_us - running_us : 0;
   auto result = result_of(x, reply);
   if (result.why.ok())
     shared.allowed |= bit_of(x.request.kind);
+  if (reply.status / 100 == 2 && is_write(x.request.kind))
+    shared.write_time = now - x.sent_at;
   if (auto on = std::move(x.on); !reply.is_last && reply.status != 401)
     idle_.push_back(std::move(on));
-  if (repeats(x, reply))
-    waiting_.push_front(std::move(x));
-  else
-    x.then(result);
-}
-
-bool api_session::repeats(exchange& x, const http_reply& reply) {
   if (reply.status == 429) {
-    auto seconds = std::max<int>(reply.retry_after_seconds.value_or(1), 1);
-    shared.quiet_until
-      = std::max(shared.quiet_until.load(), limit_clock::now() + seconds * 1s);
-    return true;
+    x.refusal = std::move(result.why);
+    x.not_before
+      = now + 1s * std::max<int>(reply.retry_after_seconds.value_or(1), 1);
+    return refused_.push_back(std::move(x));
   }
-  if (reply.status != 401)
-    return false;
-  // New connections read the token again.
-  idle_.clear();
-  shared.login->renews_after_denial(last_new_login_);
-  return !std::exchange(x.is_repeat, true);
+  if (reply.status == 401) {
+    // New connections read the token again.
+    idle_.clear();
+    shared.login->renews_after_denial(last_new_login_);
+    if (!std::exchange(x.is_repeat, true))
+      return waiting_.push_front(std::move(x));
+  }
+  x.then(result);
 }
 
 api_result api_session::result_of(const exchange& x,
                                   const http_reply& reply) const {
   auto status = reply.status;
   auto kind = x.request.kind;
-  api_result result{.status = status, .answer = read_answer(reply.body)};
+  api_result result{.answer = read_answer(reply.body)};
   auto& got = result.answer;
+  // A webhook may deny a request with any status and reason.
+  auto is_webhook = got.message.starts_with("admission webhook");
   result.is_stale
-    = (status == 404 && got.names_lease && !x.request.name.empty())
-      || (status == 409 && got.is_known && is_write(kind))
-      || (status == 410
-          && x.request.parameters.find("&continue=") != std::string::npos);
+    = !is_webhook
+      && ((status == 404 && got.names_lease && !x.request.name.empty())
+          || (is_write(kind)
+              && is_one_of(got.reason, {"Conflict", "AlreadyExists"}))
+          || (status == 410 && x.request.parameters.contains("&continue=")));
   auto is_whole = kind == verb::list || kind == verb::erase
                     ? got.is_known
                     : got.leases.size() == 1;
   if (result.is_stale || (status / 100 == 2 && is_whole))
     return result;
+  auto is_passing = status >= 500 || status == 408 || status == 429;
   auto text = got.is_known ? "the API server says " + std::to_string(status)
                                + ": " + message_of(got, x.on->token)
+              : is_passing ? "the API server, or a proxy before it, answers "
+                               + std::to_string(status)
                            : "the answer " + std::to_string(status)
                                + " is not that of an API server; check the URL";
-  auto says
-    = [&](auto* part) { return got.message.find(part) != std::string::npos; };
-  auto is_denied = status == 403 && !says("exceeded quota");
+  auto is_denied = status == 403 && !got.message.contains("exceeded quota");
+  result.lacks_right
+    = is_denied && !is_webhook && !got.message.contains("system:anonymous")
+      && got.message.contains(std::string{" cannot "}
+                              + verb_names.at(static_cast<std::size_t>(kind))
+                              + " resource ");
   if (status == 401)
     text += "; check the token";
-  else if (says("system:anonymous"))
+  else if (!is_webhook && got.message.contains("system:anonymous"))
     text += "; log in with ?password-file=FILE, which has a token";
-  else if (is_denied && says(" cannot "))
+  else if (result.lacks_right)
     text += "; `leasehold schema check` names the rights that are missing";
+  else if (got.reason == "Timeout")
+    text = time_ran_out(is_write(kind)) + "; " + text;
   // An API server that has just started refuses what it will soon allow again.
   auto has_worked = (shared.allowed & (is_denied ? bit_of(kind) : ~0u)) != 0;
-  auto is_in_doubt = status / 100 == 2 || status >= 500 || status == 408;
+  auto is_in_doubt = status / 100 == 2 || (is_passing && status != 429);
   if (is_in_doubt && is_write(kind))
     result.why = {ec::unknown_outcome, ec::none, text};
-  else if (status >= 500 || status == 408
+  else if (is_passing
            || (has_worked && (status == 401 || is_denied || !got.is_known)))
     result.why = {ec::unavailable, ec::none, text};
   else

@@ -6,6 +6,7 @@
 #include "leasehold/session/session_opener.hpp"
 
 #include <deque>
+#include <list>
 
 namespace leasehold::internal::kubernetes {
 
@@ -16,13 +17,16 @@ struct api_request {
   /// Each parameter begins with '&'.
   std::string parameters{};
   std::string body{};
+  /// Whether another write has got ahead of this one. Is asked only while the
+  /// answer is slow.
+  std::function<bool()> is_outrun{};
 };
 
 struct api_result {
   /// Not ok unless the API server has done the request, or `is_stale`.
   failure why{};
-  /// The HTTP status; 0 without a reply.
-  int status = 0;
+  /// The account's Role does not allow the request.
+  bool lacks_right = false;
   /// The Lease is absent or has changed, or the page of a list has expired.
   bool is_stale = false;
   api_answer answer{};
@@ -40,8 +44,12 @@ public:
   /// those that wait, so that what has begun also ends.
   void add(api_request request, on_result then);
 
-  /// Sends all requests, within one timeout of the store.
-  void run();
+  /// Sends all requests, and ends them within `limit`. Once `gives_up` is set,
+  /// those that wait after a 429 fail.
+  void run(duration limit, const std::atomic<bool>& gives_up = {});
+
+  /// Whether a write that takes as long as the last one would end in this run.
+  bool has_time_to_write() const;
 
   cluster& shared;
 
@@ -57,6 +65,10 @@ private:
     on_result then;
     bool is_repeat = false;
     std::unique_ptr<connection> on{};
+    limit_clock::time_point sent_at{};
+    /// After a 429: its text, and when the request may be sent again.
+    failure refusal{};
+    limit_clock::time_point not_before{};
   };
 
   static std::unique_ptr<connection> connect(const cluster& to,
@@ -72,13 +84,17 @@ private:
   std::string text_of(const api_request& request, connection& on) const;
 
   /// Ends the exchange that is answered first, so that a slow one delays no
-  /// other.
+  /// other. Returns after a short while if there is none.
   void receive_next();
 
-  void on_reply(exchange x, const http_reply& reply);
+  /// Ends `x`, and returns true, if its answer or the time for one has come.
+  bool try_to_end(exchange& x);
 
-  /// Sends the request again if the API server has refused it only for now.
-  bool repeats(exchange& x, const http_reply& reply);
+  /// Moves the refused requests whose pause is over to `waiting_`, or fails
+  /// them if their time is up.
+  void review_refused(bool gives_up);
+
+  void on_reply(exchange x, const http_reply& reply);
 
   api_result result_of(const exchange& x, const http_reply& reply) const;
 
@@ -89,8 +105,11 @@ private:
   session_opener<connection> opener_;
   std::vector<std::unique_ptr<connection>> idle_;
   std::deque<exchange> waiting_;
-  std::deque<exchange> in_flight_;
+  std::list<exchange> in_flight_;
+  std::list<exchange> refused_;
   bool is_running_ = false;
+  /// For a while in this run, no request was answered.
+  bool is_slow_ = false;
   limit_clock::time_point end_;
   /// Why this run sends nothing more; ok while it does.
   failure stopped_by_;

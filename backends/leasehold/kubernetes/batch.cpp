@@ -63,6 +63,16 @@ std::int64_t reliance_after(const operation& op, std::int64_t left_us) {
   }
 }
 
+/// A renewal that hangs must leave time for another.
+duration timeout_for(const cluster& on, std::span<const operation> ops) {
+  auto is_renewal = [](auto& x) { return x.kind == op_kind::renew; };
+  if (!on.is_default_timeout || ops.empty()
+      || !std::ranges::all_of(ops, is_renewal))
+    return on.timeout;
+  return webhook_timeout(std::ranges::max_element(ops, {}, &operation::ttl)->ttl
+                         / 2);
+}
+
 /// Runs the operations on one work ID, one after the other.
 class record_task {
 public:
@@ -148,14 +158,15 @@ private:
     lease_object next = seen;
     next.rec = before;
     auto last = before.number;
-    auto result = apply_operation(next.rec, last, op(), at.wall_us,
+    auto result = apply_operation(next.rec, last, op(), at.now_us,
                                   on_.options.history_runs);
     next.awaits_token = last != before.number;
     // A repeated acquire may have found a grant whose token is not stored.
+    auto resumes_grant
+      = result.ok() && seen.awaits_token && op().kind == op_kind::acquire;
     auto writes = result.ok()
                   && (next.rec != before || op().kind == op_kind::renew
-                      || op().kind == op_kind::checkpoint
-                      || (seen.awaits_token && op().kind == op_kind::acquire));
+                      || op().kind == op_kind::checkpoint || resumes_grant);
     if (!writes && !is_fresh)
       return false;
     if (!writes) {
@@ -169,18 +180,25 @@ private:
     }
     auto left_us
       = std::max<std::int64_t>(seen.ended_after_us - at.running_us, -1);
-    if (op().kind != op_kind::acquire || next.awaits_token)
+    if (op().kind != op_kind::acquire || next.awaits_token || resumes_grant)
       left_us = reliance_after(op(), left_us);
+    // Two slow writes would leave too little of the lease for a renewal.
+    if (resumes_grant)
+      result.expires_us = next.rec.expires_us = at.now_us + left_us;
     next.rec.number = before.number;
     next.write_id = write_id_ = system_random()->next();
     next.lasts_us = left_us;
-    next.ends_us = std::max(at.wall_us, at.server_us) + left_us;
+    next.ends_us = on_.wall_times().second + left_us;
     result_ = std::move(result);
     write(next);
     return true;
   }
 
   void write(const lease_object& x) {
+    // The caller repeats the operation, and the write then has a whole timeout.
+    if (std::exchange(has_written_, true) && !api_.has_time_to_write())
+      return fail({ec::unavailable, ec::none,
+                   "the API server is slow to write, and time ran out"});
     auto on_answer = [this](api_result& got) {
       is_in_doubt_ = is_in_doubt_ || got.is_stale;
       if (got.is_stale)
@@ -195,10 +213,14 @@ private:
     if (op().kind == op_kind::forget)
       return api_.add({verb::erase, name(), {}, deletion_of(x)}, on_answer);
     auto body = to_json(on_.options.table.plain(), x);
-    api_.add(x.uid.empty()
-               ? api_request{verb::create, {}, {}, std::move(body)}
-               : api_request{verb::update, name(), {}, std::move(body)},
-             on_answer);
+    if (x.uid.empty())
+      return api_.add({verb::create, {}, {}, std::move(body)}, on_answer);
+    // A renewal that a checkpoint has beaten must not wait for its refusal.
+    auto is_outrun = [this, version = x.version] {
+      auto known = on_.cache.find(op().work_id);
+      return known && known->version > version;
+    };
+    api_.add({verb::update, name(), {}, std::move(body), is_outrun}, on_answer);
   }
 
   void on_written(const seen_lease& seen) {
@@ -233,6 +255,7 @@ private:
   std::uint64_t write_id_ = 0;
   /// A write of the operation may have taken effect.
   bool is_in_doubt_ = false;
+  bool has_written_ = false;
   /// The highest token that this process knew of when the operation began.
   std::int64_t highest_before_ = 0;
 };
@@ -243,11 +266,12 @@ seen_lease take_in(cluster& from, lease_object x) {
   if (x.awaits_token)
     x.rec.number = std::max(x.rec.number, std::min(x.version, token_limit)
                                             + from.token_offset);
-  return from.cache.note(std::move(x), from.now());
+  return from.cache.note(std::move(x), from.now(), from.wall_times().first);
 }
 
 std::vector<outcome> execute_batch(api_session& api,
-                                   std::span<const operation> ops) {
+                                   std::span<const operation> ops,
+                                   const std::atomic<bool>& gives_up) {
   std::vector<outcome> results(ops.size());
   std::deque<record_task> tasks;
   std::map<std::string_view, record_task*> by_work_id;
@@ -261,7 +285,7 @@ std::vector<outcome> execute_batch(api_session& api,
   }
   for (auto& x : tasks)
     x.begin();
-  api.run();
+  api.run(timeout_for(api.shared, ops), gives_up);
   return results;
 }
 

@@ -6,6 +6,7 @@
 #include "leasehold/session/store_call.hpp"
 #include "leasehold/sql/schema.hpp"
 #include "leasehold/tls/store_tls.hpp"
+#include "leasehold/url/default_timeout.hpp"
 
 #include <array>
 
@@ -27,6 +28,8 @@ inline constexpr std::int64_t token_limit = std::int64_t{1} << 53;
 struct cluster {
   table_options options;
   duration timeout{0};
+  /// The user has not chosen it, so it is lowered to fit each renewal.
+  bool is_default_timeout = false;
   /// A token is the resourceVersion of its grant, plus this.
   std::int64_t token_offset = 0;
 
@@ -42,8 +45,9 @@ struct cluster {
   std::shared_ptr<login_source> login;
 
   lease_cache cache;
-  /// After a 429, nothing is sent before this time.
-  std::atomic<limit_clock::time_point> quiet_until{};
+  server_clock clock;
+  /// How long the latest write took.
+  std::atomic<limit_clock::duration> write_time{};
   /// A bit for each verb that the API server has ever allowed.
   std::atomic<unsigned> allowed{0};
   /// The header Date of the latest reply, less the uptime; 0 if it had none.
@@ -52,11 +56,18 @@ struct cluster {
   std::atomic<std::int64_t> skipped_us{0};
 
   moment now() const {
+    auto at = clock.read();
+    return {at.now_us + skipped_us, at.running_us + skipped_us};
+  }
+
+  /// The time by the header Date, or 0, and by this machine's wall clock. The
+  /// earlier one comes first.
+  std::pair<std::int64_t, std::int64_t> wall_times() const {
     auto own = read_machine_time();
-    auto running_us = own.running_us + skipped_us;
     auto offset_us = date_offset_us.load();
-    return {own.wall_us + skipped_us, running_us,
-            offset_us == 0 ? 0 : running_us + offset_us};
+    return std::minmax(
+      {offset_us == 0 ? 0 : own.running_us + offset_us + skipped_us,
+       own.wall_us + skipped_us});
   }
 };
 

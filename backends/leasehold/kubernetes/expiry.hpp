@@ -4,21 +4,12 @@
 #pragma once
 
 #include "leasehold/kubernetes/lease_object.hpp"
-
-#include <mutex>
-#include <unordered_map>
+#include "leasehold/session/seen_cache.hpp"
+#include "leasehold/session/server_clock.hpp"
 
 namespace leasehold::internal::kubernetes {
 
-/// One moment on three clocks, in microseconds.
-struct moment {
-  /// This machine's wall clock, which gives the times in records.
-  std::int64_t wall_us = 0;
-  /// This machine's uptime, which never jumps.
-  std::int64_t running_us = 0;
-  /// By the header Date of the latest reply; 0 if that had none.
-  std::int64_t server_us = 0;
-};
+using moment = server_clock::moment;
 
 /// A Lease as this process has read or written it.
 struct seen_lease : lease_object {
@@ -29,26 +20,11 @@ struct seen_lease : lease_object {
   backend::record record_at(moment at) const;
 };
 
-/// The latest write that this process has seen of each lease that is not
-/// released. Thread-safe.
-class lease_cache {
-public:
+struct lease_cache : seen_cache<seen_lease> {
   /// Takes a Lease that has arrived by `at`, and works out when it lapses.
-  seen_lease note(lease_object x, moment at);
-
-  std::optional<seen_lease> find(const std::string& work_id) const;
-
-  void erase(const std::string& work_id);
-
-private:
-  struct slot {
-    seen_lease seen;
-    std::int64_t kept_until_us = 0;
-  };
-
-  mutable std::mutex mtx_;
-  std::unordered_map<std::string, slot> all_;
-  std::int64_t next_cleaning_us_ = 0;
+  /// `surely_us` is the earlier of this machine's wall clock and the header
+  /// Date, or 0 without that header.
+  seen_lease note(lease_object x, moment at, std::int64_t surely_us);
 };
 
 } // namespace leasehold::internal::kubernetes

@@ -4,8 +4,6 @@
 #include "leasehold/kubernetes/api_session.hpp"
 #include "leasehold/kubernetes/store.hpp"
 
-#include <cstdlib>
-
 namespace leasehold::internal::kubernetes {
 
 failure check_rights(const std::shared_ptr<cluster>& on) {
@@ -32,18 +30,14 @@ failure check_rights(const std::shared_ptr<cluster>& on) {
   for (const auto& x : requests) {
     const auto* right = verb_names.at(static_cast<std::size_t>(x.kind));
     api.add(x, [&, right](const api_result& got) {
-      // Quotas and admission rules also answer 403.
-      auto denial = std::string{"cannot "} + right + " resource";
-      const auto& text = got.answer.message;
-      if (got.status != 403 || text.find(denial) == text.npos
-          || text.find("system:anonymous") != text.npos) {
+      if (!got.lacks_right) {
         other = got.why;
         return;
       }
       missing.emplace_back(right);
       example = got.why.detail.substr(0, got.why.detail.rfind(';'));
     });
-    api.run();
+    api.run(on->timeout);
     if (!other.ok())
       return other;
   }
@@ -57,23 +51,14 @@ failure check_rights(const std::shared_ptr<cluster>& on) {
 }
 
 failure inspect(const std::shared_ptr<cluster>& on) {
-  using namespace std::chrono_literals;
   auto got = make_store(on)->list({.work_id = probe_id});
-  auto at = on->now();
-  if (got.code != ec::none)
+  if (got.code != ec::none || on->clock.has_date())
     return {got.code, got.also, got.detail};
-  if (at.server_us == 0)
-    return {ec::none, ec::none,
-            "its answers have no header Date, so only a process that waits "
-            "takes over from a holder that has crashed"};
-  auto off = std::chrono::round<std::chrono::seconds>(
-    duration{std::abs(at.server_us - at.wall_us)});
-  if (off <= 2s)
-    return {};
-  return {ec::none, ec::none,
-          "its clock is " + format_duration(off)
-            + (at.server_us > at.wall_us ? " ahead of" : " behind")
-            + " ours; if ours is the wrong one, schedules are off by as much"};
+  return {
+    ec::none, ec::none,
+    "its answers have no header Date, so each machine uses its own clock, "
+    "and only a process that waits takes over from a holder that has "
+    "crashed"};
 }
 
 } // namespace leasehold::internal::kubernetes

@@ -229,7 +229,9 @@ api_answer read_answer(std::string_view body) {
   auto is_shallow = [](int depth, auto, auto&) { return depth < 16; };
   auto all = json::parse(std::string{body}, is_shallow, false);
   auto kind = take_text(all, "kind");
-  api_answer result{is_one_of(kind, {"Lease", "LeaseList", "Status"})};
+  // The Status with which the server ends a request that is late has no kind.
+  api_answer result{is_one_of(kind, {"Lease", "LeaseList", "Status"})
+                    || take_text(all, "status") == "Failure"};
   if (kind == "Lease")
     result.leases.push_back(read_lease(all));
   for (auto& item : take_member(all, "items"))
@@ -238,6 +240,7 @@ api_answer read_answer(std::string_view body) {
   auto details = take_object(all, "details");
   result.next_page = take_text(metadata, "continue");
   result.message = take_text(all, "message");
+  result.reason = take_text(all, "reason");
   result.names_lease = take_text(details, "kind") == "leases";
   return result;
 }

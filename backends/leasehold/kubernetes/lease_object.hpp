@@ -53,8 +53,9 @@ struct api_answer {
   std::vector<lease_object> leases{};
   /// Where the next page of a list begins; empty after the last.
   std::string next_page{};
-  /// The text of a Status, and whether it is about a Lease.
+  /// The text and the reason of a Status, and whether it is about a Lease.
   std::string message{};
+  std::string reason{};
   bool names_lease = false;
 };
 

@@ -5,6 +5,7 @@
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/kubernetes/batch.hpp"
+#include "leasehold/support/overlapping_calls.hpp"
 
 #include <map>
 
@@ -12,26 +13,26 @@ namespace leasehold::internal::kubernetes {
 
 namespace {
 
-class lease_store : public backend::store {
+/// The lists and sweeps of one call.
+class lister {
 public:
-  explicit lease_store(std::shared_ptr<cluster> on) : api_(std::move(on)) {
+  lister(api_session& api, const std::atomic<bool>& gives_up)
+    : api_(api), gives_up_(gives_up) {
     // nop
   }
 
-  std::vector<outcome> execute(std::span<const operation> ops) override {
-    return execute_batch(api_, ops);
-  }
-
-  listing list(const list_query& query) override {
-    // A lease that lapses while the list is on its way may have been renewed.
-    auto at = api_.shared.now();
+  listing list(const list_query& query) {
+    auto began_us = api_.shared.now().running_us;
     reading got;
     // There are no entities, so the API server need not search for them.
     if (!fleet::is_entity_record(start_of(query)))
       read_page(query, got, {}, [] {});
-    api_.run();
+    api_.run(api_.shared.timeout, gives_up_);
+    // A lease that lapses while the list is on its way may have been renewed.
+    auto end = api_.shared.now();
+    const moment at{end.now_us - (end.running_us - began_us), began_us};
     auto result = result_of<listing>(got.why);
-    result.now_us = at.wall_us;
+    result.now_us = at.now_us;
     for (auto pos = got.leases.lower_bound(first_work_id(query));
          got.why.ok() && pos != got.leases.end()
          && add_row(result, query, pos->first, pos->second.record_at(at));)
@@ -39,7 +40,7 @@ public:
     return result;
   }
 
-  sweep_result sweep(const sweep_query& query) override {
+  sweep_result sweep(const sweep_query& query) {
     sweep_result result;
     auto on_deletion = [&result](const api_result& got) {
       if (!got.why.ok())
@@ -52,11 +53,11 @@ public:
     read_page(all, got, {}, [&] {
       auto at = api_.shared.now();
       for (auto& [work_id, x] : got.leases)
-        if (is_swept(work_id, x.record_at(at), query, at.wall_us))
+        if (is_swept(work_id, x.record_at(at), query, at.now_us))
           api_.add({verb::erase, name_of(table(), work_id), {}, deletion_of(x)},
                    on_deletion);
     });
-    api_.run();
+    api_.run(api_.shared.timeout, gives_up_);
     return got.why.ok() ? result : result_of<sweep_result>(got.why);
   }
 
@@ -90,7 +91,7 @@ private:
         read_page(query, to, {}, then);
       } else {
         for (auto& x : got.answer.leases)
-          take(std::move(x), !query.work_id.empty(), to);
+          take(std::move(x), query, to);
         got.answer.next_page.empty()
           ? then()
           : read_page(query, to, got.answer.next_page, then);
@@ -98,9 +99,15 @@ private:
     });
   }
 
-  void take(lease_object x, bool is_alone, reading& to) {
+  void take(lease_object x, const list_query& query, reading& to) {
     if (!x.damage.empty()) {
-      to.why = {is_alone ? ec::store_failed : ec::none, ec::none, x.damage};
+      // A pause that cannot be read must not count as none.
+      auto is_needed = !query.work_id.empty()
+                       || (x.work_id.starts_with(wish_prefix)
+                           && query.prefix.starts_with(reserved_prefix)
+                           && x.work_id.starts_with(query.prefix));
+      if (to.why.ok())
+        to.why = {is_needed ? ec::store_failed : ec::none, ec::none, x.damage};
       return;
     }
     // A copy that somebody has made under another name is no record.
@@ -110,7 +117,63 @@ private:
     to.leases.insert_or_assign(seen.work_id, seen);
   }
 
-  api_session api_;
+  api_session& api_;
+  const std::atomic<bool>& gives_up_;
+};
+
+/// Gives each call a session of its own, so that calls can overlap.
+class lease_store : public backend::store {
+  // Before its use, since its result is deduced.
+  template <class F>
+  auto with_session(F call) {
+    std::list<api_session> own;
+    std::unique_lock guard{mtx_};
+    if (idle_.empty())
+      own.emplace_back(on_);
+    else
+      own.splice(own.end(), idle_, idle_.begin());
+    guard.unlock();
+    auto result = call(own.front());
+    const std::lock_guard again{mtx_};
+    if (idle_.size() < most_idle_sessions)
+      idle_.splice(idle_.begin(), own);
+    return result;
+  }
+
+public:
+  explicit lease_store(std::shared_ptr<cluster> on)
+    : on_(std::move(on)), calls_{on_->timeout} {
+    // nop
+  }
+
+  std::vector<outcome> execute(std::span<const operation> ops) override {
+    return with_session(
+      [&](auto& api) { return execute_batch(api, ops, calls_.is_closing); });
+  }
+
+  listing list(const list_query& query) override {
+    return with_session([&](auto& api) {
+      return lister{api, calls_.is_closing}.list(query);
+    });
+  }
+
+  sweep_result sweep(const sweep_query& query) override {
+    return with_session([&](auto& api) {
+      return lister{api, calls_.is_closing}.sweep(query);
+    });
+  }
+
+  overlapping_calls* overlap() noexcept override {
+    return &calls_;
+  }
+
+private:
+  static constexpr std::size_t most_idle_sessions = 4;
+
+  std::shared_ptr<cluster> on_;
+  overlapping_calls calls_;
+  std::mutex mtx_;
+  std::list<api_session> idle_;
 };
 
 } // namespace

@@ -3,6 +3,7 @@
 
 #include "leasehold/session/first_session.hpp"
 #include "leasehold/support/text.hpp"
+#include "leasehold/url/default_timeout.hpp"
 #include "leasehold/url/drivers.hpp"
 #include "leasehold/url/lasting_openssl.hpp"
 #include "leasehold/url/url_reader.hpp"
@@ -25,6 +26,8 @@ public:
 namespace {
 
 constexpr auto highest_state_limit = std::size_t{512} * 1024 * 1024;
+
+constexpr duration usual_timeout = std::chrono::seconds{3};
 
 failure invalid(std::string detail) {
   return {ec::config_invalid, ec::none, std::move(detail)};
@@ -52,7 +55,10 @@ store_source::store_source(std::string_view url, store_options options)
 std::variant<store_source, failure> store_source::parse(std::string_view text,
                                                         store_options options) {
   using namespace std::chrono_literals;
-  if (options.timeout < 100ms || options.timeout > 10min)
+  if (options.timeout == 0s && !internal::has_webhooks(text))
+    options.timeout = usual_timeout;
+  if (options.timeout != 0s
+      && (options.timeout < 100ms || options.timeout > 10min))
     return invalid(
       "store timeout "
       + internal::format_duration(std::max(options.timeout, duration{0}))
@@ -112,7 +118,9 @@ std::variant<store_source, failure>
 store_source::of(soci::connection_pool& pool, store_options options,
                  std::string_view parameters) {
   using namespace std::chrono_literals;
-  auto limit = std::clamp<duration>(options.timeout, 0ms, 10min);
+  auto limit = options.timeout == 0s
+                 ? usual_timeout
+                 : std::clamp<duration>(options.timeout, 0ms, 10min);
   std::size_t position = 0;
   if (!pool.try_lease(position, static_cast<int>(limit / 1ms)))
     return failure{ec::unavailable, ec::none,
@@ -218,11 +226,13 @@ failure store_source::prepare_schema(schema_policy policy) const {
 
 namespace leasehold::internal {
 
-backend::store_options options_for(duration store_timeout,
+backend::store_options options_for(std::string_view url, duration store_timeout,
                                    std::size_t max_state_bytes) {
   using namespace std::chrono_literals;
   backend::store_options result;
-  result.timeout = std::clamp<duration>(store_timeout, 100ms, 3s);
+  if (store_timeout != 0s)
+    result.timeout = std::clamp<duration>(
+      store_timeout, 100ms, has_webhooks(url) ? 10min : backend::usual_timeout);
   result.max_state_bytes = max_state_bytes;
   return result;
 }

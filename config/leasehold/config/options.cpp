@@ -178,8 +178,8 @@ constexpr std::array options{
     "Number of sessions for ordinary requests. Renewals have their own.",
     "4"},
   option{"store.timeout", duration, "3s", "100ms 10m",
-    "Timeout for one request to the store. The default is lowered "
-    "automatically to fit a short ttl.",
+    "Timeout for one request to the store. The default is 12s on Kubernetes, "
+    "and is lowered to fit a short ttl.",
     "2s"},
   LEASEHOLD_SHARED("defaults.", reloadable),
   option{"pools[].name", text, "", "",

@@ -160,6 +160,8 @@ struct store_options {
   /// password command runs, and the digest of the store's identity, or 0.
   std::string password_directory = {};
   std::uint64_t identity = 0;
+  /// The user has set `timeout`. Otherwise it may depend on the store.
+  bool has_timeout = false;
 };
 
 enum class log_level : std::uint8_t { error, warning, info, debug };

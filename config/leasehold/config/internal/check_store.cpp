@@ -109,6 +109,7 @@ void check_password(const scope& root, store_options& store) {
 } // namespace
 
 void check_store(const scope& root, store_options& store) {
+  store.has_timeout = root.has("store.timeout");
   if (root.has("store.url-file"))
     read_url_file(root, store);
   else if (root.is_missing("store.url") && root.is_missing("store.url-file")
