@@ -141,10 +141,10 @@ struct client_options {
   /// rates. Absent means ttl / 100 + 10 ms. Cut to ttl / 4, also if given.
   std::optional<duration> margin{};
 
-  /// Timeout for one answer of the store. Zero means 5 s, and on Kubernetes
-  /// 12 s. Should be well below ttl, which is not checked: a store that is
-  /// silent for longer than the window costs the lease.
-  duration store_timeout{0};
+  /// Timeout for one answer of the store. Must be positive. Absent means 5 s,
+  /// and on Kubernetes 12 s. Should be well below ttl, which is not checked: a
+  /// store that is silent for longer than the window costs the lease.
+  std::optional<duration> store_timeout{};
 
   /// What a client that is built from a URL or a source does about the tables
   /// when it is built. Anything but `off` asks the store then.

@@ -5,6 +5,7 @@
 
 #include <chrono>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -14,7 +15,7 @@ namespace leasehold {
 /// not need one. `store_timeout` limits each call to the store, as in
 /// lease_options. Fails with config_invalid.
 spawned<fleet_actor> spawn_fleet(caf::actor_system& sys, backend_actor store,
-                                 duration store_timeout = {});
+                                 std::optional<duration> store_timeout = {});
 
 /// Returns the FLEET `control` with the interface that triggers and resets
 /// units.

@@ -41,10 +41,10 @@ struct lease_options {
 
   retry_policy retry{};
 
-  /// Longest wait for one answer of the store. Zero means 5 s, and on
+  /// Longest wait for one answer of the store. Absent means 5 s, and on
   /// Kubernetes 12 s. Should be well below ttl. This and the interval are cut
   /// to 100 years, so that "for ever" is a value.
-  duration store_timeout{0};
+  std::optional<duration> store_timeout{};
 
   std::size_t max_state_bytes = default_max_state_bytes;
 

@@ -25,8 +25,8 @@ blocking::client_options options_of(const leasehold_options& given) {
                                         : internal::default_holder();
   x.contact = text("contact", given.contact);
   x.ttl = seconds("ttl", given.ttl, x.ttl);
-  x.store_timeout
-    = seconds("store_timeout", given.store_timeout, x.store_timeout);
+  if (given.store_timeout != 0)
+    x.store_timeout = seconds("store_timeout", given.store_timeout);
   if (given.max_state_bytes != 0)
     x.max_state_bytes = given.max_state_bytes;
   x.observer = make_log();

@@ -157,7 +157,7 @@ BOOST_AUTO_TEST_CASE(an_exit_waits_for_a_silent_store_only_one_timeout) {
   pass(1100ms);
   BOOST_TEST(got->ended);
   auto exit = await_releases();
-  pass(lease_options{}.store_timeout + 50ms);
+  pass(5s + 50ms);
   BOOST_TEST(exit->ended);
 }
 

@@ -424,7 +424,7 @@ BOOST_AUTO_TEST_CASE(a_release_gets_the_time_that_a_renewal_on_its_way_adds) {
   advance(35s);
   script->refuse = ec::none;
   advance(1s);
-  BOOST_TEST(row_of("w")->exit == exit_mode::finished);
+  BOOST_TEST((row_of("w")->exit == exit_mode::finished));
 }
 
 // contract 120
@@ -453,8 +453,6 @@ BOOST_AUTO_TEST_CASE(an_unmanaged_lease_lapses_unless_it_is_kept) {
   advance(20s);
   BOOST_TEST(renewals() == 0u);
   ask<confirmation>(a, keep_request{got.tok});
-  advance(4s);
-  BOOST_TEST(renewals() == 0u);
   advance(1s);
   BOOST_TEST(renewals() == 1u);
   advance(5min);

@@ -293,7 +293,7 @@ BOOST_AUTO_TEST_CASE(a_silent_or_closed_first_host_is_passed_over) {
   proxy.swallow();
   auto began = steady_clock::now();
   BOOST_TEST(world.source(url).check_schema().detail == "");
-  BOOST_TEST((steady_clock::now() - began < world.options.timeout / 2));
+  BOOST_TEST((steady_clock::now() - began < world.options.timeout.value() / 2));
   proxy.heal();
   proxy.refuse();
   BOOST_TEST(world.source(url).check_schema().detail == "");

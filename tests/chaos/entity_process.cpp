@@ -157,8 +157,7 @@ private:
 
 backend::listing read_records(const std::string& id_prefix) {
   auto source = std::get<backend::store_source>(backend::store_source::parse(
-    internal::environment_value("LEASEHOLD_STORE"),
-    internal::options_for(1min, default_max_state_bytes)));
+    internal::environment_value("LEASEHOLD_STORE")));
   auto got = source.open()->list(
     {.prefix = fleet::entity_work_id(entity_type, id_prefix),
      .with_state = true});

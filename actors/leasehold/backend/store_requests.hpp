@@ -9,6 +9,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <unordered_map>
 #include <utility>
 #include <vector>
@@ -44,11 +45,12 @@ inline duration slowest_call_of(const backend_actor& store) {
   return facts != nullptr ? facts->slowest_call : duration::zero();
 }
 
-/// How long to wait for an answer of `store`. Zero in `given` means a default.
-inline duration timeout_on(const backend_actor& store, duration given) {
-  return given != duration::zero() ? std::min(given, max_duration)
-                                   : std::max<duration>(std::chrono::seconds{5},
-                                                        slowest_call_of(store));
+/// How long to wait for an answer of `store`.
+inline duration timeout_on(const backend_actor& store,
+                           std::optional<duration> given) {
+  constexpr duration usual = std::chrono::seconds{5};
+  return std::min(given.value_or(std::max(usual, slowest_call_of(store))),
+                  max_duration);
 }
 
 /// Whether the store is in this process, so that no other can wait for it.

@@ -209,13 +209,14 @@ private:
 } // namespace fleet
 
 spawned<fleet_actor> spawn_fleet(caf::actor_system& sys, backend_actor store,
-                                 duration store_timeout) {
+                                 std::optional<duration> store_timeout) {
   if (!store)
     return fail(ec::nil_backend, {}, ec::config_invalid);
-  if (store_timeout < duration::zero())
-    return fail(ec::config_invalid, "a store_timeout of "
-                                      + internal::format_duration(store_timeout)
-                                      + " is invalid; it must be positive");
+  if (store_timeout && store_timeout <= duration::zero())
+    return fail(ec::config_invalid,
+                "a store_timeout of "
+                  + internal::format_duration(*store_timeout)
+                  + " is invalid; it must be positive");
   auto limit = internal::timeout_on(store, store_timeout);
   return fleet_actor{sys.spawn<fleet::fleet_server>(std::move(store), limit)};
 }

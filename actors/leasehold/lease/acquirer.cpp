@@ -183,10 +183,10 @@ void acquirer::submit(std::uint64_t id, const std::string& work_id,
      .is_run = attempted.is_run});
   ++in_flight_;
   if (resolves_doubt)
-    settle_by_ = std::max(
-      settle_by_,
-      attempted.doubt_since.value_or(self_->clock().now())
-        + outage_wait::settle_limit(attempted.ttl, options_.store_timeout));
+    settle_by_ = std::max(settle_by_,
+                          attempted.doubt_since.value_or(self_->clock().now())
+                            + outage_wait::settle_limit(
+                              attempted.ttl, options_.store_timeout.value()));
   auto conclude = [this, id, attempted, resolves_doubt](
                     const std::string& unit, backend::outcome& got,
                     const send_time& sent) mutable {
@@ -456,7 +456,7 @@ void acquirer::time_out(std::uint64_t id) {
   auto why = x.outage.error();
   if (!why)
     why = timeout_of_claim({x.request.work_id}, x.request.timeout);
-  abandon(id, std::move(why), options_.store_timeout);
+  abandon(id, std::move(why), options_.store_timeout.value());
 }
 
 void acquirer::abandon(std::uint64_t id, caf::error why, duration limit) {

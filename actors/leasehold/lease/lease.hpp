@@ -27,9 +27,9 @@ class lease : public lease_impl::base,
 public:
   lease(caf::actor_config& cfg, backend_actor store, lease_options options)
     : lease_impl::base(cfg),
-      shares<const fleet::lease_facts>{{store.address(), options.store_timeout,
-                                        options.ttl, options.holder_id,
-                                        options.contact, options.peers}},
+      shares<const fleet::lease_facts>{
+        {store.address(), options.store_timeout.value(), options.ttl,
+         options.holder_id, options.contact, options.peers}},
       options_(std::move(options)), outbox_(this, std::move(store), options_),
       state_waits_(this, renewal_),
       states_(this, outbox_, state_waits_, options_),

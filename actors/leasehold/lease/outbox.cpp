@@ -61,12 +61,11 @@ std::size_t move_acquires_to_end(const std::vector<backend::operation>& ops,
 outbox::outbox(lease_impl::base* self, backend_actor store,
                const lease_options& options)
   : self_(self), clock_(options.clock),
-    requests_(std::move(store), options.store_timeout),
-    store_timeout_(options.store_timeout), lanes_{
-                                             lane{flow_limit{store_timeout_}},
-                                             lane{flow_limit::for_states(
-                                               store_timeout_)},
-                                             lane{flow_limit{store_timeout_}}} {
+    requests_(std::move(store), options.store_timeout.value()),
+    store_timeout_(options.store_timeout.value()),
+    lanes_{lane{flow_limit{store_timeout_}},
+           lane{flow_limit::for_states(store_timeout_)},
+           lane{flow_limit{store_timeout_}}} {
   // nop
 }
 

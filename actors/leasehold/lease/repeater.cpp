@@ -97,7 +97,7 @@ void repeater::explain_fence(serial id, backend::outcome got,
   request.query.work_id = op.work_id;
   request.query.with_history = true;
   post(self_, std::move(request))
-    .request(outbox_.store(), options_.store_timeout)
+    .request(outbox_.store(), options_.store_timeout.value())
     .then(
       [conclude, doubt, op, got = std::move(got)](backend::listing& found) {
         if (is_outage(found.code))

@@ -9,7 +9,7 @@ namespace leasehold::internal {
 share_calls::share_calls(lease_impl::base* self, outbox& out,
                          const lease_options& lease_settings)
   : options(lease_settings), self_(self), outbox_(out),
-    io_(self, out.store(), lease_settings.store_timeout) {
+    io_(self, out.store(), lease_settings.store_timeout.value()) {
   // nop
 }
 

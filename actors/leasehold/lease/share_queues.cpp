@@ -86,7 +86,8 @@ void share_queues::cancel(std::uint64_t ticket) {
     x.refusal = cancelled_acquire(x.request.work_id);
     // An attempt in flight may go on for one store timeout.
     if (x.share)
-      deadlines_.set(x.id, self_->clock().now() + options_.store_timeout);
+      deadlines_.set(x.id,
+                     self_->clock().now() + options_.store_timeout.value());
     else
       answer(x, x.refusal);
   }
@@ -116,7 +117,7 @@ void share_queues::on_deadline(call& x) {
       return turn_back(x);
     if (x.share)
       return post_anon(lease_impl{self_}, cancel_acquire{x.attempt});
-    return answer(x, x.refusal, options_.store_timeout);
+    return answer(x, x.refusal, options_.store_timeout.value());
   }
   deadlines_.set(x.id, self_->clock().now() + overtime);
   x.refusal = line.outage.error()
@@ -129,7 +130,7 @@ void share_queues::on_deadline(call& x) {
     line.impatient.insert(x.id);
     lines_.look(line.at);
   } else if (!x.share) {
-    answer(x, x.refusal, options_.store_timeout);
+    answer(x, x.refusal, options_.store_timeout.value());
   }
 }
 
@@ -294,7 +295,8 @@ void share_queues::end_round(const queue_ptr& line,
   for (auto id : std::set{line->impatient})
     if (auto& x = calls_.at(id);
         id <= line->listed_for && !x.share
-        && !(verdict.is_changing && now - x.began < options_.store_timeout))
+        && !(verdict.is_changing
+             && now - x.began < options_.store_timeout.value()))
       answer(x, x.refusal             ? x.refusal
                 : at->claim.is_nested ? own_lock_refusal(at->claim.name)
                 : verdict.why         ? verdict.why
@@ -417,8 +419,8 @@ void share_queues::answer(call& x, caf::expected<grant> what, duration limit) {
     if (auto own = line.asked.lock(); own && line.is_entering) {
       // A token that is left half opened keeps everybody out for its ttl.
       if (at.claim.places != 0 || own->lock.number() != 0)
-        limit
-          = outage_wait::settle_limit(own->terms->ttl, options_.store_timeout);
+        limit = outage_wait::settle_limit(own->terms->ttl,
+                                          options_.store_timeout.value());
       line.settle = readers_.owe(own, at.claim.name, limit);
     }
     lines_.close(line.at);

@@ -11,7 +11,7 @@ namespace leasehold::internal {
 state_fetcher::state_fetcher(lease_impl::base* self, outbox& out,
                              state_waits& waits, const lease_options& options)
   : self_(self), outbox_(out), waits_(waits), clock_(*options.clock),
-    flow_(flow_limit::for_states(options.store_timeout)) {
+    flow_(flow_limit::for_states(options.store_timeout.value())) {
   // nop
 }
 

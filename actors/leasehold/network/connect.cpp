@@ -70,7 +70,7 @@ internal::source_parts read_node_url(const std::string& text,
                                 + " cannot be chosen by a client of a node; "
                                   "set it on the node"};
   auto settings = take_parameters(in);
-  settings.timeout = options.timeout;
+  settings.timeout = options.timeout.value_or(internal::usual_timeout);
   settings.max_state_bytes = options.max_state_bytes;
   auto names = internal::split_list(in.hosts, ',');
   std::shared_ptr<network::node_list> nodes;

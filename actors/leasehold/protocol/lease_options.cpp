@@ -54,10 +54,10 @@ caf::error check(const lease_options& options) {
   if (options.peers)
     if (auto contact = options.peers->contact(options.contact); !contact)
       return contact.error();
-  if (options.store_timeout < duration::zero())
+  if (options.store_timeout && options.store_timeout <= duration::zero())
     return fail(ec::config_invalid,
                 "a store_timeout of "
-                  + internal::format_duration(options.store_timeout)
+                  + internal::format_duration(*options.store_timeout)
                   + " is invalid; it must be positive");
   return {};
 }

@@ -34,11 +34,12 @@ const backend::outcome& worse_of(const backend::outcome& x,
 
 renewal::renewal(caf::actor_config& cfg, backend_actor store,
                  caf::actor_addr lease, lease_options options)
-  : renewal_impl::base(cfg), store_(std::move(store), options.store_timeout),
+  : renewal_impl::base(cfg),
+    store_(std::move(store), options.store_timeout.value()),
     lease_(std::move(lease)), options_(std::move(options)),
     slowest_call_(slowest_call_of(store_.store())),
     quantum_(quantum_of(options_.renew)),
-    flow_(options_.store_timeout, statement_rows) {
+    flow_(options_.store_timeout.value(), statement_rows) {
   // nop
 }
 

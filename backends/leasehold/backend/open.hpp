@@ -59,9 +59,9 @@ struct store_options {
   std::string table = "leasehold_leases";
 
   /// Each call on a store ends within this time (and at most 200 ms more),
-  /// whatever server and network do. From 100 ms to 10 minutes. Zero means 3 s,
-  /// and on Kubernetes 12 s, or less for the renewals of a short ttl.
-  duration timeout{0};
+  /// whatever server and network do. From 100 ms to 10 minutes. Absent means 3
+  /// s, and on Kubernetes 12 s, or less for the renewals of a short ttl.
+  std::optional<duration> timeout{};
 
   /// Larger checkpoints are refused with `state_too_large`. At most 512 MiB.
   std::size_t max_state_bytes = default_max_state_bytes;
@@ -248,10 +248,14 @@ private:
 
 namespace leasehold::internal {
 
+/// The default of store_options::timeout on all stores but Kubernetes.
+inline constexpr duration usual_timeout = std::chrono::seconds{3};
+
 /// The options for a holder with this store timeout and size limit. Each call
 /// ends within 3 s, except on Kubernetes, so that the holder has time for
 /// another.
-backend::store_options options_for(std::string_view url, duration store_timeout,
+backend::store_options options_for(std::string_view url,
+                                   std::optional<duration> store_timeout,
                                    std::size_t max_state_bytes);
 
 /// A store whose tables are ready, or why not.

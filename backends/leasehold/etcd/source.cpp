@@ -86,7 +86,7 @@ std::shared_ptr<table> table_of(const std::string& url,
   auto path = folder.empty() ? "" : '/' + folder + '/';
   result->hosts = hosts_in(in);
   result->keys.prefix = path + result->options.table.plain() + '/';
-  result->timeout = options.timeout;
+  result->timeout = options.timeout.value_or(usual_timeout);
   result->options.display = in.display(in.scheme + "://" + in.shown_user()
                                        + in.hosts + percent_encode(path, "/"));
   return result;

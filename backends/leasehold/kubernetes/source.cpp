@@ -101,9 +101,8 @@ std::shared_ptr<cluster> cluster_of(const std::string& url,
     in.refuse(std::string{"has a scheme before its host; write "}
               + url_with_host);
   auto result = std::make_shared<cluster>();
-  result->is_default_timeout = options.timeout == duration::zero();
-  result->timeout
-    = result->is_default_timeout ? webhook_timeout() : options.timeout;
+  result->is_default_timeout = !options.timeout;
+  result->timeout = options.timeout.value_or(webhook_timeout());
   take_record_options(in, *result);
   take_namespace(in, *result);
   in.hosts.empty() ? use_service_account(in, *result) : take_host(in, *result);

@@ -111,7 +111,7 @@ source_parts configure_mysql(const std::string& text,
   in.take_table(dialect::mysql, options);
   auto& connection = options.connection;
   connection.durable = !in.take_switch("durability", "full", "none");
-  connection.timeout = given.timeout;
+  connection.timeout = given.timeout.value_or(usual_timeout);
   connection.login = in.take_login();
   connection.has_password = in.password.has_value();
   connection.secrets = {in.password.value_or("")};

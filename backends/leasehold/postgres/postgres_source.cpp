@@ -155,7 +155,7 @@ source_parts configure_postgres(const std::string& text,
   connection.durable = !in.take_switch("durability", "full", "none");
   connection.login = in.take_login();
   connection.table = options.table;
-  connection.timeout = given.timeout;
+  connection.timeout = given.timeout.value_or(usual_timeout);
   auto database = in.database("postgresql://user@host/database");
   if (database.find('/') != std::string::npos)
     in.refuse("has a / in its database name");

@@ -167,7 +167,7 @@ source_parts configure_redis(const std::string& text,
                           "many replicas must confirm a write; "}
               + replica_choices);
   settings.database = parse_number<int>(database).value_or(0);
-  settings.timeout = given.timeout;
+  settings.timeout = given.timeout.value_or(usual_timeout);
   settings.display = options.display = display_of(in, database);
   options.group = std::make_shared<redis_group>(std::move(settings));
   auto result = locks ? redis_locks(options, *locks) : redis_leases(options);

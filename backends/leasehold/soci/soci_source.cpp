@@ -134,7 +134,7 @@ source_parts configure_soci(const std::string& text,
   url_reader in{text, given, true};
   auto of = soci_dialect_of(in.hosts);
   auto display = shown_connection_string(in);
-  auto options = take_soci_options(in, given.timeout);
+  auto options = take_soci_options(in, given.timeout.value_or(usual_timeout));
   options.display = std::move(display);
   for (auto& [key, value] : in.query)
     if (!key.empty() && !of.keys.empty() && !is_one_of(key, of.keys))
@@ -155,7 +155,9 @@ source_parts configure_soci(const std::string& text,
   // The client library gets the longer timeout of `schema apply`, because an
   // import needs more time than other calls.
   for (auto& word : split_list(
-         with_timeouts(of.defaults, apply_timeout(given.timeout)), ' '))
+         with_timeouts(of.defaults,
+                       apply_timeout(given.timeout.value_or(usual_timeout))),
+         ' '))
     if (auto at = word.find('='); !in.has(word.substr(0, at)))
       in.query.emplace_back(word.substr(0, at), word.substr(at + 1));
   options.open = [where = url{in}, login = options.login, tls,
@@ -201,7 +203,8 @@ leasehold::backend::soci_source(std::function<void(soci::session&)> open,
                                 std::string_view parameters) {
   internal::url_reader in{"soci:function://" + std::string{parameters},
                           options};
-  auto own = internal::take_soci_options(in, options.timeout);
+  auto own = internal::take_soci_options(
+    in, options.timeout.value_or(internal::usual_timeout));
   if (!in.query.empty() || !open)
     in.refuse(
       "needs a function, and no parameters but table, history and durability");

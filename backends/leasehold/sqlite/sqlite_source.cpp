@@ -38,7 +38,7 @@ source_parts configure_sqlite(const std::string& text,
     in.refuse(std::string{why});
   if (options.path.find('"') != std::string::npos)
     in.refuse("has a double quote in its path, which is not supported");
-  options.timeout = given.timeout;
+  options.timeout = given.timeout.value_or(usual_timeout);
   options.clock = given.clock;
   options.display = in.display((in.has_authority ? "sqlite://" : "sqlite:")
                                + percent_encode(in.path, "/"));

@@ -27,8 +27,6 @@ namespace {
 
 constexpr auto highest_state_limit = std::size_t{512} * 1024 * 1024;
 
-constexpr duration usual_timeout = std::chrono::seconds{3};
-
 failure invalid(std::string detail) {
   return {ec::config_invalid, ec::none, std::move(detail)};
 }
@@ -55,13 +53,10 @@ store_source::store_source(std::string_view url, store_options options)
 std::variant<store_source, failure> store_source::parse(std::string_view text,
                                                         store_options options) {
   using namespace std::chrono_literals;
-  if (options.timeout == 0s && !internal::has_webhooks(text))
-    options.timeout = usual_timeout;
-  if (options.timeout != 0s
-      && (options.timeout < 100ms || options.timeout > 10min))
+  if (options.timeout && (options.timeout < 100ms || options.timeout > 10min))
     return invalid(
       "store timeout "
-      + internal::format_duration(std::max(options.timeout, duration{0}))
+      + internal::format_duration(std::max(*options.timeout, duration{0}))
       + " is not between 100ms and 10m");
   if (options.max_state_bytes > highest_state_limit)
     return invalid("the size limit for checkpoints is over 512MiB");
@@ -118,9 +113,8 @@ std::variant<store_source, failure>
 store_source::of(soci::connection_pool& pool, store_options options,
                  std::string_view parameters) {
   using namespace std::chrono_literals;
-  auto limit = options.timeout == 0s
-                 ? usual_timeout
-                 : std::clamp<duration>(options.timeout, 0ms, 10min);
+  auto limit = std::clamp<duration>(
+    options.timeout.value_or(internal::usual_timeout), 0ms, 10min);
   std::size_t position = 0;
   if (!pool.try_lease(position, static_cast<int>(limit / 1ms)))
     return failure{ec::unavailable, ec::none,
@@ -226,13 +220,14 @@ failure store_source::prepare_schema(schema_policy policy) const {
 
 namespace leasehold::internal {
 
-backend::store_options options_for(std::string_view url, duration store_timeout,
+backend::store_options options_for(std::string_view url,
+                                   std::optional<duration> store_timeout,
                                    std::size_t max_state_bytes) {
   using namespace std::chrono_literals;
   backend::store_options result;
-  if (store_timeout != 0s)
+  if (store_timeout)
     result.timeout = std::clamp<duration>(
-      store_timeout, 100ms, has_webhooks(url) ? 10min : backend::usual_timeout);
+      *store_timeout, 100ms, has_webhooks(url) ? 10min : usual_timeout);
   result.max_state_bytes = max_state_bytes;
   return result;
 }
