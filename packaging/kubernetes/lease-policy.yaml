@@ -37,8 +37,9 @@ spec:
         || request.options.?preconditions.?resourceVersion.hasValue()
         || has(namespaceObject.metadata.deletionTimestamp)
       message: >-
-        this Lease has a holder, which would work on beside the next one; use
-        `leasehold break --wait`, or `leasehold forget` once it has lapsed
+        this Lease has a holder, which would work on beside the next one; stop
+        that holder first; if it is dead, wait until `leasehold list` shows its
+        work as lapsed, and delete that with `leasehold forget`
     # The API server notes which field manager has changed the record last.
     - expression: >-
         request.operation != 'UPDATE'

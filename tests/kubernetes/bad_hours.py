@@ -142,7 +142,7 @@ class Policy(WithDefaults):
     def test_a_held_lease_cannot_be_deleted_but_a_released_one_can(self):
         kubectl("patch", "lease", self.lease, "-p", '{"spec": null}')
         for which in [self.lease], ["-l", "leasehold/table"]:
-            self.assertIn("leasehold break",
+            self.assertIn("stop that holder",
                           self.refusal("delete", "lease", *which))
         self.call("run", "w", "--", "true", code=75)
         self.finish(self.holder)
@@ -219,6 +219,16 @@ class UnreadPauses(WithDefaults):
         got = self.world.run("run", "w", "--", "echo", "ran")
         self.assertEqual(got.out, "")
         self.assertIn("kubectl delete lease", got.err)
+        kubectl("get", "lease", re.search('Lease "(.*?)"', got.err)[1])
+
+    def test_a_pool_tells_if_it_can_no_longer_read_the_pauses(self):
+        pool = self.pool(["w"], "true", rerun="1s")
+        pool.await_event("released")
+        self.relay.answer = lambda x, forward: (
+            relay.status(403) if x.method == "GET" and "/leases?" in x.path
+            else forward(x))
+        self.assertRegex(pool.await_event("fleet_limited")["detail"],
+                         "no work starts.*403")
 
 
 # contract 558
@@ -232,26 +242,36 @@ class SlowWrites(WithDefaults):
             done""", "busy.sh")
         holders = [self.start(*x) for x in (
             ("run", "a", "--", work), ("lock", "b", "--", work),
-            ("lock", "--shared", "c", "--", work),
-            ("lock", "--places", "2", "d", "--", work),
             ("run", "e", "--", busy, "0"), ("run", "f", "--", busy, "7"))]
         holders.append(self.python(PYTHON, "g"))
+        sharers = [self.hold("--shared", "c", verb="lock"),
+                   self.hold("--places", "2", "d", verb="lock")]
         units = [f"u{x}" for x in range(20)]
         pool = self.pool(units, work)
         self.await_begun(len(holders) + len(units))
         hook.die()
-        # These two need two slow writes to get their leases.
+        # These need two slow writes to get their leases, and a night needs a
+        # third before it starts.
         holders += [self.start("run", "h", "--", work),
-                    self.python(PYTHON, "i")]
+                    self.python(PYTHON, "i"),
+                    self.start("run", "j", "--every=day", "--", work),
+                    self.start("run", "k", "--every=day", "--", busy, "1"),
+                    self.start("run", "l", "--every=day", "--", "sh", "-c",
+                               'echo >>"$OUT/began"')]
         time.sleep(75)
         self.assertEqual(pool.having("lost"), [])
         pool.kill()
         self.world.write("end", "")
         for x in holders:
             self.finish(x)
+        # These need too many writes to leave while each is slow.
+        hook.refusal = lambda request: None
+        time.sleep(hook.seconds)
+        for x in sharers:
+            self.finish(x)
         self.assertEqual(len(self.world.lines("began")),
                          len(holders) + len(units))
-        for name in "aefghi":
+        for name in "aefghijkl":
             self.assertEqual(self.world.show(name)["exit"], "finished", name)
 
     def test_a_checkpoint_just_before_a_renewal_costs_no_lease(self):

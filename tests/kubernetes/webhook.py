@@ -55,6 +55,7 @@ class Webhook(http.server.ThreadingHTTPServer):
         self.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         self.tls.load_cert_chain(f"{FOLDER}/server.pem",
                                  f"{FOLDER}/server.key")
+        self.seconds = seconds
         self.was_asked = False
         self.refusal = lambda request: None
         threading.Thread(target=self.serve_forever, daemon=True).start()

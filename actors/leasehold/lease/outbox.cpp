@@ -101,11 +101,12 @@ void outbox::enqueue_operation(backend::operation op, on_outcome then) {
 }
 
 void outbox::annotate(const token& tok, const run_note& note, on_outcome then,
-                      std::string standing) {
+                      std::string standing, duration ttl) {
   forget_note(tok);
-  send_note(
-    backend::operation::annotate(tok, encode_note(note), std::move(standing)),
-    std::move(then));
+  auto op
+    = backend::operation::annotate(tok, encode_note(note), std::move(standing));
+  op.ttl = ttl;
+  send_note(std::move(op), std::move(then));
 }
 
 void outbox::annotate_later(const token& tok, const run_note& note) {
@@ -129,6 +130,7 @@ void outbox::send_note(backend::operation op, on_outcome then) {
 
 void outbox::keep_note(backend::operation op) {
   constexpr std::size_t most = 100'000;
+  op.ttl = {};
   std::pair key{op.number, op.work_id};
   if (unsent_notes_.size() < most)
     unsent_notes_.insert_or_assign(std::move(key), std::move(op));

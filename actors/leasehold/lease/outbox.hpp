@@ -61,9 +61,10 @@ public:
 
   /// Writes `note` into the history entry of the run that has `tok`. After an
   /// outage, the note is sent again once the store has answered another call.
-  /// `then` gets the outcome of the first attempt.
+  /// `then` gets the outcome of the first attempt. With a `ttl`, that attempt
+  /// may also renew the lease; its outcome then has an expiry.
   void annotate(const token& tok, const run_note& note, on_outcome then = {},
-                std::string standing = {});
+                std::string standing = {}, duration ttl = {});
 
   /// Queues a note without a first attempt, for use while the store is known to
   /// be down.

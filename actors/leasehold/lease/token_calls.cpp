@@ -379,6 +379,7 @@ caf::result<confirmation> lease::forget(forget_request& request) {
 
 caf::result<confirmation> lease::annotate(note_request& request) {
   auto& note = request.note;
+  duration ttl{0};
   if (auto* entry = find(request.tok)) {
     if (!entry->is_run)
       return confirmation{};
@@ -390,17 +391,26 @@ caf::result<confirmation> lease::annotate(note_request& request) {
         && (entry->note->standing || entry->note->is_afresh))
       note = with_start(std::move(note), *entry->note);
     entry->note = std::make_unique<run_note>(note);
+    // On a slow store, the note may keep a renewal out for the whole window.
+    if (entry->managed && !entry->stopped && entry->window->held()
+        && slowest_call_of(outbox_.store()) != duration::zero())
+      ttl = entry->terms->ttl;
   }
   auto promise = make_response_promise<confirmation>();
   outbox_.annotate(
     request.tok, note,
-    [promise](backend::outcome& got, const send_time&) mutable {
+    [this, promise, ttl, tok = request.tok](backend::outcome& got,
+                                            const send_time& sent) mutable {
+      if (auto* entry = find(tok);
+          entry != nullptr && got.ok() && ttl != duration::zero()
+          && got.expires_us - got.now_us >= ttl.count())
+        entry->window->extend(sent.window + entry->terms->window());
       if (got.ok())
         promise.deliver(confirmation{});
       else
         promise.deliver(to_error(got));
     },
-    std::move(request.standing));
+    std::move(request.standing), ttl);
   return promise;
 }
 

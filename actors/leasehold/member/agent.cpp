@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/member/agent.hpp"
 
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/fleet/rerun.hpp"
 #include "leasehold/fleet/roster.hpp"
@@ -23,13 +24,14 @@ namespace {
 // member waits for others. `settle`: how long the members must stay the same
 // before work moves. `takeover`: how long a member leaves a free unit to others
 // before it exceeds its share. `record`: the bounds of the ttl of a member's
-// record.
+// record. `probe`: how long reads fail until the member tries another call.
 constexpr int gather_polls = 3;
 constexpr int settle_polls = 5;
 constexpr int takeover_polls = 10;
 constexpr int greedy_takeover_polls = 2;
 constexpr int least_record_polls = 3;
 constexpr int most_record_polls = 10;
+constexpr int probe_polls = 5;
 
 // A greedy pool (one that takes all the units it can get) waits only briefly
 // for other members, and starts some units meanwhile.
@@ -360,6 +362,8 @@ void agent::on_read(const view_poller::news& what) {
     on_failure(what.got);
     return;
   }
+  if (std::exchange(failed_reads_, 0) != 0)
+    warned_.erase(std::string{unread_pauses});
   // Tell the planner also about failed writes of the member record. Reads alone
   // may miss an outage, since a store may answer them while writes fail.
   planner_.note_outage(membership_.outage_at());
@@ -417,6 +421,12 @@ void agent::on_failure(const snapshot& read) {
   if (!is_outage(read.records.code))
     return on_refusal(read);
   planner_.note_outage(io_.now());
+  // If the store answers other calls, nothing else reports this failure.
+  if (++failed_reads_ % probe_polls == 0)
+    io_.list(internal::probe_query(), [this](const backend::listing& got) {
+      if (auto& why = view_poller_.failure(); got.code == ec::none && !why.ok())
+        warn(std::string{unread_pauses}, why.code, why.detail);
+    });
   if (!polled_us_) {
     // The store has been unreachable since the start. Let slots try their
     // leases all the same, so that they report the outage.

@@ -212,6 +212,8 @@ private:
   bool ignores_rerun_ = false;
   /// The units whose last run was refused for its checkpoint, and why.
   std::map<std::string, std::string> refusals_;
+  /// How many reads in a row have met an outage.
+  int failed_reads_ = 0;
   std::set<std::string> warned_;
 };
 

@@ -344,7 +344,8 @@ void renewal::forget(const drop_hold& what) {
   }
   if (!pos->second.bad)
     pos->second.bad = std::make_unique<trouble>();
-  pos->second.bad->last_error = what.detail;
+  if (!what.detail.empty())
+    pos->second.bad->last_error = what.detail;
   end(id, what.cause, what.also);
 }
 

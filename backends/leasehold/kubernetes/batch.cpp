@@ -45,15 +45,12 @@ failure tokens_went_back(const std::string& work_id, std::int64_t last,
         "other processes or, after a restore, what `date +%s000000` prints"};
 }
 
-/// For how long after `op` anybody may rely on a lease, of which `left_us` was
-/// left before it.
+/// For how long after `op`, which is no renewal, anybody may rely on a lease,
+/// of which `left_us` was left before it.
 std::int64_t reliance_after(const operation& op, std::int64_t left_us) {
   switch (op.kind) {
     case op_kind::acquire:
       return op.ttl.count();
-    case op_kind::checkpoint:
-    case op_kind::renew:
-      return std::max(op.ttl.count(), left_us);
     case op_kind::fence:
       return std::min(reach_of_fence(op).count(), left_us);
     case op_kind::release:
@@ -161,12 +158,21 @@ private:
     auto result = apply_operation(next.rec, last, op(), at.now_us,
                                   on_.options.history_runs);
     next.awaits_token = last != before.number;
+    auto renews
+      = op().kind == op_kind::renew || op().kind == op_kind::checkpoint;
+    if (op().kind == op_kind::annotate && op().ttl > duration::zero()) {
+      auto renewal = op();
+      renewal.kind = op_kind::renew;
+      auto got = apply_operation(next.rec, last, renewal, at.now_us, 0);
+      renews = got.ok();
+      if (renews)
+        result = std::move(got);
+    }
     // A repeated acquire may have found a grant whose token is not stored.
     auto resumes_grant
       = result.ok() && seen.awaits_token && op().kind == op_kind::acquire;
-    auto writes = result.ok()
-                  && (next.rec != before || op().kind == op_kind::renew
-                      || op().kind == op_kind::checkpoint || resumes_grant);
+    auto writes
+      = result.ok() && (next.rec != before || renews || resumes_grant);
     if (!writes && !is_fresh)
       return false;
     if (!writes) {
@@ -180,7 +186,10 @@ private:
     }
     auto left_us
       = std::max<std::int64_t>(seen.ended_after_us - at.running_us, -1);
-    if (op().kind != op_kind::acquire || next.awaits_token || resumes_grant)
+    if (renews)
+      left_us = std::max(op().ttl.count(), left_us);
+    else if (op().kind != op_kind::acquire || next.awaits_token
+             || resumes_grant)
       left_us = reliance_after(op(), left_us);
     // Two slow writes would leave too little of the lease for a renewal.
     if (resumes_grant)

@@ -138,6 +138,14 @@ json take_object(json& from, const char* key) {
   return value.is_object() ? value : json::object();
 }
 
+/// `printable` would cut a name that the user has to type.
+std::string whole_name(const std::string& name) {
+  auto is_plain
+    = [](char c) { return is_alphanumeric(c) || c == '-' || c == '.'; };
+  return std::ranges::all_of(name, is_plain) ? '"' + name + '"'
+                                             : printable(name);
+}
+
 lease_object read_lease(json& lease) {
   lease_object x;
   auto metadata = take_object(lease, "metadata");
@@ -149,11 +157,11 @@ lease_object read_lease(json& lease) {
   x.work_id = take_text(annotations, work_annotation);
   if (!read_annotation(take_text(annotations, record_annotation), x)
       || x.work_id.empty())
-    x.damage = "the Lease " + printable(x.name)
+    x.damage = "the Lease " + whole_name(x.name)
                + " holds no record that this version can read; if it is "
                  "damaged, remove it with kubectl delete lease";
   else if (metadata.contains("deletionTimestamp"))
-    x.damage = "the Lease " + printable(x.name)
+    x.damage = "the Lease " + whole_name(x.name)
                + " is deleted, but waits for a finalizer; remove that";
   else if (x.version <= 0 || x.uid.empty())
     x.damage = "the API server gives the Lease " + printable(x.name)
