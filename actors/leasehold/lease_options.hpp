@@ -88,7 +88,7 @@ caf::error check(const lease_options& options);
 namespace internal {
 
 /// Fills what was left open: interval, margin, retry corrections, a silent
-/// observer, the system's randomness.
+/// observer, the system's randomness. spawn_lease fills the store's timeout.
 lease_options filled_in(lease_options options);
 
 /// The terms that `options` say for every lease. @pre They come from

@@ -791,7 +791,7 @@ BOOST_AUTO_TEST_CASE(a_loss_that_several_calls_meet_is_reported_once) {
 
 BOOST_AUTO_TEST_CASE(for_ever_is_a_value_of_every_option) {
   auto options = options_for("node-c");
-  options.renew = options.store_timeout = duration::max();
+  options.store_timeout = options.renew = duration::max();
   options.retry.max = duration::max();
   auto c = spawn_lease(options);
   auto got = acquire(c, "w");

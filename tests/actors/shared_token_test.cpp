@@ -75,6 +75,7 @@ BOOST_AUTO_TEST_CASE(a_lease_that_would_be_forgotten_is_ended_and_named) {
   std::vector<std::string> reports;
   internal::on_broken_invariant = [&](auto& text) { reports.push_back(text); };
   auto options = internal::filled_in(options_for("node-a"));
+  options.store_timeout = 5s;
   auto terms = std::make_shared<const internal::lease_terms>(
     internal::default_terms(options));
   auto renewal = spawn<internal::renewal>(store, lease.address(), options);

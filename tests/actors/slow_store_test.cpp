@@ -2,8 +2,8 @@
 //
 // A store whose calls may overlap, and hang for as long as a test wants.
 #include "leasehold/backend/memory.hpp"
+#include "leasehold/backend/overlapping_calls.hpp"
 #include "leasehold/blocking.hpp"
-#include "leasehold/support/overlapping_calls.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -276,10 +276,12 @@ class SlowWrites(WithDefaults):
 
     def test_a_checkpoint_just_before_a_renewal_costs_no_lease(self):
         hook = self.webhook()
-        holders = [self.start("run", f"w{x}", "--", "sh", "-ec", f"""
-            echo >>"$OUT/began"; sleep {x}
-            echo 1 | leasehold checkpoint put; sleep {35 - x}""")
-            for x in (5, 5.1, 5.3, 6, 7, 10, 14, 15.5, 20, 24)]
+        work = self.world.script("""echo >>"$OUT/began"; sleep "$1"
+            echo 1 | leasehold checkpoint put && sleep "$2"
+            """)
+        # A renewal is sent every 12 s.
+        holders = [self.start("run", f"w{x}", "--", work, str(x), str(35 - x))
+                   for x in (2, 2.1, 2.3, 3, 4, 7, 11, 12.5, 17, 21)]
         self.await_begun(len(holders))
         hook.die()
         time.sleep(45)

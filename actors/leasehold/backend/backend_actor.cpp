@@ -5,13 +5,13 @@
 #include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/flow_limit.hpp"
 #include "leasehold/backend/operator_grant.hpp"
+#include "leasehold/backend/overlapping_calls.hpp"
 #include "leasehold/backend/router.hpp"
 #include "leasehold/backend/shared_sessions.hpp"
 #include "leasehold/backend/store_requests.hpp"
 #include "leasehold/caf_extensions/placement.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/support/lent_call.hpp"
-#include "leasehold/support/overlapping_calls.hpp"
 
 #include <algorithm>
 #include <exception>

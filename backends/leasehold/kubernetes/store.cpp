@@ -4,8 +4,8 @@
 #include "leasehold/kubernetes/store.hpp"
 
 #include "leasehold/backend/catalogue.hpp"
+#include "leasehold/backend/overlapping_calls.hpp"
 #include "leasehold/kubernetes/batch.hpp"
-#include "leasehold/support/overlapping_calls.hpp"
 
 #include <map>
 
