@@ -362,8 +362,8 @@ void agent::on_read(const view_poller::news& what) {
     on_failure(what.got);
     return;
   }
-  if (std::exchange(failed_reads_, 0) != 0)
-    warned_.erase(std::string{unread_pauses});
+  failed_reads_ = 0;
+  warned_.erase(std::string{unread_pauses});
   // Tell the planner also about failed writes of the member record. Reads alone
   // may miss an outage, since a store may answer them while writes fail.
   planner_.note_outage(membership_.outage_at());
