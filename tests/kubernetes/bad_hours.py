@@ -288,6 +288,19 @@ class SlowWrites(WithDefaults):
         for x in holders:
             self.finish(x)
 
+    def test_one_slow_write_does_not_count_against_the_next_call(self):
+        def slowly(request, forward):
+            time.sleep(3.8)
+            return forward(request)
+
+        self.relay.once("PUT", slowly, skip=1)
+        self.relay.once("PUT", lambda x, forward: (
+            kubectl("annotate", "lease", self.lease, "by=hand"),
+            forward(x))[1], skip=2)
+        got = self.call("run", "w", "--timeout", "4s", "--", "sh", "-c",
+                        "echo 1 | leasehold checkpoint put")
+        self.assertNotIn("store_down", got.err)
+
     def test_a_renewal_that_hangs_leaves_a_short_ttl_time_for_another(self):
         holders = [self.start("run", "a", "--ttl", "8s", "--",
                               self.world.script(WORK)),

@@ -109,11 +109,12 @@ class Clocks(ClusterTest):
         time.sleep(3 + 3 + 1)
         self.call("run", "w", "--", "true")
 
-    def test_the_check_of_the_schema_warns_only_of_a_missing_date(self):
-        for skew in 0, -600, None:
+    def test_the_check_of_the_schema_tells_of_the_clocks(self):
+        self.assertNotIn("clock", self.call("schema", "check").err)
+        for skew, text in (-600, "not affected"), (None, "no header Date"):
             self.relay.skew = lambda skew=skew: skew
             got = self.call("schema", "check")
-            self.assertEqual("clock" in got.out + got.err, skew is None)
+            self.assertIn(text, got.out + got.err)
 
 
 # contract 510
@@ -191,9 +192,8 @@ class GoodGuest(ClusterTest):
     def test_a_request_waits_for_as_long_as_its_429_asks(self):
         self.relay.once("POST", lambda *_: relay.status(429, Retry_After=2))
         self.call("run", "w", "--", "true")
-        times = [x.at for x in self.relay.seen]
-        at = [x.method for x in self.relay.seen].index("POST")
-        self.assertGreaterEqual(times[at + 1] - times[at], 2)
+        first, second = [x.at for x in self.relay.seen if x.method == "POST"]
+        self.assertGreaterEqual(second - first, 2)
 
     def test_a_new_token_is_read_after_a_401(self):
         holder = self.hold("w")

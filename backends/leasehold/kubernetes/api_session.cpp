@@ -166,7 +166,9 @@ void api_session::run(duration limit, const std::atomic<bool>& gives_up) {
 }
 
 bool api_session::has_time_to_write() const {
-  return limit_clock::now() + shared.write_time.load() * 11 / 10 < end_;
+  // The last write may have been slow long ago, or this process was frozen.
+  return !is_slow_
+         || limit_clock::now() + shared.write_time.load() * 11 / 10 < end_;
 }
 
 void api_session::review_refused(bool gives_up) {

@@ -48,7 +48,7 @@ public:
   /// those that wait after a 429 fail.
   void run(duration limit, const std::atomic<bool>& gives_up = {});
 
-  /// Whether a write that takes as long as the last one would end in this run.
+  /// False if this run is slow, and a write like the last would outlast it.
   bool has_time_to_write() const;
 
   cluster& shared;
