@@ -169,12 +169,18 @@ bool outbox::send_request() {
   std::vector<backend::operation> ops;
   std::vector<on_outcome> then;
   loads taken{};
+  auto has_slow_calls = slowest_call_of(store()) > duration::zero();
   while (!is_closed_) {
     auto id = next_lane(taken, ops.size() - taken[acquires]);
     if (id == lane_count)
       break;
     auto& from = lanes_.at(id).queue;
-    if (ops.empty()) {
+    // A request is answered as a whole, so an operation that must follow a slow
+    // call would hold up the others in its request.
+    if (has_slow_calls && !ops.empty()
+        && from.front().op.work_id != ops.back().work_id)
+      break;
+    if (ops.empty() && !has_slow_calls) {
       ops.reserve(
         std::min(lanes_[acquires].queue.size() + lanes_[calls].queue.size() + 1,
                  statement_rows));
