@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/runner/periods.hpp"
 
+#include "leasehold/identifier.hpp"
+#include "leasehold/schedule/due_text.hpp"
 #include "leasehold/schedule/period.hpp"
 
 namespace leasehold::internal {
@@ -36,9 +38,25 @@ std::expected<periodic_call, std::string> spell_out(run_work call,
   if (!present)
     return std::unexpected{"every " + present.error()};
   call.due_us = present->due_us;
+  terms.called_us = now_us;
   if (terms.late_after <= duration::zero())
     terms.late_after = present->late_after;
   return periodic_call{std::move(call), std::move(terms), present->is_date};
+}
+
+std::string slow_clock_problem(const run_work& call, std::int64_t called_us,
+                               duration lag) {
+  if (call.every.empty() || lag <= tolerated_skew)
+    return {};
+  auto present = period_at(call.every, called_us + lag.count());
+  if (!present || present->due_us == call.due_us)
+    return {};
+  return printable(call.work_id) + " is done for " + due_text(call.due_us)
+         + ", but this machine's clock is "
+         + format_duration(std::chrono::round<std::chrono::seconds>(lag))
+         + " behind the store's, by which it is due for "
+         + due_text(present->due_us)
+         + "; correct the clock that is wrong, or name the time with due";
 }
 
 } // namespace leasehold::internal

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// A pure function that turns `every` and `once` into the other options of a
-// run. Each way to run work gets them from here.
+// Pure functions that turn `every` and `once` into the other options of a run.
+// Each way to run work gets them from here.
 #pragma once
 
 #include "leasehold/messages.hpp"
@@ -24,5 +24,11 @@ struct periodic_call {
 /// @pre `call` has `every` or `once`.
 std::expected<periodic_call, std::string>
 spell_out(run_work call, run_terms terms, bool runs_again, std::int64_t now_us);
+
+/// Why a call with `every` must not take its period for done: the clock that it
+/// read at `called_us` is `lag` behind the store's, for which the next period
+/// has begun. Empty if that is not so.
+std::string slow_clock_problem(const run_work& call, std::int64_t called_us,
+                               duration lag);
 
 } // namespace leasehold::internal

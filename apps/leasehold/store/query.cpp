@@ -10,6 +10,7 @@
 #include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/schedule/period.hpp"
 #include "leasehold/session/source_parts.hpp"
 #include "leasehold/store/certificates.hpp"
 #include "leasehold/text/escape.hpp"
@@ -94,13 +95,13 @@ backend::listing list_one(backend::store& from, const std::string& work_id,
 }
 
 std::string clock_warning(const backend::store_source& source) {
-  constexpr duration tolerated = 2s;
   auto st = source.open();
   auto found = internal::compare_clocks(*st, system_store_clock());
   if (const auto& pass_on = source.parts().pass_on)
     pass_on(std::move(st));
   auto off = std::chrono::abs(found.ahead);
-  if (found.code != ec::none || off <= tolerated + found.tolerance)
+  if (found.code != ec::none
+      || off <= internal::tolerated_skew + found.tolerance)
     return {};
   return fmt::format(
     "its clock is {} {} ours: leases are not affected, but one of the clocks "

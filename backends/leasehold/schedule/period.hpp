@@ -12,6 +12,9 @@
 
 namespace leasehold::internal {
 
+/// A clock counts as wrong if it differs from the store's by more than this.
+inline constexpr duration tolerated_skew = std::chrono::seconds{2};
+
 struct period {
   /// The due time that names the period.
   std::int64_t due_us = 0;

@@ -43,7 +43,7 @@ class OnEveryStore(fleets.FleetTest):
         self.assertEqual(self.world.lines("runs"), ["a"])
 
 
-class OnOneStore(fleets.FleetTest):
+class WithClock(fleets.FleetTest):
     def at(self, hours, *words):
         """Runs the program so many hours from now, which is about noon."""
         found = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
@@ -54,6 +54,25 @@ class OnOneStore(fleets.FleetTest):
             "FAKETIME_DONT_FAKE_MONOTONIC": "1",
             "TZ": f"Etc/GMT{time.gmtime().tm_hour - 12:+}"})
 
+
+class OnAServer(WithClock):
+    stores = ("postgres", "redis")
+
+    # contract 561
+    def test_a_slow_clock_does_not_pass_for_a_night_that_is_done(self):
+        def night(hours):
+            return self.at(hours, "run", "w", "--every", "day", "--",
+                           "echo", "ran")
+
+        self.assertEqual(night(-13).out, "ran\n")
+        late = night(-13)
+        self.assertEqual((late.code, late.out), (78, ""))
+        self.assertIn("behind the store's", late.err)
+        self.assertEqual([(x.code, x.out) for x in (night(0), night(-1))],
+                         [(0, "ran\n"), (0, "")])
+
+
+class OnOneStore(WithClock):
     # contract 530, 531
     def test_a_night_needs_no_other_option(self):
         job = self.world.script(STEP)
