@@ -793,8 +793,8 @@ BOOST_AUTO_TEST_CASE(variables_of_the_command_are_left_to_its_shell) {
   };
   check_problems(with("kill ${LEASEHOLD_WORK_ID}"),
                  {"f:7:30: error: variable \"LEASEHOLD_WORK_ID\" is not set; "
-                  "write {work}, or $${LEASEHOLD_WORK_ID} to leave it to the "
-                  "command's shell"});
+                  "write $${LEASEHOLD_WORK_ID} to leave it to the command's "
+                  "shell"});
   BOOST_TEST(with("kill $${PID}").value.pools.at(0).stop.command.at(2)
              == "kill ${PID}");
   BOOST_TEST(with("kill ${PID}").problems.at(0).text.find("$${PID}")
@@ -803,6 +803,16 @@ BOOST_AUTO_TEST_CASE(variables_of_the_command_are_left_to_its_shell) {
                .problems.at(0)
                .text.find("write {work}")
              != std::string::npos);
+}
+
+BOOST_AUTO_TEST_CASE(a_work_id_in_the_script_of_a_shell_is_refused) {
+  auto with = [&](const std::string& command) {
+    return load_pool("    stop: {command: " + command + "}\n").problems;
+  };
+  for (const auto* bad : {"[sh, -c, 'rm {work}']",
+                          "[env, bash, -o, pipefail, -ec, 'rm \"{work}\"']"})
+    BOOST_TEST(with(bad).at(0).text.contains("run a work ID as code"));
+  BOOST_TEST(with("[sh, -c, 'rm \"$$1\"', sh, '{work}']").empty());
 }
 
 BOOST_AUTO_TEST_CASE(no_name_becomes_a_part_of_a_script) {

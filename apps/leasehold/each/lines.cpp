@@ -2,6 +2,7 @@
 #include "leasehold/each/lines.hpp"
 
 #include "leasehold/config/internal/plain_text.hpp"
+#include "leasehold/config/internal/shell_script.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -12,33 +13,8 @@ namespace leasehold::app {
 
 namespace {
 
-bool names_shell(std::string_view word) {
-  return internal::is_one_of(word.substr(word.rfind('/') + 1),
-                             {"sh", "bash", "dash", "zsh", "ksh", "ash"});
-}
-
-/// Whether a word is -c, alone or among other letters as in -ec.
-bool announces_script(const std::string& word) {
-  return word.starts_with('-') && !word.starts_with("--") && word.contains('c');
-}
-
 bool has_placeholder(const std::string& word) {
   return word.contains("{}");
-}
-
-/// The text that a shell in the command runs with -c; null if there is none.
-const std::string* script_in(const std::vector<std::string>& command) {
-  auto word = std::ranges::find_if(command, names_shell);
-  auto has_script = false;
-  while (word != command.end() && ++word != command.end()) {
-    if (!word->starts_with('-') && !word->starts_with('+'))
-      return has_script ? &*word : nullptr;
-    has_script = has_script || announces_script(*word);
-    // As in -o pipefail.
-    if (word->ends_with('o') || word->ends_with('O'))
-      ++word;
-  }
-  return nullptr;
 }
 
 } // namespace
@@ -71,7 +47,7 @@ std::string command_problem(const std::vector<std::string>& command) {
       command.size() == 1 && first.find(' ') < first.find('/'))
     return "the command is one word with spaces, but no shell is involved; "
            "leave out its quotes, or write: sh -c 'gzip \"$1\"' sh {}";
-  const auto* script = script_in(command);
+  const auto* script = config::internal::script_in(command);
   if (script == nullptr)
     return {};
   if (script != &command.back() && has_placeholder(script[1])
@@ -90,7 +66,7 @@ std::vector<std::string> command_for(std::vector<std::string> command,
                                      std::string_view line) {
   if (std::ranges::none_of(command, has_placeholder)) {
     // The first word behind a script is its $0.
-    if (script_in(command) == &command.back())
+    if (config::internal::script_in(command) == &command.back())
       command.emplace_back("sh");
     command.emplace_back("{}");
   }

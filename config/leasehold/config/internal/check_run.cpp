@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/config/internal/check.hpp"
 #include "leasehold/config/internal/plain_text.hpp"
+#include "leasehold/config/internal/shell_script.hpp"
 #include "leasehold/identifier.hpp"
 
 #include <pwd.h>
@@ -157,6 +158,11 @@ void check_command(const scope& options, std::string_view key,
                   contains(program, ' ')
                     ? "; write a shell command as [sh, -c, \"...\"]"
                     : "");
+  else if (const auto* script = script_in(argv);
+           script != nullptr && contains(*script, "{work}"))
+    options.error(key, key,
+                  ": {work} stands in the script of a shell, which would run a "
+                  "work ID as code; write \"$$LEASEHOLD_WORK_ID\" there");
   else if (auto word = stray_shell_syntax(argv); !word.empty())
     options.warning(
       key, key, ": ", leasehold::internal::printable(word),

@@ -311,8 +311,6 @@ private:
   std::string advise_on_unset(const std::string& name) const {
     auto escape = "$${" + name + "} to leave it to the command's shell";
     auto fallback = "give a default as in ${" + name + ":-value}";
-    if (name == "LEASEHOLD_WORK_ID")
-      return "write {work}, or " + escape;
     if (name.starts_with("LEASEHOLD_"))
       return "write " + escape;
     return is_command() ? concat("set it, ", fallback, ", or write ", escape)

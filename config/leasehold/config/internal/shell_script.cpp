@@ -1,0 +1,39 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/config/internal/shell_script.hpp"
+
+#include "leasehold/support/text.hpp"
+
+#include <algorithm>
+
+namespace leasehold::config::internal {
+
+namespace {
+
+bool names_shell(std::string_view word) {
+  return leasehold::internal::is_one_of(
+    word.substr(word.rfind('/') + 1),
+    {"sh", "bash", "dash", "zsh", "ksh", "ash"});
+}
+
+/// Whether a word is -c, alone or among other letters as in -ec.
+bool announces_script(const std::string& word) {
+  return word.starts_with('-') && !word.starts_with("--") && word.contains('c');
+}
+
+} // namespace
+
+const std::string* script_in(const std::vector<std::string>& command) {
+  auto word = std::ranges::find_if(command, names_shell);
+  auto has_script = false;
+  while (word != command.end() && ++word != command.end()) {
+    if (!word->starts_with('-') && !word->starts_with('+'))
+      return has_script ? &*word : nullptr;
+    has_script = has_script || announces_script(*word);
+    // As in -o pipefail.
+    if (word->ends_with('o') || word->ends_with('O'))
+      ++word;
+  }
+  return nullptr;
+}
+
+} // namespace leasehold::config::internal
