@@ -7,12 +7,15 @@
 #include "support/times.hpp"
 
 #include <boost/test/unit_test.hpp>
+#include <linux/magic.h>
 #include <sched.h>
 #include <soci/soci.h>
 #include <soci/sqlite3/soci-sqlite3.h>
 #include <sys/mount.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/vfs.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -26,6 +29,15 @@
 using namespace leasehold;
 using namespace leasehold::backend;
 using namespace std::chrono_literals;
+
+// Replaces the C library's function, so that a folder "on-nfs" seems to be
+// that.
+extern "C" int statfs(const char* path, struct statfs* disk) noexcept {
+  auto result = static_cast<int>(syscall(SYS_statfs, path, disk));
+  if (result == 0 && std::string_view{path}.contains("/on-nfs"))
+    disk->f_type = NFS_SUPER_MAGIC;
+  return result;
+}
 
 namespace {
 
@@ -69,6 +81,15 @@ bool has(const std::string& text, std::string_view part) {
 } // namespace
 
 BOOST_FIXTURE_TEST_SUITE(sqlite_fault_suite, fixture)
+
+BOOST_AUTO_TEST_CASE(a_file_on_a_network_file_system_is_refused) {
+  std::filesystem::create_directory(path("on-nfs"));
+  std::ofstream{path("on-nfs/old.db")};
+  for (const auto* name : {"on-nfs/new.db", "on-nfs/old.db"}) {
+    auto got = store_source::parse("sqlite://" + path(name));
+    BOOST_TEST(has(std::get<failure>(got).detail, "network file system"));
+  }
+}
 
 BOOST_AUTO_TEST_CASE(a_call_does_not_read_the_checkpoints_of_other_units) {
   constexpr std::size_t state_bytes = std::size_t{1} << 20;
