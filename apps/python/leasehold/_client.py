@@ -13,7 +13,7 @@ from . import _green as green
 from . import _library as c
 from . import _sqlite as sqlite
 from ._errors import Error, error
-from ._log import WARNING, follow_library, log
+from ._log import follow_library
 
 
 def split_url(url: str) -> tuple[str, str]:
@@ -34,15 +34,17 @@ def sqlite_url(file: "str | os.PathLike[str]") -> str:
     return f"sqlite://{quote(os.fsencode(os.path.abspath(file)))}"
 
 
-def warn_of_root_folder(path: str) -> None:
-    """Warns of sqlite:///FILE, which is a relative path in SQLAlchemy but an
-    absolute one here."""
+def refuse_root_folder(path: str) -> None:
+    """Refuses to create sqlite:///FILE, which is a relative path in SQLAlchemy
+    but an absolute one here."""
     file = path.partition("?")[0]
     rest = file.removeprefix("///")
-    if rest != file and ("/" not in rest or rest.startswith(("./", "../"))):
-        log(WARNING, "sqlite:%s names the file %s, because three slashes "
-            "begin an absolute path; for a file in the working directory, "
-            "write sqlite:%s", file, os.path.normpath(f"/{rest}"), rest)
+    if (rest != file and ("/" not in rest or rest.startswith(("./", "../")))
+            and not os.path.exists(f"/{rest}")):
+        raise error(
+            "config_invalid", f"sqlite:{file} names a new file in the root "
+            f"folder; write sqlite:{rest} for the working directory, or "
+            f"sqlite:/{rest} for the root folder")
 
 
 def working_directory() -> str:
@@ -63,7 +65,7 @@ class Client:
         self._library, self._byref = c.library(), byref
         self._unreserve = partial(sqlite.reserved.pop, id(self), None)
         if path := sqlite_path(url):
-            warn_of_root_folder(path)
+            refuse_root_folder(path)
             sqlite.reserve(id(self), path)
         green.on_real_thread(lambda: c.call(
             "leasehold_open", c.text("url", url), byref(options),

@@ -36,11 +36,9 @@ class Package(unittest.TestCase):
         for call in job.checkpoint, job.checkpoint_in, job.each, job.step:
             self.assertIsInstance(call, mock.AsyncMock)
 
-    def test_a_relative_url_of_sqlalchemy_gets_a_warning(self):
-        # The unknown parameter makes `open` fail, so no file is created.
+    def test_a_relative_url_of_sqlalchemy_is_refused(self):
+        # The unknown parameter makes sure that no file is created.
         for path, advice in (("///./no.db", "sqlite:./no.db"),
                              ("///no.db", "sqlite:no.db")):
-            with self.assertLogs("leasehold") as log:
-                self.assertRaises(leasehold.Error, leasehold.open,
-                                  f"sqlite:{path}?unknown=1")
-            self.assertIn(f"write {advice}", log.output[0])
+            with self.assertRaisesRegex(leasehold.Error, f"write {advice} "):
+                leasehold.open(f"sqlite:{path}?unknown=1")
