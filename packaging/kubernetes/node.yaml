@@ -149,3 +149,21 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: leasehold-node
+---
+# The status page and the metrics have no login. The kubelet's probes and
+# `kubectl port-forward` need no rule.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: leasehold-node
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: leasehold-node
+  ingress:
+    # Clients show a certificate.
+    - ports: [{port: 4800}]
+    - ports: [{port: 9470}]
+      from:
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: monitoring}

@@ -155,3 +155,19 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: leasehold-pool
+---
+# The status page and the metrics have no login. The kubelet's probes and
+# `kubectl port-forward` need no rule.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: leasehold-pool
+spec:
+  podSelector:
+    matchLabels:
+      app.kubernetes.io/name: leasehold-pool
+  ingress:
+    - ports: [{port: 9470}]
+      from:
+        - namespaceSelector:
+            matchLabels: {kubernetes.io/metadata.name: monitoring}

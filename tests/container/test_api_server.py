@@ -152,6 +152,15 @@ class ApiServer(unittest.TestCase):
             self.assertEqual(stored("pdb", name)["spec"]["selector"],
                              stored("deployment", name)["spec"]["selector"])
 
+    def test_only_monitoring_reaches_the_status_pages(self):
+        for name in "pool", "node":
+            rules = stored("networkpolicy", f"leasehold-{name}")["spec"]
+            pods = manifest(name)["Deployment"]["spec"]["selector"]
+            self.assertEqual(rules["podSelector"], pods)
+            self.assertEqual(
+                [port["port"] for x in rules["ingress"] if "from" not in x
+                 for port in x["ports"]], [4800] * (name == "node"))
+
     def test_the_guide_makes_the_secrets_that_the_pods_mount(self):
         keys = {"store": {"url"}, "tls": {"ca.crt", "tls.crt", "tls.key"}}
         for name in "leasehold-pool", "leasehold-node":
