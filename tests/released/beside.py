@@ -6,6 +6,7 @@ STORE is as for tests/apps/program/run.py, or `soci` for the SOCI store on
 PostgreSQL. Nodes, which refuse the other version, are tested on sqlite.
 """
 
+import itertools
 import json
 import os
 import re
@@ -38,6 +39,24 @@ exec 9>"$OUT/lock-$LEASEHOLD_WORK_ID"
 flock -n 9 || echo "$LEASEHOLD_WORK_ID" >>"$OUT/doubled"
 echo "$LEASEHOLD_WORK_ID" >>"$OUT/inside"
 until sleep 0.1; [ -e "$OUT/go" ]; do :; done
+"""
+
+#: Holds the lock with the mode $1 of flock, until the file $2 is there.
+IN_LOCK = """
+exec 9>"$OUT/lock"
+flock -n "$1" 9 || echo "$1" >>"$OUT/doubled"
+echo "$1" >>"$OUT/inside"
+until sleep 0.1; [ -e "$OUT/$2" ]; do :; done
+"""
+
+#: Does the steps of its night that are left, but fails before the step $1.
+NIGHT = """
+n=$(cat "${LEASEHOLD_STATE:-/dev/null}")
+while [ $((n += 1)) -le 3 ]; do
+  [ "$n" != "$1" ] || exit 3
+  echo "${LEASEHOLD_DUE%T*} $n" >>"$OUT/steps"
+  echo "$n" | "$2" checkpoint put || exit
+done
 """
 
 
@@ -135,6 +154,73 @@ class Beside(fleets.FleetTest):
             self.assert_ends(waiter, 0)
         self.assertEqual(len(self.world.lines("inside")), len(waiters))
         self.assertEqual(set(self.world.lines("inside")), {"s#1", "s#2"})
+
+    def test_on_one_store_readers_and_writers_wait_for_each_other(self):
+        job = self.world.script(IN_LOCK)
+
+        def hold(who, is_shared, until):
+            return self.start(
+                f"{who}-{until}", "lock", "x", *["--shared"] * is_shared, "--",
+                job, "-s" if is_shared else "-x", until, program=PROGRAMS[who])
+
+        def await_inside(count):
+            worlds.wait_for(lambda: len(self.world.lines("inside")) == count,
+                            10, self.told)
+
+        for turn, (one, other) in enumerate(BOTH_WAYS):
+            readers = [hold(x, True, f"read-{one}") for x in PROGRAMS]
+            await_inside(4 * turn + 2)
+            self.ask(one, "lock", "-n", "x", "--", "true", code=75)
+            writer = hold(one, False, f"written-{one}")
+            self.world.write(f"read-{one}", "")
+            await_inside(4 * turn + 3)
+            for words in ["lock", "-n"], ["lock", "-n", "--shared"], ["run"]:
+                self.ask(other, *words, "x", "--", "true", code=75)
+            last = hold(other, False, f"written-{one}")
+            self.world.write(f"written-{one}", "")
+            for holder in *readers, writer, last:
+                self.assert_ends(holder, 0)
+
+    def test_on_one_store_each_night_is_done_once_and_whole(self):
+        job = self.world.script(NIGHT)
+        nights = [f"2026-03-{x:02}" for x in range(1, 9)]
+
+        def run(who, night, fails_at="0", codes=(0,)):
+            got = self.attempt(who, self.world.url, "run", "w", "--afresh",
+                               "--due", night, "--", job, fails_at,
+                               PROGRAMS[who])
+            self.assertIn(got.code, codes, got.err)
+
+        # Each version begins, completes and repeats a night of each.
+        for night, (first, second, third) in zip(
+                nights, itertools.product(PROGRAMS, repeat=3)):
+            run(first, night, fails_at="3", codes=[3])
+            run(second, night)
+            run(third, night)
+        # On some stores the old version leaves only the history, so that the
+        # new one must refuse the nights before that.
+        for night in nights:
+            run("new", night, codes=[0, 64])
+        self.assertEqual(self.world.lines("steps"),
+                         [f"{x} {n}" for x in nights for n in (1, 2, 3)])
+
+    def test_on_one_store_a_pool_knows_the_nights_of_the_other_version(self):
+        job = self.world.script(NIGHT)
+        nights = [f"2026-03-0{x}" for x in (1, 2, 3, 4)]
+        for turn, who in enumerate(["old", "new"] * 2):
+            path = self.config(
+                [job, "0", PROGRAMS[who]], work=["w"],
+                pool={"schedule": "0 0 1-4 3 *", "afresh": True})
+            pool = self.start(who, "pool", "-c", path, program=PROGRAMS[who])
+            self.await_text(who, "scheduled")
+            self.await_members(who)
+            for night in nights[:turn]:
+                self.ask(who, "trigger", "w", "--due", night, code=77)
+            self.ask(who, "trigger", "w", "--due", nights[turn], "--wait")
+            pool.terminate()
+            self.assert_ends(pool, 0)
+        self.assertEqual(self.world.lines("steps"),
+                         [f"{x} {n}" for x in nights for n in (1, 2, 3)])
 
     def test_a_node_refuses_the_clients_of_the_other_version(self):
         nodes = {x: self.node(x) for x in PROGRAMS}
