@@ -14,7 +14,7 @@ from links import links_in, prose
 
 MAX_WORDS = 22_500
 MAX_WORDS_OF_PATH = 5_100
-MAX_WORDS_OF_DOCS = 95_000
+MAX_WORDS_OF_DOCS = 88_000
 #: The most pages that groups of folders in docs/ may have.
 MAX_PAGES = {("guides", "reference"): 58, ("internals/adr",): 35}
 #: The number of reading paths in docs/README.md: for cron, Python, a CAF
