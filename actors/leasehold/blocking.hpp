@@ -581,8 +581,7 @@ public:
   /// returns when all of them have returned. An exception that leaves `work`
   /// is a failure of that run: its lease lapses, the pool goes on.
   ///
-  /// Work that was retired earlier, or by another pool, is called once more
-  /// here: it looks at `found().exit` and returns retired() again.
+  /// Work that was retired earlier, or by another pool, is not called.
   ///
   /// Errors: pool_empty_work_ids, pool_empty_work_id, pool_duplicate_work_id,
   /// pool_work_fn_required; pool_all_slots_dead.

@@ -276,6 +276,9 @@ struct release_request {
 
   /// See note_request.
   std::string standing = {};
+
+  /// If the run counts as a success, the same write clears the state.
+  bool clears_state = false;
 };
 
 /// Deletes the lease's record.

@@ -284,8 +284,8 @@ BOOST_AUTO_TEST_CASE(what_stays_in_the_process_could_be_read_back_too) {
   check_wire<3>(checkpoint_request{tok, ""});
   check_wire<3>(checkpoint_request{tok, std::nullopt});
   check_wire<2>(renew_request{tok});
-  check_wire<6>(release_request{tok, exit_mode::retired, release_reason::stop,
-                                note, nullptr, "token=1"});
+  check_wire<7>(release_request{tok, exit_mode::retired, release_reason::stop,
+                                note, nullptr, "token=1", true});
   check_wire<2>(forget_request{tok});
   check_wire<1>(confirmation{-4});
   check_wire<4>(internal::drop_hold{5, ec::fenced, ec::lease_expired, "x"});

@@ -179,9 +179,9 @@ BOOST_AUTO_TEST_CASE(a_success_clears_the_checkpoint_exactly_if_it_counts) {
     auto counts = got.tally == run_tally::succeeded;
     if (x.terms.owner != run_owner::service)
       BOOST_TEST_REQUIRE((got.result == ec::none) == counts);
-    auto release_clears
-      = x.terms.is_afresh() && is_success(got.release, got.reason);
-    BOOST_TEST_REQUIRE(got.stores_state + release_clears == (counts ? 1 : 0));
+    // A crash between a write of its own and the release would repeat the work.
+    BOOST_TEST_REQUIRE(!got.stores_state);
+    BOOST_TEST_REQUIRE(is_success(got.release, got.reason) == counts);
   } while (all.turn());
 }
 

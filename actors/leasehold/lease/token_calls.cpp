@@ -282,8 +282,8 @@ caf::result<confirmation> lease::release(release_request& request) {
     request.tok, request.exit,
     {.reason = request.reason,
      .note = op_note,
-     .clears_state
-     = request.note.is_afresh && is_success(request.exit, request.reason),
+     .clears_state = (request.clears_state || request.note.is_afresh)
+                     && is_success(request.exit, request.reason),
      .standing = std::move(request.standing)});
   if (repeat)
     op = backend::operation::repeat_of(std::move(op));

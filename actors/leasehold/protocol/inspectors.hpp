@@ -166,7 +166,8 @@ LEASEHOLD_INSPECT(checkpoint_request, field("tok", x.tok),
 LEASEHOLD_INSPECT(renew_request, field("tok", x.tok))
 LEASEHOLD_INSPECT(release_request, field("tok", x.tok), field("exit", x.exit),
                   field("reason", x.reason), field("note", x.note),
-                  field("standing", x.standing))
+                  field("standing", x.standing),
+                  field("clears_state", x.clears_state))
 LEASEHOLD_INSPECT(forget_request, field("tok", x.tok))
 LEASEHOLD_INSPECT(confirmation, field("expires_us", x.expires_us))
 LEASEHOLD_INSPECT(work_result, field("code", x.code), field("detail", x.detail),

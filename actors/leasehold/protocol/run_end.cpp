@@ -91,10 +91,9 @@ void judge_held(const run_facts& x, exit_mode declared, run_verdict& out) {
   if (!x.has_state || (x.is_cut_short && did_not_fail(x.work))
       || (x.clears_state && is_denied))
     return;
-  // With `afresh`, the release itself clears the checkpoint, so that no crash
-  // can come between the two.
-  if (x.clears_state && x.terms.is_afresh()
-      && is_success(out.release, out.reason))
+  // The release of a success clears the checkpoint itself, so that no crash can
+  // come between the two.
+  if (x.clears_state && is_success(out.release, out.reason))
     return;
   out.stores_state = !x.stored;
   if (auto got = x.stored.value_or(ec::none); got != ec::none) {

@@ -28,7 +28,8 @@ struct closer {
                           std::move(calls.note), calls.repeats,
                           is_success(verdict.release, verdict.reason)
                             ? std::move(calls.standing)
-                            : ""});
+                            : "",
+                          facts.clears_state});
     else
       then({calls.tok, verdict.result, ec::none, last_error, verdict.recorded},
            facts, of_state);
