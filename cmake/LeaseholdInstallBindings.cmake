@@ -10,6 +10,16 @@ target_link_options(leasehold_c PRIVATE LINKER:--disable-new-dtags)
 if(leasehold_runtime)
   set_property(TARGET leasehold_c APPEND PROPERTY
     INSTALL_RPATH "$ORIGIN/leasehold/c")
+  get_target_property(folder leasehold_c BINARY_DIR)
+  file(MAKE_DIRECTORY "${folder}/leasehold/c")
+  file(CREATE_LINK "${leasehold_runtime}" "${folder}/leasehold/c/libstdc++.so.6"
+    SYMBOLIC)
+endif()
+# The README loads the library from the build. There CMake would pad the path
+# with empty entries, which the loader takes for the current folder.
+if(NOT BUILD_SHARED_LIBS)
+  set_target_properties(leasehold_c PROPERTIES
+    BUILD_WITH_INSTALL_RPATH ON INSTALL_RPATH_USE_LINK_PATH ON)
 endif()
 
 leasehold_install_if_built(leasehold_c)

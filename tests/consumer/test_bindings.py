@@ -81,6 +81,13 @@ class Bindings(BuildTest):
         self.assertEqual(run(*user, "/usr/bin/python3", "-B", "-c", USE_PYTHON,
                              cwd=self.empty_folder()), "kept\n")
 
+    def test_the_library_in_the_build_loads_none_from_the_current_folder(self):
+        folder = self.empty_folder()
+        run("touch", "libcctz.so.2", "libstdc++.so.6", cwd=folder)
+        run("env", f"LEASEHOLD_LIBRARY={BUILD}/apps/c/libleasehold_c.so",
+            f"PYTHONPATH={ROOT}/apps/python", self.python, "-B", "-c",
+            USE_PYTHON, cwd=folder)
+
     def test_strict_c23_builds_with_pkg_config(self):
         flags = pkg_config(self.prefix, "--cflags", "--libs", "leasehold-c")
         program = self.work / "invoices"
