@@ -199,6 +199,19 @@ class Leftovers(unittest.TestCase):
         self.assertEqual([os.path.exists(x) for x in got.stdout.splitlines()],
                          [False] * 4)
 
+    def test_what_would_stop_libfaketime_is_gone_beforehand(self):
+        # No process has such an ID, and no other run of this test uses it.
+        lone, paired = (f"{x}{os.getpid():08}" for x in (1, 2))
+        files = [Path("/dev/shm", x) for x in (
+            f"sem.faketime_sem_{paired}", f"faketime_shm_{paired}",
+            f"faketime_shm_{lone}")]
+        for file in files:
+            file.touch()
+            self.addCleanup(file.unlink, missing_ok=True)
+        got = subprocess.run([SUPPORT / "leave_nothing", "ls", "-U", *files],
+                             capture_output=True, text=True)
+        self.assertEqual(got.stdout.split(), [str(x) for x in files[:2]])
+
 
 class Arguments(unittest.TestCase):
     def test_a_word_that_would_be_ignored_or_hide_output_is_refused(self):
