@@ -27,7 +27,7 @@ db.execute("create table steps (n)")
 with leases.hold("w") as job, db:
     db.execute("insert into steps values (7)")
     job.checkpoint_in(db, 7)
-with leases.hold("w") as job:
+with leases.hold("w", afresh=False) as job:
     assert job.state == 7
 print(open("/proc/self/maps").read())
 """
@@ -45,7 +45,7 @@ def make_old_root(root):
     (root / "lib").symlink_to("lib64")
     for name in "bin", "dev", "proc", "tmp":
         (root / name).mkdir()
-    for name in "cat", "date", "mktemp", "rm", "sh", "sleep", "timeout":
+    for name in "cat date echo mktemp rm seq sh sleep timeout".split():
         shutil.copy(f"/bin/{name}", root / "bin")
     run("chmod", "-R", "a+rX", root)
     (root / "tmp").chmod(0o1777)

@@ -3,10 +3,11 @@
 
 import os
 import re
+import shlex
 import shutil
 
 from building import (C_EXAMPLE, C_OUTPUT, USE_PYTHON, attempt,
-                      pkg_config, run, shell_takeover)
+                      pkg_config, python_takeover, run, shell_takeover)
 from portable import (AUTHORITIES, IN_TRANSACTION, SERVERS, SUPPORT,
                       PortableTest, mapped)
 from wheel_cases import WheelCases
@@ -31,6 +32,13 @@ import ssl
 print(open("/proc/self/maps").read())
 """
 
+#: Shows the host's own libraries. Its unwinder may be that of a newer GCC.
+WITHOUT_LEASEHOLD = """\
+import ctypes, sqlite3, ssl
+ctypes.CDLL("libgcc_s.so.1")
+print(open("/proc/self/maps").read())
+"""
+
 
 class Tarball(WheelCases, PortableTest):
     def python(self, script, *arguments, **env):
@@ -46,6 +54,17 @@ class Tarball(WheelCases, PortableTest):
                 got = self.run_in(system, sample + "leasehold version")
                 self.assert_shell_takeover(got)
                 self.assertNotIn("unavailable", got)
+
+    def test_it_runs_the_python_takeover_of_the_readme_on_each_system(self):
+        script, commands = python_takeover()
+        for system in AUTHORITIES:
+            with self.subTest(system):
+                python = self.conda_python(system, "old-python")
+                self.assert_takeover(self.run_in(system, f"""
+                    export PATH={os.path.dirname(python)}:/bin
+                    export PYTHONPATH=/opt/lib/python3/dist-packages
+                    echo {shlex.quote(script)} >invoices.py
+                    {commands}"""))
 
     def test_it_reaches_servers_over_tls_with_each_systems_authorities(self):
         for system, file in AUTHORITIES.items():
@@ -86,9 +105,10 @@ class Tarball(WheelCases, PortableTest):
         maps = self.python(
             AS_LINKED, self.prefix / "lib/libleasehold_c.so.0", "SSL_new",
             "PQconnectdb", "mysql_init", "redisConnect", "__cxa_throw")
+        alone = self.python(WITHOUT_LEASEHOLD)
         for name in "libssl", "libsqlite3", "libgcc_s":
-            file, = mapped(maps, name)
-            self.assertRegex(file, "^/usr/lib/")
+            file, = mapped(alone, name)
+            self.assertEqual(mapped(maps, name), {file})
 
     def test_python_from_pip_finds_the_library_beside_the_program(self):
         site = shutil.copytree(self.prefix / "lib/python3/dist-packages",

@@ -13,9 +13,9 @@ ROUND_TRIPS = """\
 import leasehold, sys
 for url in sys.argv[1:]:
     with leasehold.open(url, schema="apply") as leases:
-        with leases.hold("w") as job:
+        with leases.hold("w", afresh=False) as job:
             job.checkpoint("kept")
-        with leases.hold("w") as job:
+        with leases.hold("w", afresh=False) as job:
             print(job.state)
 """
 
@@ -115,7 +115,8 @@ class WheelCases:
             mkdir -p linked/bin
             ln -s ../../prefix/bin/leasehold linked/bin
             for place in 'my [env]' home/.local target prefix linked; do
-              PATH=$PWD/$place/bin:/bin leasehold run w -s sqlite:x -- sh -ec '
+              PATH=$PWD/$place/bin:/bin \\
+                leasehold run w --afresh -s sqlite:x -- sh -ec '
                 export HOME=/nowhere PYTHONHOME=/nowhere
                 echo kept | leasehold checkpoint put
                 leasehold checkpoint get'
