@@ -60,13 +60,14 @@ class BareRoot:
 
     def add_tools(self):
         """Puts GCC 16 and CMake 4.4 on PATH. Programs still get the libstdc++
-        of Debian."""
+        of Debian. The tools are in another place than on any machine that
+        builds leasehold, so a path of that machine leads nowhere."""
         if not shutil.which("micromamba"):
             raise unittest.SkipTest("needs micromamba")
         self.install("binutils libc6-dev make pkgconf")
         for name in "gcc", "cmake":
-            run(ROOT / "packaging/fetch-tools", self.path / "opt", name)
-        self.search = "/opt/gcc/bin:/opt/cmake/bin:/usr/sbin:/usr/bin"
+            run(ROOT / "packaging/fetch-tools", self.path / "tools", name)
+        self.search = "/tools/gcc/bin:/tools/cmake/bin:/usr/sbin:/usr/bin"
 
     @contextlib.contextmanager
     def restored(self):

@@ -6,12 +6,13 @@ The cases share one root, and run in the order of their names.
 
 import json
 import re
+import shlex
 import shutil
 
 from bare_root import SYSTEM, BareRoot, require_root_on_debian, until
 from building import (BUILD, C_OUTPUT, QUICKSTART_LINES, ROOT, SOVERSION,
-                      VERSION, BuildTest, python_takeover, copy_sources,
-                      files_below, lines_of, run, shell_takeover)
+                      VERSION, BuildTest, commit_sources, files_below,
+                      lines_of, python_takeover, run, shell_takeover)
 
 SERVICE = """\
 version: 1
@@ -49,6 +50,7 @@ class Packages(BuildTest):
                           umask=0o077)
         run("chmod", "-R", "a+rX", cls.packages)
         shutil.rmtree(cls.packages / "_CPack_Packages")
+        commit_sources(cls.root.path / "srv/source")
 
     def test_1_lintian_finds_nothing(self):
         found = sorted(self.packages.glob("*.deb"))
@@ -61,6 +63,14 @@ class Packages(BuildTest):
         self.assertNotIn("Warning", self.packing)
         run("lintian", "--fail-on", "error,warning", *found)
 
+    def test_1_each_package_and_its_changelog_have_the_version(self):
+        for file in self.packages.glob("*.deb"):
+            name, version, _ = file.name.split("_")
+            self.assertEqual(version.partition("+")[0], VERSION)
+            run("dpkg-deb", "-x", file, folder := self.empty_folder())
+            log = run("zcat", f"{folder}/usr/share/doc/{name}/changelog.gz")
+            self.assertIn(f"leasehold ({version}) ", log)
+
     def test_2_the_image_builds_and_runs_the_manifests(self):
         run(ROOT / "tests/container/run", self.root.path, self.packages)
 
@@ -70,6 +80,18 @@ class Packages(BuildTest):
         self.assert_takeover(self.root.run(
             "cd /srv/packages && apt-get update && apt-get install -y "
             "./libleasehold-c0_*.deb ./python3-leasehold_*.deb\n" + commands))
+
+    def test_3_pip_leads_from_a_git_url_to_a_takeover(self):
+        root = self.root
+        script, commands = python_takeover()
+        with root.restored():
+            root.run("apt-get update -q")
+            root.install("git python3-venv /srv/packages/libleasehold-c0_*")
+            self.assert_takeover(root.run(f"""cd "$(mktemp -d)"
+                python3 -m venv venv && . venv/bin/activate &&
+                  pip install --no-index git+file:///srv/source || exit
+                printf %s {shlex.quote(script)} >invoices.py
+                {commands}"""))
 
     def test_3_python_leads_from_the_packages_to_a_takeover(self):
         root = self.root
@@ -108,6 +130,10 @@ class Packages(BuildTest):
         run("sed", "-i", "s/^Version: .*/&~earlier/", files / "DEBIAN/control")
         earlier = BUILD / "tests/released/d0deb3f/bin"
         shutil.copy(earlier / "leasehold", files / "usr/bin")
+        # That program may have been built with the libstdc++ of this package.
+        search = run("patchelf", "--print-rpath", BUILD / "apps/leasehold")
+        run("patchelf", "--force-rpath", "--set-rpath", search.strip(),
+            files / "usr/bin/leasehold")
         shutil.copy(earlier / "lease-guard", files / "usr/libexec")
         run("dpkg-deb", "-Znone", "-b", files, self.root.path / "srv/old.deb")
         return "/srv/old.deb"
@@ -215,14 +241,11 @@ class Packages(BuildTest):
         self.assertEqual(advised, wanted, output)
         self.root.install(" ".join(advised))
 
-    def check(self, name, targets=""):
+    def check(self, name):
         code, output = self.configure_in_root(name, "")
         self.assertEqual(code, 0, output)
-        self.root.run(f"cd /srv/{name} && make -j2 {targets} && ./direct && "
+        self.root.run(f"cd /srv/{name} && make -j2 && ./direct && "
                       "./through_plugin")
-
-    def check_with_actors(self, name):
-        self.check(name)
         got = self.root.run(f"cd /srv/{name} && ./quickstart sqlite:x.db a")
         self.assertEqual(lines_of(got), QUICKSTART_LINES)
 
@@ -245,12 +268,11 @@ class Packages(BuildTest):
 
     def test_5_each_way_to_link_works_or_names_its_packages(self):
         root = self.root
-        copy_sources(root.path / "srv/source")
         root.add_tools()
         root.install("/srv/packages/lib*.deb")
         # Programs in C++ need the libstdc++ of their compiler.
-        root.run("echo /opt/gcc/lib >/etc/ld.so.conf.d/00-gcc.conf; ldconfig")
-        self.check_with_actors("shared")
+        root.run("echo /tools/gcc/lib >/etc/ld.so.conf.d/00.conf; ldconfig")
+        self.check("shared")
         got = root.run(
             "cd /tmp && g++ /usr/share/leasehold/examples/blocking/*.cpp "
             "$(pkg-config --cflags --libs leasehold) && ./a.out")
@@ -262,13 +284,10 @@ class Packages(BuildTest):
         self.install_as_advised(
             "static", "-Dleasehold_SHARED_LIBS=OFF",
             {"libcctz-dev", "libsoci-dev", "libsqlite3-dev"})
-        self.check_with_actors("static")
+        self.check("static")
         root.run(f"dpkg --purge libleasehold-dev libleasehold{SOVERSION} "
                  "libsoci-dev")
-        self.install_as_advised("subdirectory", "-DSUBDIRECTORY=/srv/source",
+        root.install("git")
+        self.install_as_advised("fetched", "-DGIT_URL=file:///srv/source",
                                 {"libboost-dev", "libsoci-dev"})
-        self.check("subdirectory", "direct through_plugin")
-        # The preprocessor shows in seconds that the actors lack no header.
-        root.run("make -C /srv/subdirectory/leasehold/actors "
-                 + " ".join(f"Unity/unity_{x}_all_cxx.i" for x in (
-                     "actors", "blocking", "entities", "fleet", "pools")))
+        self.check("fetched")
