@@ -31,9 +31,13 @@ def run(*command, **options):
     return output
 
 
-#: clang with the standard library of g++, as a command and as a setting.
-CLANG = "clang++-22", "--gcc-install-dir=" + os.path.dirname(
-    run("g++", "-print-libgcc-file-name"))
+def clang():
+    """The command for clang with the standard library of g++."""
+    return "clang++-22", "--gcc-install-dir=" + os.path.dirname(
+        run("g++", "-print-libgcc-file-name"))
+
+
+#: The same compiler, as a setting of CMake.
 WITH_CLANG = {"CMAKE_TOOLCHAIN_FILE": ROOT / "cmake/clang.cmake"}
 
 

@@ -3,7 +3,7 @@
 
 import re
 
-from building import CLANG, ROOT, BuildTest, attempt, pkg_config, run
+from building import ROOT, BuildTest, attempt, clang, pkg_config, run
 
 #: Names that `std` or `caf` have too, each with its unambiguous
 #: alias.
@@ -49,7 +49,7 @@ class Headers(BuildTest):
         text += "using namespace leasehold;\nusing namespace blocking;\n"
         text += "".join(f"using clear_{i} = {x};\n"
                         for i, x in enumerate(CLEAR.values()))
-        names = self.compile(text, *CLANG, "-fsyntax-only", "-Xclang",
+        names = self.compile(text, *clang(), "-fsyntax-only", "-Xclang",
                              "-ast-list")
 
         def within(space):
@@ -74,7 +74,7 @@ class Headers(BuildTest):
             "using leasehold::runs_of, leasehold::stream_events_to;\n"
             "using actor = caf::event_based_actor;\nvoid f() {\n"
             + "".join(f"{x};\n" for x in MISTAKES) + "}\n")
-        for compiler in ["g++"], CLANG:
+        for compiler in ["g++"], clang():
             _, output = attempt(*compiler, "-fsyntax-only", *self.flags,
                                 source)
             errors = re.findall(r"error: .*", output)
