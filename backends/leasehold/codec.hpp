@@ -4,7 +4,6 @@
 #include "leasehold/error.hpp"
 
 #include <concepts>
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>

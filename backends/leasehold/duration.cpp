@@ -30,38 +30,21 @@ std::size_t count_digits(std::string_view text) {
 // As people write it out: "min", "Minutes", " sec". A letter of its own stays
 // as it is, for M may be a month.
 std::string_view unit_name(std::string_view typed) {
-  struct spelling {
-    std::string_view typed;
-    std::string_view name;
-  };
-
-  constexpr std::array spellings{
-    spelling{"min", "m"},
-    spelling{"mins", "m"},
-    spelling{"minute", "m"},
-    spelling{"minutes", "m"},
-    spelling{"sec", "s"},
-    spelling{"secs", "s"},
-    spelling{"second", "s"},
-    spelling{"seconds", "s"},
-    spelling{"hr", "h"},
-    spelling{"hrs", "h"},
-    spelling{"hour", "h"},
-    spelling{"hours", "h"},
-    spelling{"day", "d"},
-    spelling{"days", "d"},
-    spelling{"msec", "ms"},
-    spelling{"msecs", "ms"},
-    spelling{"millisecond", "ms"},
-    spelling{"milliseconds", "ms"},
-    spelling{"usec", "us"},
-    spelling{"microsecond", "us"},
-    spelling{"microseconds", "us"},
-    spelling{"\xc2\xb5s", "us"},
-  };
-  auto pos
-    = std::ranges::find(spellings, internal::to_lower(typed), &spelling::typed);
-  return pos == spellings.end() ? typed : pos->name;
+  using internal::is_one_of;
+  auto word = internal::to_lower(typed);
+  if (is_one_of(word, {"day", "days"}))
+    return "d";
+  if (is_one_of(word, {"hr", "hrs", "hour", "hours"}))
+    return "h";
+  if (is_one_of(word, {"min", "mins", "minute", "minutes"}))
+    return "m";
+  if (is_one_of(word, {"sec", "secs", "second", "seconds"}))
+    return "s";
+  if (is_one_of(word, {"msec", "msecs", "millisecond", "milliseconds"}))
+    return "ms";
+  if (is_one_of(word, {"usec", "microsecond", "microseconds", "\xc2\xb5s"}))
+    return "us";
+  return typed;
 }
 
 // Between a number and its unit, and between two of them.
@@ -126,14 +109,10 @@ std::optional<duration> parse_duration(std::string_view text) {
 }
 
 std::string format_duration(duration x) {
-  auto left = x.count();
-  if (left == 0)
+  if (x.count() == 0)
     return "0s";
-  std::string result;
-  if (left < 0) {
-    result = "-";
-    left = -left;
-  }
+  std::string result = x.count() < 0 ? "-" : "";
+  auto left = std::abs(x.count());
   for (auto& [name, micros] : units) {
     if (auto n = left / micros; n > 0) {
       result += std::to_string(n);
@@ -145,12 +124,8 @@ std::string format_duration(duration x) {
 }
 
 std::string approximate(duration x) {
-  auto us = x.count();
-  std::string sign;
-  if (us < 0) {
-    sign = "-";
-    us = -us;
-  }
+  const std::string sign = x.count() < 0 ? "-" : "";
+  auto us = std::abs(x.count());
   if (us < 1'000'000)
     return sign + std::to_string(us / 1000) + "ms";
   if (us < 10'000'000) {
@@ -177,10 +152,7 @@ std::string approximate(duration x) {
 }
 
 std::optional<std::uint64_t> parse_size(std::string_view text) {
-  struct size_unit {
-    std::string_view name;
-    std::uint64_t bytes;
-  };
+  using size_unit = std::pair<std::string_view, std::int64_t>;
 
   // KiB, MiB and GiB also as Kubernetes has them.
   constexpr std::array sizes{
@@ -198,18 +170,10 @@ std::optional<std::uint64_t> parse_size(std::string_view text) {
   };
   auto digits = count_digits(text);
   auto value = internal::parse_number<std::int64_t>(text.substr(0, digits));
-  if (digits == 0 || !value)
+  auto pos = std::ranges::find(sizes, text.substr(digits), &size_unit::first);
+  if (!value || pos == sizes.end() || *value > INT64_MAX / pos->second)
     return std::nullopt;
-  text.remove_prefix(digits);
-  for (auto& [name, bytes] : sizes) {
-    if (name == text) {
-      auto n = static_cast<std::uint64_t>(*value);
-      if (n > INT64_MAX / bytes)
-        return std::nullopt;
-      return n * bytes;
-    }
-  }
-  return std::nullopt;
+  return *value * pos->second;
 }
 
 namespace {
@@ -237,12 +201,9 @@ std::string rfc3339_by_digits(std::int64_t seconds, std::int64_t millis) {
 } // namespace
 
 std::string rfc3339(std::int64_t epoch_us) {
-  auto seconds = epoch_us / 1'000'000;
-  auto micros = epoch_us % 1'000'000;
-  if (micros < 0) {
-    micros += 1'000'000;
-    --seconds;
-  }
+  auto seconds
+    = std::chrono::floor<std::chrono::seconds>(duration{epoch_us}).count();
+  auto micros = (epoch_us % 1'000'000 + 1'000'000) % 1'000'000;
   constexpr std::int64_t year_10000 = 253'402'300'800;
   if (seconds >= 0 && seconds < year_10000)
     return rfc3339_by_digits(seconds, micros / 1000);

@@ -33,28 +33,23 @@ std::string_view identifier_problem(std::string_view id) noexcept {
   return {};
 }
 
+std::optional<std::string> identifier_complaint(std::string_view subject,
+                                                std::string_view id) {
+  auto problem = identifier_problem(id);
+  if (problem.empty())
+    return std::nullopt;
+  return std::string{subject} + ' ' + printable(id).append(" ").append(problem);
+}
+
 hidden_character hidden_start(std::string_view text) noexcept {
-  auto byte = [text](std::size_t i) {
-    return i < text.size() ? static_cast<unsigned char>(text[i]) : 0u;
-  };
-  if (byte(0) == 0x7F)
-    return {0x7F, 1};
-  if (byte(0) == 0xC2 && byte(1) < 0xA0)
-    return {byte(1), 2};
-  if (byte(0) == 0xC2 && byte(1) == 0xAD)
-    return {0xAD, 2};
-  if (byte(0) == 0xD8 && byte(1) == 0x9C)
-    return {0x61C, 2};
-  if (byte(0) == 0xEF && byte(1) == 0xBB && byte(2) == 0xBF)
-    return {0xFEFF, 3};
-  if (byte(0) != 0xE2)
-    return {};
-  auto value = 0x2000u | (byte(1) & 0x3F) << 6 | (byte(2) & 0x3F);
-  auto hides = value == 0x200B || value == 0x200E || value == 0x200F
+  auto [value, size] = decode_utf8(text);
+  auto hides = (value >= 0x7F && value < 0xA0) || value == 0xAD
+               || value == 0x61C || value == 0xFEFF || value == 0x200B
+               || value == 0x200E || value == 0x200F
                || (value >= 0x2060 && value <= 0x2064)
                || (value >= 0x2028 && value <= 0x202E)
                || (value >= 0x2066 && value <= 0x2069);
-  return hides ? hidden_character{value, 3} : hidden_character{};
+  return hides ? hidden_character{value, size} : hidden_character{};
 }
 
 std::string printable(std::string_view id) {

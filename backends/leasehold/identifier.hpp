@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -32,6 +33,11 @@ inline constexpr std::string_view entity_prefix = "leasehold.entity/";
 /// it is good: valid UTF-8 without NUL, 1 to 512 bytes. IDs are compared byte
 /// by byte on every store: no case folding, no normalisation, no trimming.
 std::string_view identifier_problem(std::string_view id) noexcept;
+
+/// The problem as a sentence about `subject`, such as "work ID"; nothing if the
+/// ID is good.
+std::optional<std::string> identifier_complaint(std::string_view subject,
+                                                std::string_view id);
 
 /// An ID fit for a message: quoted, control characters escaped, and cut to 64
 /// characters so that a message stays readable.

@@ -13,12 +13,6 @@ namespace leasehold {
 
 namespace {
 
-constexpr internal::enum_names<18> ending_names{
-  "run_ending",
-  {"running", "succeeded", "retired", "failed", "quarantined", "handed_over",
-   "paused", "stopped", "crashed", "lost", "broken", "gave_up", "skipped",
-   "reset", "scheduled", "removed", "cancelled", "corrected"}};
-
 /// Notes up to 0.6 have `cancelled` and `corrected` here instead of in `end`.
 constexpr std::string_view exact_ending_key = "mark";
 
@@ -281,17 +275,10 @@ std::optional<std::uint64_t> json_count(std::string_view text) {
 
 } // namespace
 
-std::string to_string(run_ending x) {
-  return ending_names.to_string(x);
-}
-
-bool from_string(std::string_view name, run_ending& x) {
-  return ending_names.from_string(name, x);
-}
-
-bool from_integer(std::uint8_t raw, run_ending& x) {
-  return ending_names.from_integer(raw, x);
-}
+LEASEHOLD_ENUM_NAMES(run_ending, "running", "succeeded", "retired", "failed",
+                     "quarantined", "handed_over", "paused", "stopped",
+                     "crashed", "lost", "broken", "gave_up", "skipped", "reset",
+                     "scheduled", "removed", "cancelled", "corrected")
 
 std::optional<run_progress> internal::parse_progress(std::string_view text) {
   auto read = [](std::string_view part) {

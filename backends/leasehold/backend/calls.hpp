@@ -23,6 +23,27 @@ Result failed_with(ec code, std::string_view detail) {
   return result;
 }
 
+/// The work ID or the prefix that `query` selects.
+inline const std::string& start_of(const backend::list_query& query) {
+  return query.work_id.empty() ? query.prefix : query.work_id;
+}
+
+/// Whether `query` selects `work_id`, apart from its cursor and its limit.
+inline bool selects(const backend::list_query& query,
+                    std::string_view work_id) {
+  return query.work_id.empty() ? work_id.starts_with(query.prefix)
+                               : work_id == query.work_id;
+}
+
+/// Whether a scan in byte order, which has collected `result` so far, stops at
+/// `work_id`.
+inline bool ends_listing(const backend::list_query& query,
+                         const backend::listing& result,
+                         std::string_view work_id) {
+  return !selects(query, work_id)
+         || (query.limit != 0 && result.rows.size() == query.limit);
+}
+
 /// Whether an operation carries so large a state that smaller calls may
 /// overtake it.
 inline bool has_large_state(const backend::operation& op) noexcept {

@@ -53,13 +53,11 @@ inline std::int64_t end_of_pause(std::int64_t from_us, duration pause,
 inline backend::outcome refuse_retired(std::int64_t number,
                                        std::string holder_id,
                                        std::int64_t now_us) {
-  backend::outcome result;
-  result.code = ec::not_due;
-  result.also = ec::retire;
-  result.number = number;
-  result.now_us = now_us;
-  result.holder_id = std::move(holder_id);
-  return result;
+  return {.code = ec::not_due,
+          .also = ec::retire,
+          .number = number,
+          .now_us = now_us,
+          .holder_id = std::move(holder_id)};
 }
 
 /// The answer to an acquire that is not due; nothing if it is.
@@ -81,11 +79,8 @@ refuse_unless_due(const backend::due_rule& rule, const past_runs& past,
     = rule.at_us != 0 && (is_missed || past.success_began_us >= rule.at_us);
   if (!is_over && (due_us == 0 || due_us <= now_us))
     return std::nullopt;
-  backend::outcome result;
-  result.code = ec::not_due;
-  result.now_us = now_us;
-  result.expires_us = is_over ? 0 : due_us;
-  return result;
+  return backend::outcome{
+    .code = ec::not_due, .now_us = now_us, .expires_us = is_over ? 0 : due_us};
 }
 
 } // namespace leasehold::internal

@@ -27,15 +27,8 @@ memory_store::memory_store(store_clock clock, std::size_t max_state_bytes)
   data_->max_state_bytes = max_state_bytes;
 }
 
-memory_store::memory_store(std::shared_ptr<data> shared)
-  : data_(std::move(shared)) {
-  // nop
-}
-
-memory_store::~memory_store() = default;
-
 std::unique_ptr<memory_store> memory_store::share() const {
-  return std::unique_ptr<memory_store>{new memory_store{data_}};
+  return std::make_unique<memory_store>(*this);
 }
 
 std::vector<outcome> memory_store::execute(std::span<const operation> ops) {

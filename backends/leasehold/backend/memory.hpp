@@ -20,8 +20,6 @@ public:
   explicit memory_store(store_clock clock = system_store_clock(),
                         std::size_t max_state_bytes = default_max_state_bytes);
 
-  ~memory_store() override;
-
   std::vector<outcome> execute(std::span<const operation> ops) override;
 
   listing list(const list_query& query) override;
@@ -37,8 +35,6 @@ public:
 
 private:
   struct data;
-
-  explicit memory_store(std::shared_ptr<data> shared);
 
   std::shared_ptr<data> data_;
 };

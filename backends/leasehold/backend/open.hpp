@@ -147,9 +147,6 @@ struct [[nodiscard]] failure {
 /// source share their data.
 class store_source {
 public:
-  /// What is behind the URL. Internal.
-  class impl;
-
   /// As `parse`, but throws std::runtime_error if something is wrong.
   explicit store_source(std::string_view url, store_options options = {});
 
@@ -177,12 +174,6 @@ public:
   explicit store_source(soci::connection_pool& pool, store_options options = {},
                         std::string_view parameters = {});
 
-  store_source(const store_source&);
-  store_source& operator=(const store_source&);
-  store_source(store_source&&) noexcept;
-  store_source& operator=(store_source&&) noexcept;
-  ~store_source();
-
   /// One session. Connects at its first use; never fails and never throws:
   /// what is wrong shows as the outcome of the operations.
   store_ptr open() const;
@@ -193,7 +184,9 @@ public:
 
   /// Whether the store has one writer at a time, so that more than one session
   /// gains nothing.
-  bool single_writer() const noexcept;
+  bool single_writer() const noexcept {
+    return single_writer_;
+  }
 
   /// How many sessions serve a holder's ordinary work, unless it chooses.
   std::size_t default_sessions() const noexcept {
@@ -202,7 +195,9 @@ public:
 
   /// "postgresql", "mysql", "redis", "etcd", "kubernetes", "soci", "sqlite" or
   /// "memory".
-  std::string_view kind() const noexcept;
+  std::string_view kind() const noexcept {
+    return kind_;
+  }
 
   /// The table, from the URL or else the options; empty for `memory:`.
   const std::string& table() const noexcept;
@@ -236,12 +231,16 @@ public:
                store_options options);
 
   /// Internal.
-  const internal::source_parts& parts() const noexcept;
+  const internal::source_parts& parts() const noexcept {
+    return *parts_;
+  }
 
 private:
-  explicit store_source(std::shared_ptr<const impl> ptr);
+  store_source() = default;
 
-  std::shared_ptr<const impl> impl_;
+  std::shared_ptr<const internal::source_parts> parts_;
+  std::string_view kind_;
+  bool single_writer_ = false;
 };
 
 } // namespace leasehold::backend

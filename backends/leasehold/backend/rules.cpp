@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/rules.hpp"
 
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/due.hpp"
 #include "leasehold/backend/run_lines.hpp"
@@ -13,12 +14,10 @@ namespace leasehold::backend {
 namespace {
 
 outcome answer(ec code, std::int64_t now, const record& rec) {
-  outcome result;
-  result.code = code;
-  result.number = rec.number;
-  result.now_us = now;
-  result.expires_us = rec.expires_us;
-  return result;
+  return {.code = code,
+          .number = rec.number,
+          .now_us = now,
+          .expires_us = rec.expires_us};
 }
 
 prior prior_of(const record& rec) {
@@ -233,13 +232,8 @@ outcome apply_operation(record& rec, std::int64_t& last_number,
       annotate(rec, op);
     return {};
   }
-  if (!rec.exists() || rec.number != op.number
-      || rec.holder_id != op.holder_id) {
-    outcome fenced;
-    fenced.code = ec::fenced;
-    fenced.now_us = now;
-    return fenced;
-  }
+  if (!rec.exists() || rec.number != op.number || rec.holder_id != op.holder_id)
+    return answer(ec::fenced, now, {});
   switch (op.kind) {
     case op_kind::read: {
       auto result = answer(ec::none, now, rec);
@@ -277,15 +271,13 @@ bool is_swept(std::string_view work_id, const record& rec,
 }
 
 std::string first_work_id(const list_query& query) {
-  const auto& start = query.work_id.empty() ? query.prefix : query.work_id;
+  const auto& start = internal::start_of(query);
   return query.after.empty() ? start : std::max(start, query.after + '\0');
 }
 
 bool add_row(listing& to, const list_query& query, const std::string& work_id,
              const record& rec) {
-  auto selected = query.work_id.empty() ? work_id.starts_with(query.prefix)
-                                        : work_id == query.work_id;
-  if (!selected || (query.limit != 0 && to.rows.size() == query.limit))
+  if (internal::ends_listing(query, to, work_id))
     return false;
   to.rows.push_back(to_row(work_id, rec, query, to.now_us));
   return true;

@@ -8,25 +8,19 @@
 
 #include <algorithm>
 #include <numeric>
-#include <string_view>
 #include <utility>
 
 namespace leasehold::backend {
 
 namespace {
 
-constexpr leasehold::internal::enum_names<8> kinds{
-  "op_kind",
-  {"acquire", "read", "checkpoint", "renew", "release", "forget", "fence",
-   "annotate"}};
-
-operation with_token(op_kind kind, const token& tok) {
-  operation op;
-  op.kind = kind;
-  op.work_id = tok.work_id();
-  op.holder_id = tok.holder_id();
-  op.number = tok.number();
-  return op;
+operation with_token(op_kind kind, const token& tok, duration ttl = {}) {
+  return {.kind = kind,
+          .work_id = tok.work_id(),
+          .holder_id = tok.holder_id(),
+          .number = tok.number(),
+          .ttl = ttl,
+          .state = {}};
 }
 
 constexpr auto refused = internal::failed_with<outcome>;
@@ -41,33 +35,24 @@ bool is_in_range(const due_rule& rule) {
 
 } // namespace
 
-std::string to_string(op_kind kind) {
-  return kinds.to_string(kind);
-}
-
-bool from_string(std::string_view name, op_kind& kind) {
-  return kinds.from_string(name, kind);
-}
-
-bool from_integer(std::uint8_t raw, op_kind& kind) {
-  return kinds.from_integer(raw, kind);
-}
+LEASEHOLD_ENUM_NAMES(op_kind, "acquire", "read", "checkpoint", "renew",
+                     "release", "forget", "fence", "annotate")
 
 operation operation::acquire(std::string work_id, std::string holder_id,
                              duration ttl, std::int64_t request,
                              acquire_details details) {
-  operation op;
-  op.kind = op_kind::acquire;
-  op.work_id = std::move(work_id);
-  op.holder_id = std::move(holder_id);
-  op.ttl = ttl;
-  op.request = request;
-  op.contact = std::move(details.contact);
-  op.due = details.due;
-  op.skips_retired = details.skips_retired;
-  op.may_defer_state = details.may_defer_state;
-  op.reason = details.is_run ? release_reason::none : release_reason::unused;
-  return op;
+  return {.kind = op_kind::acquire,
+          .work_id = std::move(work_id),
+          .holder_id = std::move(holder_id),
+          .ttl = ttl,
+          .request = request,
+          .state = {},
+          .reason
+          = details.is_run ? release_reason::none : release_reason::unused,
+          .contact = std::move(details.contact),
+          .due = details.due,
+          .skips_retired = details.skips_retired,
+          .may_defer_state = details.may_defer_state};
 }
 
 operation operation::read(const token& tok) {
@@ -83,17 +68,14 @@ operation operation::read_if_small(const token& tok) {
 operation operation::checkpoint(const token& tok, duration ttl,
                                 std::optional<std::string> state,
                                 std::int64_t sequence) {
-  auto op = with_token(op_kind::checkpoint, tok);
-  op.ttl = ttl;
+  auto op = with_token(op_kind::checkpoint, tok, ttl);
   op.state = std::move(state);
   op.sequence = sequence;
   return op;
 }
 
 operation operation::renew(const token& tok, duration ttl) {
-  auto op = with_token(op_kind::renew, tok);
-  op.ttl = ttl;
-  return op;
+  return with_token(op_kind::renew, tok, ttl);
 }
 
 operation operation::release(const token& tok, exit_mode exit,
@@ -112,8 +94,7 @@ operation operation::forget(const token& tok) {
 }
 
 operation operation::fence(const token& tok, duration ttl, std::string note) {
-  auto op = with_token(op_kind::fence, tok);
-  op.ttl = ttl;
+  auto op = with_token(op_kind::fence, tok, ttl);
   op.note = std::move(note);
   return op;
 }
@@ -140,23 +121,15 @@ outcome check(const operation& op, std::size_t max_state_bytes) {
     return refused(ec::invalid_exit_mode,
                    "a release cannot declare " + to_string(op.exit)
                      + "; use finished, abandoned or retired");
-  if (auto problem = internal::identifier_problem(op.work_id); !problem.empty())
-    return refused(ec::invalid_argument, "work ID "
-                                           + internal::printable(op.work_id)
-                                           + " " + std::string{problem});
-  if (auto problem = internal::identifier_problem(op.holder_id);
-      !problem.empty())
-    return refused(ec::invalid_argument, "holder ID "
-                                           + internal::printable(op.holder_id)
-                                           + " " + std::string{problem});
+  if (auto why = internal::identifier_complaint("work ID", op.work_id))
+    return refused(ec::invalid_argument, *why);
+  if (auto why = internal::identifier_complaint("holder ID", op.holder_id))
+    return refused(ec::invalid_argument, *why);
   if (op.ttl > internal::max_duration || op.ttl < -internal::max_duration)
     return refused(ec::invalid_argument, "the ttl is more than 100 years");
   if (!op.contact.empty())
-    if (auto problem = internal::identifier_problem(op.contact);
-        !problem.empty())
-      return refused(ec::invalid_argument, "contact "
-                                             + internal::printable(op.contact)
-                                             + " " + std::string{problem});
+    if (auto why = internal::identifier_complaint("contact", op.contact))
+      return refused(ec::invalid_argument, *why);
   if (!is_in_range(op.due))
     return refused(ec::invalid_argument,
                    "the due rule of " + internal::printable(op.work_id)
@@ -216,19 +189,13 @@ clock_difference compare_clocks(backend::store& st, const store_clock& ours) {
   // The first one may have to connect.
   constexpr int attempts = 3;
   clock_difference best;
-  backend::list_query query;
-  query.work_id = "-";
-  query.limit = 1;
+  const backend::list_query query{.work_id = "-", .limit = 1};
   for (int i = 0; i < attempts; ++i) {
     auto before = ours();
     auto found = st.list(query);
     auto took = ours() - before;
-    if (found.code != ec::none) {
-      best = {};
-      best.code = found.code;
-      best.detail = std::move(found.detail);
-      return best;
-    }
+    if (found.code != ec::none)
+      return failed_with<clock_difference>(found.code, found.detail);
     duration tolerance{(took + 1) / 2};
     if (i == 0 || tolerance < best.tolerance) {
       best.ahead = duration{found.now_us - before - took / 2};
@@ -241,7 +208,7 @@ clock_difference compare_clocks(backend::store& st, const store_clock& ours) {
 std::vector<std::vector<std::size_t>>
 split_by_work_id(std::span<const backend::operation> ops) {
   std::vector<std::size_t> all(ops.size());
-  std::iota(all.begin(), all.end(), std::size_t{0});
+  std::ranges::iota(all, 0uz);
   std::sort(all.begin(), all.end(), [&](auto x, auto y) {
     auto order = ops[x].work_id.compare(ops[y].work_id);
     return order != 0 ? order < 0 : x < y;

@@ -232,17 +232,17 @@ struct outcome {
   std::int64_t expires_us = 0;
 
   /// acquire and read: what the holder finds.
-  prior previous;
+  prior previous = {};
 
   /// acquire: since when the lease that it was granted had been free, by the
   /// store's clock; 0 if it is new, or the store cannot tell.
   std::int64_t free_since_us = 0;
 
   /// acquire with lease_held: who has it.
-  std::string holder_id;
+  std::string holder_id = {};
 
   /// For people; holds neither bound values nor credentials nor state.
-  std::string detail;
+  std::string detail = {};
 
   /// acquire and read: the size of a state that `previous` lacks, and that the
   /// caller reads by itself; otherwise 0.
@@ -328,8 +328,8 @@ struct row_details {
 
 /// One lease as it stands in the store.
 struct row {
-  std::string work_id;
-  std::string holder_id;
+  std::string work_id = {};
+  std::string holder_id = {};
   std::int64_t number = 0;
   std::int64_t expires_us = 0;
   std::int64_t acquired_us = 0;
@@ -339,13 +339,13 @@ struct row {
   exit_mode exit = exit_mode::none;
 
   exit_mode previous_exit = exit_mode::none;
-  std::string previous_holder_id;
+  std::string previous_holder_id = {};
 
   /// Bytes of state; nothing if there is no state.
-  std::optional<std::uint64_t> state_bytes;
+  std::optional<std::uint64_t> state_bytes = {};
 
   /// The state, if the query asked for it.
-  std::optional<std::string> state;
+  std::optional<std::string> state = {};
 
   /// If the query asked for them.
   row_details details = {};

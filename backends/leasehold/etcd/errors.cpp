@@ -57,7 +57,7 @@ call_failed classify(const std::string& message, const std::string& prefix,
                      const std::string& user, bool is_write) {
   known_error found{"", ec::unknown_outcome, remedy::other_member};
   for (auto& x : known_errors)
-    if (message.find(x.words) != message.npos)
+    if (message.contains(x.words))
       found = x;
   if (found.code == ec::unknown_outcome && !is_write)
     found.code = ec::unavailable;

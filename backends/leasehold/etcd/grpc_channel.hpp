@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/support/immovable.hpp"
 #include "leasehold/tls/server_socket.hpp"
 
 #include <cstdint>
@@ -26,12 +27,9 @@ using grpc_headers = std::vector<std::pair<std::string, std::string>>;
 /// One HTTP/2 connection that carries one gRPC call at a time. After any
 /// exception but `grpc_refusal`, the channel must be discarded. Not
 /// thread-safe.
-class grpc_channel {
+class grpc_channel : immovable {
 public:
   explicit grpc_channel(server_socket socket);
-
-  grpc_channel(const grpc_channel&) = delete;
-  grpc_channel& operator=(const grpc_channel&) = delete;
 
   /// Whether the server still accepts calls, judging by what it has sent so
   /// far.

@@ -16,7 +16,7 @@ std::optional<std::string> ask_version(server_socket& member,
   constexpr std::size_t enough = 4096;
   member.send("GET /version HTTP/1.1\r\nHost: etcd\r\n\r\n", end);
   std::string reply;
-  while (reply.find("\r\n\r\n") == reply.npos && reply.size() < enough)
+  while (!reply.contains("\r\n\r\n") && reply.size() < enough)
     if (!member.receive(reply, login_watch::extended(end)))
       return std::nullopt;
   return reply;

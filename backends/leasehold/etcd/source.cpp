@@ -27,9 +27,7 @@ std::vector<host> hosts_in(const url_reader& in) {
 }
 
 void take_parameters(url_reader& in, table& to) {
-  if (in.take_lock_prefix())
-    in.refuse("has layout=locks, which is for the tables of other programs; "
-              "remove it, since locks work without it");
+  in.refuse_locks();
   in.take_table(dialect::mysql, to.options);
   if (to.options.tokens == token_source::clock)
     in.refuse("has tokens=clock, but etcd has no clock; remove it, and after a "
@@ -81,12 +79,12 @@ std::shared_ptr<table> table_of(const std::string& url,
   auto result = std::make_shared<table>();
   take_parameters(in, *result);
   auto folder = in.database("etcd://host1,host2,host3");
-  if (folder.find(',') != folder.npos)
+  if (folder.contains(','))
     in.refuse("has a slash between its hosts; write etcd://host1,host2,host3");
   auto path = folder.empty() ? "" : '/' + folder + '/';
   result->hosts = hosts_in(in);
   result->keys.prefix = path + result->options.table.plain() + '/';
-  result->timeout = options.timeout.value_or(usual_timeout);
+  result->timeout = in.timeout();
   result->options.display = in.display(in.scheme + "://" + in.shown_user()
                                        + in.hosts + percent_encode(path, "/"));
   return result;

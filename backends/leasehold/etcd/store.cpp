@@ -5,6 +5,7 @@
 #include "leasehold/etcd/batch.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace leasehold::internal::etcd {
 
@@ -119,12 +120,10 @@ private:
     std::erase_if(due, [&](auto& x) {
       return !is_swept(x.work_id, x.record_at(at), query, at.now_us);
     });
-    for (auto next = due.begin(); next != due.end();) {
+    for (auto part : due | std::views::chunk(records_per_transaction)) {
       transaction steps;
-      for (auto n = records_per_transaction; n > 0 && next != due.end();
-           --n, ++next)
-        steps.nest(
-          deletion_of(table_->keys, next->work_id, next->stored.revision));
+      for (auto& x : part)
+        steps.nest(deletion_of(table_->keys, x.work_id, x.stored.revision));
       // This empty write makes etcd check that we may write. It checks
       // permissions only for steps that are not nested.
       steps.put(table_->keys.freed(), "");

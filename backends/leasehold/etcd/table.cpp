@@ -2,6 +2,7 @@
 #include "leasehold/etcd/table.hpp"
 
 #include <algorithm>
+#include <ranges>
 
 namespace leasehold::internal::etcd {
 
@@ -41,10 +42,7 @@ void table_session::check_timers(const std::vector<observed_entry*>& all) {
   for (auto* x : all)
     if (x->may_have_lapsed(at))
       by_timer[shared.keys.timer(x->stored.timer)].push_back(x);
-  std::vector<std::string> keys;
-  keys.reserve(by_timer.size());
-  for (auto& each : by_timer)
-    keys.push_back(each.first);
+  const std::vector keys(std::from_range, by_timer | std::views::keys);
   for (auto& running : get(keys))
     by_timer.erase(running.key);
   for (auto& ended : by_timer)

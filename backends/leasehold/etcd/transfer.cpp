@@ -8,6 +8,8 @@
 #include "leasehold/etcd/batch.hpp"
 #include "leasehold/etcd/store.hpp"
 
+#include <ranges>
+
 namespace leasehold::internal::etcd {
 
 namespace {
@@ -144,14 +146,13 @@ private:
         return x.stored.is_frozen == is_frozen
                || x.record_at(at).is_held(at.now_us);
       });
-      for (auto x = all.begin(); x != all.end();) {
+      for (auto part : all | std::views::chunk(records_per_transaction)) {
         transaction steps;
-        for (auto n = records_per_transaction; n > 0 && x != all.end();
-             --n, ++x) {
-          auto key = keys_.lease(x->work_id);
+        for (auto& x : part) {
+          auto key = keys_.lease(x.work_id);
           steps.nest(transaction{}
-                       .if_revision_is(key, x->stored.revision)
-                       .put(key, entry_bytes({.rec = x->record_at(at),
+                       .if_revision_is(key, x.stored.revision)
+                       .put(key, entry_bytes({.rec = x.record_at(at),
                                               .is_frozen = is_frozen})));
         }
         commit(std::move(steps));

@@ -9,14 +9,16 @@ namespace leasehold::internal::kubernetes {
 
 namespace http = boost::beast::http;
 
+namespace {
+
 /// Collects the few parts of a reply that the store needs.
-class reply_reader::parser : public http::basic_parser<false> {
+class reply_parser : public http::basic_parser<false> {
 public:
   using text = boost::beast::string_view;
   using error = boost::beast::error_code;
   using size = boost::optional<std::uint64_t>;
 
-  parser() {
+  reply_parser() {
     constexpr std::uint32_t kib = 1024;
     eager(true);
     header_limit(64 * kib);
@@ -74,16 +76,9 @@ private:
   }
 };
 
-reply_reader::reply_reader() : parser_(std::make_unique<parser>()) {
-  // nop
-}
-
-reply_reader::~reply_reader() = default;
-
-std::optional<http_reply> reply_reader::take(std::string& bytes) {
-  auto& in = *parser_;
+std::optional<http_reply> take_reply(reply_parser& in, std::string& bytes) {
   for (std::size_t used = 1; used > 0 && !bytes.empty() && !in.is_done();) {
-    parser::error problem;
+    reply_parser::error problem;
     used
       = in.put(boost::asio::const_buffer{bytes.data(), bytes.size()}, problem);
     if (problem && problem != http::error::need_more)
@@ -97,14 +92,22 @@ std::optional<http_reply> reply_reader::take(std::string& bytes) {
   return std::move(in.reply);
 }
 
+} // namespace
+
+reply_reader make_reply_reader() {
+  return [in = std::make_shared<reply_parser>()](std::string& bytes) {
+    return take_reply(*in, bytes);
+  };
+}
+
 void http_channel::send(std::string_view request, socket_deadline end) {
-  reader_ = std::make_unique<reply_reader>();
+  reader_ = make_reply_reader();
   server_socket::send(request, end);
 }
 
 std::optional<http_reply> http_channel::receive() {
   while (server_socket::receive(unread_, {}))
-    if (auto reply = reader_->take(unread_))
+    if (auto reply = reader_(unread_))
       return reply;
   return std::nullopt;
 }

@@ -3,7 +3,7 @@
 
 #include "leasehold/tls/server_socket.hpp"
 
-#include <memory>
+#include <functional>
 
 namespace leasehold::internal::kubernetes {
 
@@ -17,23 +17,12 @@ struct http_reply {
   std::string body{};
 };
 
-/// Reads one reply of HTTP/1.1 from bytes that arrive in pieces.
-class reply_reader {
-public:
-  reply_reader();
-  reply_reader(const reply_reader&) = delete;
-  reply_reader& operator=(const reply_reader&) = delete;
-  ~reply_reader();
+/// Reads one reply of HTTP/1.1 from bytes that arrive in pieces. Each call
+/// removes what it has used from the bytes, and returns the reply once it is
+/// whole. Throws std::runtime_error if the bytes are not HTTP.
+using reply_reader = std::function<std::optional<http_reply>(std::string&)>;
 
-  /// Removes what it has used from `bytes`. Returns the reply once it is whole.
-  /// Throws std::runtime_error if the bytes are not HTTP.
-  std::optional<http_reply> take(std::string& bytes);
-
-private:
-  class parser;
-
-  std::unique_ptr<parser> parser_;
-};
+reply_reader make_reply_reader();
 
 /// One connection, with one request at a time. Errors are std::runtime_error,
 /// after which the channel must be discarded.
@@ -49,7 +38,7 @@ public:
   std::optional<http_reply> receive();
 
 private:
-  std::unique_ptr<reply_reader> reader_;
+  reply_reader reader_;
   std::string unread_;
 };
 

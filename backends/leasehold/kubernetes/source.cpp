@@ -16,9 +16,7 @@ constexpr std::uint16_t https_port = 443;
 constexpr auto url_with_host = "kubernetes://HOST:PORT/NAMESPACE";
 
 void take_record_options(url_reader& in, cluster& to) {
-  if (in.take_lock_prefix())
-    in.refuse("has layout=locks, which is for the tables of other programs; "
-              "remove it, since locks work without it");
+  in.refuse_locks();
   in.take_table(dialect::mysql, to.options);
   if (to.options.tokens == token_source::clock)
     in.refuse("has tokens=clock; remove it, and after a restore of the cluster "

@@ -14,13 +14,7 @@ namespace leasehold::internal::kubernetes {
 namespace {
 
 /// The lists and sweeps of one call.
-class lister {
-public:
-  lister(api_session& api, const std::atomic<bool>& gives_up)
-    : api_(api), gives_up_(gives_up) {
-    // nop
-  }
-
+struct lister {
   listing list(const list_query& query) {
     auto began_us = api_.shared.now().running_us;
     reading got;
@@ -61,7 +55,6 @@ public:
     return got.why.ok() ? result : result_of<sweep_result>(got.why);
   }
 
-private:
   struct reading {
     /// If it is ok, its detail is about a Lease that was skipped.
     failure why;

@@ -244,12 +244,10 @@ void lock_store::read(const operation& op, outcome& result) {
 
 listing lock_store::list(const list_query& query) {
   if (fleet::is_line_query(query))
-    return {ec::invalid_argument,
-            ec::none,
-            0,
-            {},
-            "a store with layout=locks keeps no holder IDs, which shared "
-            "locks and semaphores need; use layout=leases"};
+    return failed_with<listing>(
+      ec::invalid_argument,
+      "a store with layout=locks keeps no holder IDs, which shared "
+      "locks and semaphores need; use layout=leases");
   // The fleet has no records here, so reading one name is enough to get the
   // time.
   auto is_reserved = start_of(query).starts_with(reserved_prefix);
@@ -258,8 +256,7 @@ listing lock_store::list(const list_query& query) {
   if (!got.why.ok())
     return {got.why.code, got.why.also, 0, {}, got.why.detail};
   auto& records = got.records;
-  std::sort(records.begin(), records.end(),
-            [](auto& x, auto& y) { return x.name < y.name; });
+  std::ranges::sort(records, {}, &lock_record::name);
   listing result;
   result.now_us = got.now_us;
   for (auto& record : records) {
@@ -287,8 +284,7 @@ sweep_result lock_store::sweep(const sweep_query& query) {
   for (auto& record : got.records)
     if (got.now_us - record.expires_us > query.retention.count())
       old.push_back({record.name, record.owner});
-  std::sort(old.begin(), old.end(),
-            [](auto& x, auto& y) { return x.name < y.name; });
+  std::ranges::sort(old, {}, &lock_call::name);
   for (std::span rest{old}; !rest.empty() && got.why.ok();) {
     auto part = rest.first(std::min(max_rows, rest.size()));
     rest = rest.subspan(part.size());

@@ -3,6 +3,7 @@
 
 #include "leasehold/mysql/mysql_login.hpp"
 #include "leasehold/sql/mysql_certificate.hpp"
+#include "leasehold/support/immovable.hpp"
 
 #include <errmsg.h>
 #include <fcntl.h>
@@ -16,6 +17,7 @@
 #include <csignal>
 #include <iterator>
 #include <mutex>
+#include <ranges>
 #include <utility>
 
 namespace leasehold::internal {
@@ -36,7 +38,7 @@ thread_local const MYSQL* waiting_connection = nullptr;
 /// through OpenSSL can raise SIGPIPE, which must not reach the program. And
 /// libmariadb leaves errors in OpenSSL's queue, which would fail the thread's
 /// next call on any connection.
-class library_use {
+class library_use : immovable {
 public:
   explicit library_use(const mysql_login& of)
     : is_encrypted_(mysql_get_ssl_cipher(of.handle.get()) != nullptr),
@@ -54,9 +56,6 @@ public:
                    && ::sigpending(&pending) == 0
                    && ::sigismember(&pending, SIGPIPE) == 1;
   }
-
-  library_use(const library_use&) = delete;
-  library_use& operator=(const library_use&) = delete;
 
   ~library_use() {
     if (!is_encrypted_)
@@ -244,7 +243,7 @@ mysql_reply mysql_connection::failed(std::size_t position) {
   result.position = position;
   // Group Replication may report a conflict with another server's commit as
   // error 1180 with the inner code 149. Treat that as a deadlock (error 1213).
-  if (number == 1180 && result.message.find("149") != std::string::npos)
+  if (number == 1180 && result.message.contains("149"))
     result.number = 1213;
   return result;
 }
@@ -413,8 +412,7 @@ mysql_reply mysql_connection::exchange_each(std::string_view sql,
     auto next = exchange(one, end);
     next.position = position;
     next.sent = next.sent && may_count;
-    std::move(next.results.begin(), next.results.end(),
-              std::back_inserter(result.results));
+    result.results.append_range(next.results | std::views::as_rvalue);
     next.results = std::move(result.results);
     result = std::move(next);
     if (!result.ok())

@@ -6,6 +6,7 @@
 #include "leasehold/session/session_opener.hpp"
 #include "leasehold/sql/columns.hpp"
 #include "leasehold/sql/server_errors.hpp"
+#include "leasehold/support/immovable.hpp"
 #include "leasehold/tls_files.hpp"
 
 #include <cstddef>
@@ -135,12 +136,9 @@ struct mysql_connection_options {
 /// libmariadb, so that several statements share a packet and every wait has a
 /// deadline. A call on a lost connection reconnects, with a short pause after a
 /// failed attempt. Not thread-safe.
-class mysql_connection {
+class mysql_connection : immovable {
 public:
   explicit mysql_connection(mysql_connection_options options);
-
-  mysql_connection(const mysql_connection&) = delete;
-  mysql_connection& operator=(const mysql_connection&) = delete;
 
   /// Waits a limited time for connection attempts in progress.
   ~mysql_connection();

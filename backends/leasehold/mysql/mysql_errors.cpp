@@ -13,7 +13,7 @@ statement_fault explain_fault(const mysql_reply& res,
              "MySQL: " + res.message}};
   }
   if (!uncertain && (res.number == 3819 || res.number == 4025)
-      && res.message.find("leasehold_sealed_") != std::string::npos)
+      && res.message.contains("leasehold_sealed_"))
     return {{ec::store_failed, ec::none, sealed_text}};
   auto fault = classify_mysql_error(res.number);
   auto& result = fault.why;

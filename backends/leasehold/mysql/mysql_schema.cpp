@@ -173,7 +173,7 @@ failure upgrade(mysql_connection& connection, const mysql_options& options,
   // Only MariaDB can replace outdated routines. MySQL would have to drop them,
   // which loses their grants and makes calls fail.
   auto replaces = false;
-  if (res.ok() && connection.version().find("MariaDB") != std::string::npos)
+  if (res.ok() && connection.version().contains("MariaDB"))
     while (res.rows().next())
       replaces = replaces || res.rows().integer("is_outdated") != 0;
   auto all = routine_statements(sql, replaces);
@@ -207,9 +207,8 @@ mysql_reply check_version(mysql_connection& connection,
   auto is_known = std::sscanf(version.c_str(), "%d.%d.%d", number.data(),
                               &number[1], &number[2])
                   == 3;
-  auto needed = version.find("MariaDB") != std::string::npos
-                  ? std::array{10, 6, 0}
-                  : std::array{8, 0, 21};
+  auto needed
+    = version.contains("MariaDB") ? std::array{10, 6, 0} : std::array{8, 0, 21};
   if (!result.ok() || !is_known || number >= needed)
     return result;
   result = connection.run(

@@ -111,7 +111,7 @@ source_parts configure_mysql(const std::string& text,
   in.take_table(dialect::mysql, options);
   auto& connection = options.connection;
   connection.durable = !in.take_switch("durability", "full", "none");
-  connection.timeout = given.timeout.value_or(usual_timeout);
+  connection.timeout = in.timeout();
   connection.login = in.take_login();
   connection.has_password = in.password.has_value();
   connection.secrets = {in.password.value_or("")};
@@ -119,7 +119,7 @@ source_parts configure_mysql(const std::string& text,
   add_address(in, connection);
   if (database.empty())
     in.refuse("names no database; write mysql://user@host/database");
-  if (database.find('/') != std::string::npos)
+  if (database.contains('/'))
     in.refuse("has a / in its database name");
   connection.database = database;
   add_parameters(in, connection);

@@ -485,10 +485,8 @@ private:
     matches result;
     auto res = run("read", {{"state_limit", std::to_string(inline_limit)},
                             {"rows", rows.finish()}});
-    if (!res.ok()) {
-      result.fault = fault_of(res);
-      return result;
-    }
+    if (!res.ok())
+      return {fault_of(res)};
     auto& header = res.first_row();
     result.now_us = header.integer("now");
     result.is_replica = is_replica(header);

@@ -8,8 +8,6 @@
 #include "leasehold/sql/schema.hpp"
 #include "leasehold/url/drivers.hpp"
 
-#include <string>
-
 namespace leasehold::internal {
 
 struct mysql_options : table_options {

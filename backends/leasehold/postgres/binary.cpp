@@ -98,10 +98,9 @@ std::int64_t read_integer(const char* data, std::size_t size) {
 }
 
 std::int64_t read_timestamp(const char* data) {
-  auto value = read_integer(data, 8);
-  if (value > std::numeric_limits<std::int64_t>::max() - postgres_epoch_us)
-    return std::numeric_limits<std::int64_t>::max();
-  return value + postgres_epoch_us;
+  constexpr auto most = std::numeric_limits<std::int64_t>::max();
+  return std::min(read_integer(data, 8), most - postgres_epoch_us)
+         + postgres_epoch_us;
 }
 
 } // namespace leasehold::internal

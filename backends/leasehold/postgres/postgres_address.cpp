@@ -49,10 +49,8 @@ std::string postgres_url_of(soci::session& sql) {
   if (!all)
     throw std::bad_alloc{};
   auto result = "postgresql:///" + percent_encode(PQdb(conn)) + "?";
-  auto is_checked = false;
-  for (auto* pos = all.get(); pos->keyword != nullptr; ++pos)
-    if (std::string_view{pos->keyword} == "sslmode" && pos->val != nullptr)
-      is_checked = is_one_of(pos->val, {"require", "verify-ca", "verify-full"});
+  auto is_checked = is_one_of(options_in(PQconninfo(conn))["sslmode"],
+                              {"require", "verify-ca", "verify-full"});
   for (auto* pos = all.get(); pos->keyword != nullptr; ++pos) {
     std::string key = pos->keyword;
     std::string value = pos->val != nullptr ? pos->val : "";

@@ -39,6 +39,15 @@ std::string sqlstate_of(const PGresult* res) {
 
 } // namespace
 
+std::map<std::string, std::string> options_in(PQconninfoOption* all) {
+  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> owner{
+    all, PQconninfoFree};
+  std::map<std::string, std::string> result;
+  for (; all != nullptr && all->keyword != nullptr; ++all)
+    result[all->keyword] = all->val != nullptr ? all->val : "";
+  return result;
+}
+
 postgres_rows::postgres_rows(const PGresult* res) noexcept
   : res_(res), size_(PQntuples(res)) {
   for (auto i = PQnfields(res); i-- > 0;)
@@ -146,11 +155,6 @@ bool postgres_connection::await_notifications(limit_clock::time_point end,
 
 std::vector<std::string> postgres_connection::take_notifications() {
   return std::exchange(notifications_, {});
-}
-
-std::vector<postgres_host>
-postgres_connection::hosts_of(const connection_options& options) {
-  return session::hosts_of(options);
 }
 
 std::string postgres_connection::host() const {

@@ -8,11 +8,13 @@
 #include "leasehold/session/store_identity.hpp"
 #include "leasehold/sql/columns.hpp"
 #include "leasehold/sql/server_errors.hpp"
+#include "leasehold/support/immovable.hpp"
 
 #include <libpq-fe.h>
 
 #include <atomic>
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <set>
 #include <span>
@@ -23,6 +25,9 @@
 namespace leasehold::internal {
 
 using result_ptr = std::unique_ptr<PGresult, decltype(&PQclear)>;
+
+/// The values in a list of libpq's options, which may be null, and is freed.
+std::map<std::string, std::string> options_in(PQconninfoOption* all);
 
 /// A statement that is prepared at its first use on each connection.
 struct prepared_statement {
@@ -175,12 +180,9 @@ struct refusal {
 /// One connection to a PostgreSQL server. It uses libpq's non-blocking calls,
 /// so that every wait has a deadline. A call on a lost connection reconnects,
 /// with a short pause after a failed attempt. Not thread-safe.
-class postgres_connection {
+class postgres_connection : immovable {
 public:
   explicit postgres_connection(connection_options options);
-
-  postgres_connection(const postgres_connection&) = delete;
-  postgres_connection& operator=(const postgres_connection&) = delete;
 
   /// Waits a limited time for connection attempts in progress.
   ~postgres_connection();

@@ -2,15 +2,10 @@
 #include "leasehold/postgres/postgres_store.hpp"
 
 #include <string>
-#include <string_view>
 
 namespace leasehold::internal {
 
 namespace {
-
-bool mentions(const reply& res, std::string_view what) {
-  return res.message.find(what) != std::string::npos;
-}
 
 std::string advice_on(const reply& res, const table_name& table) {
   if (res.sqlstate.starts_with("28"))
@@ -28,11 +23,11 @@ std::string advice_on(const reply& res, const table_name& table) {
     return "; create it, or name another one in the URL";
   if (res.sqlstate != "42501")
     return {};
-  if (mentions(res, " for database "))
+  if (res.message.contains(" for database "))
     return "; grant the user connect on it";
-  if (mentions(res, " for schema "))
+  if (res.message.contains(" for schema "))
     return "; grant the user usage on it";
-  if (mentions(res, " for function "))
+  if (res.message.contains(" for function "))
     return "; grant the user execute on it";
   return "; grant the user select, insert, update and delete on "
          + table.plain() + " and usage on its sequence";
@@ -46,11 +41,11 @@ statement_fault explain_fault(const reply& res, const postgres_options& options,
     return {{res.sent && is_write ? ec::unknown_outcome : ec::unavailable,
              ec::none,
              "PostgreSQL: " + res.message
-               + (mentions(res, " 53300: ")
+               + (res.message.contains(" 53300: ")
                     ? "; if that lasts, raise max_connections or the role's "
                       "connection limit"
                     : "")}};
-  if (res.sqlstate == "23514" && mentions(res, "leasehold_sealed_"))
+  if (res.sqlstate == "23514" && res.message.contains("leasehold_sealed_"))
     return {{ec::store_failed, ec::none, sealed_text}};
   auto fault = classify_sqlstate(res.sqlstate);
   auto& result = fault.why;
@@ -62,7 +57,7 @@ statement_fault explain_fault(const reply& res, const postgres_options& options,
     result.also = ec::schema_missing;
   if (res.sqlstate == "42703" && names_later_column(res.message))
     return {outdated_table(options)};
-  if (res.sqlstate == "42703" && mentions(res, "work_id")) {
+  if (res.sqlstate == "42703" && res.message.contains("work_id")) {
     result.also = ec::not_a_store;
     result.detail += "; " + foreign_table(options.table);
   } else if (result.also == ec::schema_missing) {

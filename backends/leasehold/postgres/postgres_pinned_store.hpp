@@ -7,7 +7,6 @@
 #include "leasehold/session/store_identity.hpp"
 #include "leasehold/support/lent_call.hpp"
 
-#include <utility>
 #include <vector>
 
 namespace leasehold::internal {

@@ -170,8 +170,8 @@ private:
     }
     // A table that has none of the `own_columns` is shared with another
     // program, and is usable without them.
-    is_shared_ = std::none_of(own_columns.begin(), own_columns.end(),
-                              [&](auto x) { return found.contains(x); });
+    is_shared_ = std::ranges::none_of(
+      own_columns, [&](auto x) { return found.contains(x); });
     auto count = lease_columns.size() - (is_shared_ ? own_columns.size() : 0);
     if (found.empty() && connection_.is_pooled())
       report.add_difference("table " + options_.table.plain()

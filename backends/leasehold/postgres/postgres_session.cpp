@@ -9,7 +9,6 @@
 #include <poll.h>
 
 #include <algorithm>
-#include <array>
 #include <new>
 #include <stdexcept>
 
@@ -27,16 +26,6 @@ void read_notice(void* is_unreplicated, const PGresult* notice) {
     *static_cast<bool*>(is_unreplicated) = true;
 }
 
-using options_ptr
-  = std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)>;
-
-std::string value_of(const options_ptr& all, std::string_view key) {
-  for (auto pos = all.get(); pos != nullptr && pos->keyword != nullptr; ++pos)
-    if (key == pos->keyword && pos->val != nullptr)
-      return pos->val;
-  return {};
-}
-
 /// The servers of a URL or of libpq's defaults, as parallel lists. There may be
 /// one port for all. Empty if only libpq knows them.
 struct server_list {
@@ -51,19 +40,16 @@ struct server_list {
 };
 
 server_list servers_of(const std::string& uri) {
-  options_ptr given{PQconninfoParse(uri.c_str(), nullptr), PQconninfoFree};
-  options_ptr defaults{PQconndefaults(), PQconninfoFree};
-  if (!value_of(given, "service").empty())
+  auto given = options_in(PQconninfoParse(uri.c_str(), nullptr));
+  auto defaults = options_in(PQconndefaults());
+  if (!given["service"].empty())
     return {};
   auto& where
-    = value_of(given, "host").empty() && value_of(given, "hostaddr").empty()
-        ? defaults
-        : given;
-  auto setting = [&](std::string_view key) {
-    return value_of(value_of(given, key).empty() ? defaults : given, key);
+    = given["host"].empty() && given["hostaddr"].empty() ? defaults : given;
+  auto setting = [&](const std::string& key) {
+    return given[key].empty() ? defaults[key] : given[key];
   };
-  return {split_list(value_of(where, "host"), ','),
-          split_list(value_of(where, "hostaddr"), ','),
+  return {split_list(where["host"], ','), split_list(where["hostaddr"], ','),
           split_list(setting("port"), ','),
           setting("sslmode") == "verify-full"};
 }
@@ -210,7 +196,7 @@ int postgres_connection::session::count_servers(
 }
 
 std::vector<postgres_host>
-postgres_connection::session::hosts_of(const connection_options& options) {
+postgres_connection::hosts_of(const connection_options& options) {
   auto all = servers_of(options.uri);
   std::vector<postgres_host> result;
   for (std::size_t i = 0; i < all.size(); ++i) {

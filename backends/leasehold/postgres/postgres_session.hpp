@@ -17,9 +17,6 @@ public:
 
   static int count_servers(const connection_options& options);
 
-  /// For each server of the list: its host and port, and a URI for it alone.
-  static std::vector<postgres_host> hosts_of(const connection_options& options);
-
   /// How long a connection attempt runs before a second one starts in parallel.
   /// It is short enough to try each of several servers within the timeout.
   static duration attempt_delay(const connection_options& options);

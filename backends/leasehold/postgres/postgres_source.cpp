@@ -16,13 +16,8 @@ namespace leasehold::internal {
 
 namespace {
 
-bool is_libpq_key(std::string_view key) {
-  auto options = PQconndefaults();
-  auto found = false;
-  for (auto pos = options; pos != nullptr && pos->keyword != nullptr; ++pos)
-    found = found || key == pos->keyword;
-  PQconninfoFree(options);
-  return found;
+bool is_libpq_key(const std::string& key) {
+  return options_in(PQconndefaults()).contains(key);
 }
 
 /// Refuses an unknown parameter that follows a password, with an error that
@@ -88,12 +83,7 @@ std::string sslmode_of(const std::string& uri) {
   // Only a connection knows it. With these hosts, it fails before it begins.
   const std::unique_ptr<PGconn, decltype(&PQfinish)> conn{
     PQconnectStart((uri + "host=a,b&hostaddr=c").c_str()), PQfinish};
-  const std::unique_ptr<PQconninfoOption, decltype(&PQconninfoFree)> all{
-    PQconninfo(conn.get()), PQconninfoFree};
-  for (auto* pos = all.get(); pos != nullptr && pos->keyword != nullptr; ++pos)
-    if (std::string_view{pos->keyword} == "sslmode" && pos->val != nullptr)
-      return pos->val;
-  return {};
+  return options_in(PQconninfo(conn.get()))["sslmode"];
 }
 
 /// Passes the remaining parameters on to libpq, with our defaults.
@@ -155,9 +145,9 @@ source_parts configure_postgres(const std::string& text,
   connection.durable = !in.take_switch("durability", "full", "none");
   connection.login = in.take_login();
   connection.table = options.table;
-  connection.timeout = given.timeout.value_or(usual_timeout);
+  connection.timeout = in.timeout();
   auto database = in.database("postgresql://user@host/database");
-  if (database.find('/') != std::string::npos)
+  if (database.contains('/'))
     in.refuse("has a / in its database name");
   auto login = percent_encode(in.user.value_or(""));
   if (in.password) {

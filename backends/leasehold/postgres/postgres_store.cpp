@@ -531,10 +531,8 @@ private:
     matches result;
     auto res
       = run_on(chunk, "read", tokens_of(chunk), binary_bigint(inline_limit));
-    if (!res.ok()) {
-      result.fault = sql_.fault_of(res);
-      return result;
-    }
+    if (!res.ok())
+      return {sql_.fault_of(res)};
     auto row = res.first_row();
     result.is_replica = row.integer("is_replica") != 0;
     result.now_us = row.timestamp("now");

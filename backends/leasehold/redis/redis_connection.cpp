@@ -19,7 +19,7 @@ std::int64_t micros(limit_clock::time_point x) {
 
 /// A hint to append to a connection error that names no cause.
 std::string guess_cause(const redis_group& group, std::string_view problem) {
-  auto says = [&](auto part) { return problem.find(part) != problem.npos; };
+  auto says = [&](auto part) { return problem.contains(part); };
   if (auto primary = group.believed().primary)
     return says(primary->text())
              ? ""

@@ -10,8 +10,7 @@ namespace {
 bool is_transient_reply(const redis_answer& got) {
   // A killed script is safe to retry, because Redis kills only scripts that
   // have written nothing.
-  return is_moving(got)
-         || got.message.find("Script killed by user") != std::string::npos
+  return is_moving(got) || got.message.contains("Script killed by user")
          || is_one_of(got.code, {"LOADING", "BUSY", "MASTERDOWN", "NOREPLICAS",
                                  "MISCONF", "OOM", "READONLY", "UNKILLABLE",
                                  "MOVED", "CLUSTERDOWN"});
@@ -95,8 +94,8 @@ bool is_moving(const redis_answer& got) {
 
 bool is_denial(const redis_answer& got) {
   return got.code == "NOPERM"
-         || got.message.find("user executing the script") != std::string::npos
-         || got.message.find("ACL failure in script") != std::string::npos;
+         || got.message.contains("user executing the script")
+         || got.message.contains("ACL failure in script");
 }
 
 bool is_refused_login(const redis_answer& got) {

@@ -110,9 +110,8 @@ std::vector<redis_endpoint> redis_group::discovery_nodes() const {
   for (auto& endpoint : learned_)
     if (!is_one_of(endpoint, result))
       result.push_back(endpoint);
-  std::stable_partition(result.begin(), result.end(), [&](auto& endpoint) {
-    return !is_one_of(endpoint, silent_);
-  });
+  std::ranges::stable_partition(
+    result, [&](auto& endpoint) { return !is_one_of(endpoint, silent_); });
   return result;
 }
 

@@ -81,7 +81,7 @@ redis_connect_error unexpected_sentinel(const redis_info& info,
   auto names = info.primaries();
   return redis_connect_error::mistake(
     "the server is a Sentinel, which " + what_it_watches(info) + "; write "
-    + url + (url.find('?') == std::string::npos ? '?' : '&')
+    + url + (!url.contains('?') ? '?' : '&')
     + "sentinel=" + (names.size() == 1 ? percent_encode(names[0]) : "NAME")
     + (settings.has_replica_choice ? "" : "&replicas=1"));
 }
@@ -116,9 +116,8 @@ std::vector<redis_address> addresses_of(const redis_endpoint& endpoint) {
     result.push_back({endpoint, {each.host(), endpoint.port}, each});
   // IPv4 comes first, as in other clients, in case another server has the same
   // port on IPv6.
-  std::stable_partition(result.begin(), result.end(), [](auto& x) {
-    return x.socket.storage.ss_family == AF_INET;
-  });
+  std::ranges::stable_partition(
+    result, [](auto& x) { return x.socket.storage.ss_family == AF_INET; });
   return result;
 }
 
@@ -148,7 +147,7 @@ redis_answer redis_peer::authenticate(const credentials& login) {
     auto got = ask({"AUTH", login.user, login.password});
     // Redis has had user names only since version 6. An older server gets the
     // password alone.
-    if (got.message.find("wrong number of arguments") == std::string::npos)
+    if (!got.message.contains("wrong number of arguments"))
       return got;
   }
   return login.password.empty() ? ok_reply<redis_answer>()
@@ -285,8 +284,7 @@ std::vector<redis_endpoint> redis_peer::ask_for_discovery_nodes() {
     for (std::size_t i = 0; i < got.view().size(); ++i)
       // Skips Sentinels that are down, because a Sentinel keeps listing those
       // that have gone.
-      if (got.view()[i].field("flags").text().find("s_down")
-          == std::string_view::npos)
+      if (!got.view()[i].field("flags").text().contains("s_down"))
         add(got.view()[i].field("ip"), got.view()[i].field("port"));
   } else {
     auto got = ask({"CLUSTER", "SLOTS"});

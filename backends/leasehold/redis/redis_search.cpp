@@ -51,7 +51,7 @@ public:
     if (worst_.cause > redis_connect_error::kind::outage)
       return worst_;
     for (const auto& x : failures_)
-      if (text.find(x) == text.npos)
+      if (!text.contains(x))
         text.append("; ").append(x);
     return {worst_.cause, text, worst_.also};
   }
@@ -74,9 +74,8 @@ private:
       return;
     try {
       auto all = addresses_of(endpoint);
-      std::stable_partition(all.begin(), all.end(), [&](auto& x) {
-        return !group_->is_silent(x.numeric);
-      });
+      std::ranges::stable_partition(
+        all, [&](auto& x) { return !group_->is_silent(x.numeric); });
       auto is_alone = all.size() == 1 && !is_among_several(endpoint);
       for (auto& each : all)
         if (is_one_of(each.numeric, visited_))

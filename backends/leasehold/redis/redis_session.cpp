@@ -4,7 +4,6 @@
 #include "leasehold/redis/redis_search.hpp"
 
 #include <algorithm>
-#include <utility>
 
 namespace leasehold::internal {
 

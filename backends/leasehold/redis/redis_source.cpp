@@ -71,7 +71,7 @@ std::vector<redis_endpoint> take_seeds(url_reader& in,
     in.show("socket", socket);
     return {{socket}};
   }
-  if (in.hosts.find('%') != std::string::npos)
+  if (in.hosts.contains('%'))
     in.refuse(
       "has a % in its host; for a Unix socket write ?socket=/path/to/socket");
   std::vector<redis_endpoint> result;
@@ -167,7 +167,7 @@ source_parts configure_redis(const std::string& text,
                           "many replicas must confirm a write; "}
               + replica_choices);
   settings.database = parse_number<int>(database).value_or(0);
-  settings.timeout = given.timeout.value_or(usual_timeout);
+  settings.timeout = in.timeout();
   settings.display = options.display = display_of(in, database);
   options.group = std::make_shared<redis_group>(std::move(settings));
   auto result = locks ? redis_locks(options, *locks) : redis_leases(options);

@@ -18,7 +18,7 @@ std::int64_t epoch_us_of(cctz::time_point<cctz::seconds> time) {
 std::int64_t read_time(const std::string& format, const std::string& text,
                        const cctz::time_zone& zone) {
   cctz::time_point<cctz::seconds> time;
-  if (text.find('-') != 4 || text.find('\0') != std::string::npos
+  if (text.find('-') != 4 || text.contains('\0')
       || !cctz::parse(format, text, zone, &time))
     return 0;
   return std::max<std::int64_t>(epoch_us_of(time), 0);

@@ -10,6 +10,7 @@
 #include <array>
 #include <bitset>
 #include <limits>
+#include <ranges>
 #include <set>
 #include <sstream>
 #include <stdexcept>
@@ -127,11 +128,8 @@ value_set read_field(std::string_view text, const cron_field& field) {
 }
 
 std::vector<std::string> cron_words(std::string_view text) {
-  std::vector<std::string> words;
   std::istringstream in{std::string{text}};
-  for (std::string word; in >> word;)
-    words.push_back(word);
-  return words;
+  return {std::from_range, std::views::istream<std::string>(in)};
 }
 
 std::vector<std::string> split_fields(std::string_view text) {
@@ -335,7 +333,7 @@ std::variant<schedule, std::string> schedule::parse(std::string_view cron,
 }
 
 std::optional<schedule> schedule::from_text(std::string_view text) {
-  if (text.find('=') != text.npos)
+  if (text.contains('='))
     return std::nullopt;
   std::string cron;
   for (auto& line : internal::split(text, ';')) {

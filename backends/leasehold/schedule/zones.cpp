@@ -26,7 +26,7 @@ std::string zone_file(std::string_view name) {
   constexpr auto* letters = "abcdefghijklmnopqrstuvwxyz0123456789_+-/";
   auto tail = '/' + std::string{name};
   if (to_lower(name).find_first_not_of(letters) != tail.npos
-      || tail.find("//") != tail.npos || name.starts_with("posix")
+      || tail.contains("//") || name.starts_with("posix")
       || name.starts_with("right"))
     return {};
   auto path = zone_folder() + tail;
@@ -45,7 +45,7 @@ bool follows_closing_rule(const cctz::time_zone& zone,
   std::string rule;
   for (std::string line; std::getline(in, line);)
     rule = line;
-  if (rule.find(',') == rule.npos)
+  if (!rule.contains(','))
     return true;
   auto in_month = [&](int month) {
     return zone.lookup(cctz::convert(cctz::civil_second{2200, month}, zone));
@@ -105,7 +105,7 @@ std::string zone_problem(std::string_view name) {
     return subject + " cannot be read; install tzdata";
   // Only a name with a slash gets a similarly spelled zone as a suggestion.
   // Abbreviations and offsets that look alike can be hours apart.
-  auto meant = name.find('/') == name.npos ? "" : nearest(known, name);
+  auto meant = !name.contains('/') ? "" : nearest(known, name);
   for (auto& x : known)
     if (to_lower('/' + x).ends_with('/' + to_lower(name)))
       meant = x;

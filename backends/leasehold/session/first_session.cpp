@@ -2,6 +2,7 @@
 #include "leasehold/session/first_session.hpp"
 
 #include "leasehold/session/login_watch.hpp"
+#include "leasehold/support/immovable.hpp"
 #include "leasehold/support/no_fork.hpp"
 
 #include <unistd.h>
@@ -14,13 +15,8 @@ namespace leasehold::internal {
 namespace {
 
 /// Holds one session between two uses. Thread-safe.
-class session_shelf {
+class session_shelf : immovable {
 public:
-  session_shelf() = default;
-
-  session_shelf(const session_shelf&) = delete;
-  session_shelf& operator=(const session_shelf&) = delete;
-
   ~session_shelf() {
     exchange(nullptr);
   }
@@ -51,7 +47,7 @@ source_parts checked_by(session_check check, source_parts parts) {
     if (!session)
       session = open();
     auto result = check(*session, is_brief);
-    if (result.detail.find(login_too_late) != std::string::npos)
+    if (result.detail.contains(login_too_late))
       slow->exchange(std::move(session));
     else if (take && (result.ok() || result.heals))
       take(std::move(session));

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/support/immovable.hpp"
+
 #include <dlfcn.h>
 
 #include <array>
@@ -12,15 +14,12 @@ namespace leasehold::internal {
 /// Restores the handlers of SIGINT and SIGTERM if Firebird's client replaces
 /// them within this scope. Its handler would close all connections before the
 /// leases are released.
-class kept_signals {
+class kept_signals : immovable {
 public:
   kept_signals() {
     for (auto& x : all_)
       ::sigaction(x.number, nullptr, &x.action);
   }
-
-  kept_signals(const kept_signals&) = delete;
-  kept_signals& operator=(const kept_signals&) = delete;
 
   ~kept_signals() {
     for (auto& before : all_) {
@@ -39,8 +38,7 @@ private:
     bool is_taken() const {
       Dl_info symbol{};
       return ::dladdr(reinterpret_cast<void*>(action.sa_handler), &symbol) != 0
-             && std::string_view{symbol.dli_fname}.find("libfbclient")
-                  != std::string_view::npos;
+             && std::string_view{symbol.dli_fname}.contains("libfbclient");
     }
   };
 

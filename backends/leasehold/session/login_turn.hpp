@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/duration.hpp"
+#include "leasehold/support/immovable.hpp"
 
 #include <chrono>
 #include <exception>
@@ -22,13 +23,10 @@ struct login_put_off : std::exception {};
 /// The right to begin one login at an address. The server bans a machine that
 /// abandons many logins, so a login that waits for the greeting is never
 /// closed, and the whole process must begin few of them.
-class login_turn {
+class login_turn : immovable {
 public:
   /// Waits about a second for the turn, unless `stop` comes first.
   login_turn(const std::string& address, const std::stop_token& stop);
-
-  login_turn(const login_turn&) = delete;
-  login_turn& operator=(const login_turn&) = delete;
 
   ~login_turn();
 

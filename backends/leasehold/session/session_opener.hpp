@@ -6,6 +6,7 @@
 #include "leasehold/session/login_watch.hpp"
 #include "leasehold/session/session_error.hpp"
 #include "leasehold/session/store_threads.hpp"
+#include "leasehold/support/immovable.hpp"
 
 #include <algorithm>
 #include <chrono>
@@ -30,7 +31,7 @@ namespace leasehold::internal {
 /// slow it down further, so each such attempt doubles that delay. After an
 /// attempt that was refused there is a pause. Not thread-safe.
 template <class Session>
-class session_opener {
+class session_opener : immovable {
 public:
   using open_function = std::function<std::unique_ptr<Session>(const opening&)>;
 
@@ -45,9 +46,6 @@ public:
       servers_(servers) {
     // nop
   }
-
-  session_opener(const session_opener&) = delete;
-  session_opener& operator=(const session_opener&) = delete;
 
   /// Waits for attempts that are under way, but not for ever.
   ~session_opener() {
@@ -314,14 +312,11 @@ private:
 /// memory say, leaves what the two sides were saying in the midst, where nobody
 /// can take it up again: the connection is dropped.
 template <class Connection>
-class conversation {
+class conversation : immovable {
 public:
   explicit conversation(Connection& x) : x_(x) {
     // nop
   }
-
-  conversation(const conversation&) = delete;
-  conversation& operator=(const conversation&) = delete;
 
   ~conversation() {
     if (std::uncaught_exceptions() > before_)

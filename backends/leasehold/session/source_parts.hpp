@@ -72,7 +72,7 @@ struct source_parts {
 
 /// False for `layout=locks`.
 inline bool has_fencing_tokens(const backend::store_source& source) {
-  return source.display().find("layout=locks") == std::string::npos;
+  return !source.display().contains("layout=locks");
 }
 
 } // namespace leasehold::internal

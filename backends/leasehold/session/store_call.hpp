@@ -3,6 +3,7 @@
 // The deadline, retries and failures of one call on any store.
 #pragma once
 
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/chunks.hpp"
 #include "leasehold/backend/open.hpp"
 #include "leasehold/backend/store.hpp"
@@ -85,11 +86,6 @@ inline void add_state(op_kind kind, outcome& result, outcome read) {
                      + read.detail});
 }
 
-/// The lowest work ID that `query` selects, ignoring its cursor.
-inline const std::string& start_of(const list_query& query) {
-  return query.work_id.empty() ? query.prefix : query.work_id;
-}
-
 /// The longest prefix of `bound` that every server accepts as text. Starting a
 /// scan too early is harmless, because its rows are compared again.
 inline std::string_view valid_prefix(std::string_view bound) {
@@ -110,15 +106,6 @@ inline std::string end_of(const list_query& query) {
   if (!result.empty())
     ++result.back();
   return result;
-}
-
-/// Whether a scan in byte order, which has collected `result` so far, stops at
-/// `work_id`.
-inline bool ends_listing(const list_query& query, const listing& result,
-                         const std::string& work_id) {
-  auto selected = query.work_id.empty() ? work_id.starts_with(query.prefix)
-                                        : work_id == query.work_id;
-  return !selected || (query.limit != 0 && result.rows.size() == query.limit);
 }
 
 /// Why a SQL statement failed, and how to recover.

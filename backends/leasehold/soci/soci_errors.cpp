@@ -9,7 +9,6 @@
 #include <soci/soci.h>
 #include <soci/version.h>
 
-#include <cstring>
 #include <typeinfo>
 
 namespace leasehold::internal {
@@ -206,7 +205,7 @@ login_fault classify_soci_login(const std::exception& error) {
   // Only the text is left to go by: SOCI's own errors have no code, and it
   // drops the code when libpq fails to log in.
   auto says = [text = soci_message(error)](auto... words) {
-    return ((text.find(words) != text.npos) || ...);
+    return ((text.contains(words)) || ...);
   };
   // The check for too many connections comes first, because such a message may
   // also report a refused login: libpq tries again without TLS, and pg_hba.conf

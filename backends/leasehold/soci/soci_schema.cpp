@@ -144,8 +144,7 @@ void add_missing_promises(const soci_table& x, std::vector<std::string>& to) {
       of
       + " cannot skip locked rows on this server, so one of them holds up the "
         "other leases of its batch");
-  auto limits_waits
-    = [](auto& text) { return text.find("{lock_") != text.npos; };
+  auto limits_waits = [](auto& text) { return text.contains("{lock_"); };
   if (server.transaction_setup.empty()
       && std::ranges::none_of(x.dialect.setup, limits_waits))
     to.push_back(of

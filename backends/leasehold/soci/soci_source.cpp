@@ -18,7 +18,7 @@ namespace leasehold::internal {
 
 namespace {
 
-soci_options take_soci_options(url_reader& in, duration timeout) {
+soci_options take_soci_options(url_reader& in) {
   soci_options result;
   for (std::string key : {"layout", "pass"})
     if (in.has(key))
@@ -28,7 +28,7 @@ soci_options take_soci_options(url_reader& in, duration timeout) {
   in.take_table(dialect::mysql, result);
   result.durable = !in.take_switch("durability", "full", "none");
   result.login = in.take_login();
-  result.timeout = timeout;
+  result.timeout = in.timeout();
   return result;
 }
 
@@ -72,8 +72,7 @@ std::string as_soci_reads_it(const std::string& backend, std::string text) {
   auto words = backend == "postgresql"
                  ? parse_connection_string(backend + "://" + text, problem)
                  : std::nullopt;
-  auto is_misread
-    = [](auto& x) { return x.second.find(misread) != x.second.npos; };
+  auto is_misread = [](auto& x) { return x.second.contains(misread); };
   if (!words || std::ranges::none_of(words->query, is_misread))
     return text;
   std::vector<std::string> parameters;
@@ -112,7 +111,7 @@ std::string open_by_name(soci::session& sql, soci_logins& logins,
     case login_fault::misconfigured:
       throw session_error{ec::store_failed, ec::config_invalid,
                           text
-                            + (text.find("shared library") != text.npos
+                            + (text.contains("shared library")
                                  ? "; install SOCI's backend for " + where.hosts
                                  : "; check the connection string")};
     case login_fault::refused:
@@ -134,7 +133,7 @@ source_parts configure_soci(const std::string& text,
   url_reader in{text, given, true};
   auto of = soci_dialect_of(in.hosts);
   auto display = shown_connection_string(in);
-  auto options = take_soci_options(in, given.timeout.value_or(usual_timeout));
+  auto options = take_soci_options(in);
   options.display = std::move(display);
   for (auto& [key, value] : in.query)
     if (!key.empty() && !of.keys.empty() && !is_one_of(key, of.keys))
@@ -142,8 +141,7 @@ source_parts configure_soci(const std::string& text,
                 + join(of.keys) + ", table or history");
   if (in.hosts == "sqlite3")
     options.file = file_in(in);
-  if (options.file.find('?') != text.npos
-      && ::access(options.file.c_str(), F_OK) != 0)
+  if (options.file.contains('?') && ::access(options.file.c_str(), F_OK) != 0)
     in.refuse("has a ? in the name of its file; write a blank before each "
               "parameter, as in \"db=leases.db table=jobs\"");
   // `reconnect` is dropped, because the client would continue a transaction in
@@ -154,10 +152,8 @@ source_parts configure_soci(const std::string& text,
   auto tls = take_soci_tls(in);
   // The client library gets the longer timeout of `schema apply`, because an
   // import needs more time than other calls.
-  for (auto& word : split_list(
-         with_timeouts(of.defaults,
-                       apply_timeout(given.timeout.value_or(usual_timeout))),
-         ' '))
+  for (auto& word :
+       split_list(with_timeouts(of.defaults, apply_timeout(in.timeout())), ' '))
     if (auto at = word.find('='); !in.has(word.substr(0, at)))
       in.query.emplace_back(word.substr(0, at), word.substr(at + 1));
   options.open = [where = url{in}, login = options.login, tls,
@@ -203,8 +199,7 @@ leasehold::backend::soci_source(std::function<void(soci::session&)> open,
                                 std::string_view parameters) {
   internal::url_reader in{"soci:function://" + std::string{parameters},
                           options};
-  auto own = internal::take_soci_options(
-    in, options.timeout.value_or(internal::usual_timeout));
+  auto own = internal::take_soci_options(in);
   if (!in.query.empty() || !open)
     in.refuse(
       "needs a function, and no parameters but table, history and durability");

@@ -26,7 +26,7 @@ std::string with_keys(const std::vector<std::string>& work_ids) {
 /// Whether stored text could end a literal. Keys, records and the counter go
 /// back into statements as they were read, so such text counts as damaged.
 bool could_end_literal(std::string_view text) {
-  return text.find('\'') != text.npos || text.find('\\') != text.npos;
+  return text.contains('\'') || text.contains('\\');
 }
 
 /// Runs a statement, and returns whether it failed at a lock. On Firebird the

@@ -160,10 +160,8 @@ void batch_store::acquire(const indexes& all) {
 }
 
 statement_fault batch_store::refuse_undue(indexes& chunk) {
-  indexes ruled;
-  for (auto i : chunk)
-    if (is_conditional(i))
-      ruled.push_back(i);
+  auto ruled = chunk;
+  std::erase_if(ruled, [this](auto i) { return !is_conditional(i); });
   if (ruled.empty())
     return {};
   versions_.resize(ops_.size());
@@ -207,12 +205,10 @@ void batch_store::fetch_state(std::size_t i, std::int64_t bytes) {
 }
 
 outcome batch_store::to_outcome(match&& row, std::int64_t now_us) const {
-  outcome result;
-  result.number = token_of(row.index);
-  result.now_us = now_us;
-  result.expires_us = row.expires_us;
-  result.previous = std::move(row.previous);
-  return result;
+  return {.number = token_of(row.index),
+          .now_us = now_us,
+          .expires_us = row.expires_us,
+          .previous = std::move(row.previous)};
 }
 
 void batch_store::fail(const indexes& chunk, const failure& why) {
@@ -229,7 +225,7 @@ void batch_store::assume_fenced(const indexes& chunk, std::int64_t now_us) {
 
 bool batch_store::are_alike(const indexes& chunk) const {
   auto& first = ops_[chunk.front()];
-  return std::all_of(chunk.begin(), chunk.end(), [&](auto i) {
+  return std::ranges::all_of(chunk, [&](auto i) {
     return ops_[i].ttl == first.ttl && ops_[i].holder_id == first.holder_id;
   });
 }
@@ -264,9 +260,8 @@ std::int64_t batch_store::token_of(std::size_t i) const {
 
 std::optional<std::size_t>
 batch_store::index_of(const indexes& sorted, std::string_view work_id) const {
-  auto pos = std::lower_bound(
-    sorted.begin(), sorted.end(), work_id,
-    [this](auto i, auto id) { return ops_[i].work_id < id; });
+  auto pos = std::ranges::lower_bound(
+    sorted, work_id, {}, [this](auto i) -> auto& { return ops_[i].work_id; });
   if (pos == sorted.end() || ops_[*pos].work_id != work_id)
     return std::nullopt;
   return *pos;

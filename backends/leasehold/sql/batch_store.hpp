@@ -63,7 +63,7 @@ protected:
     statement_fault fault;
     std::int64_t now_us = 0;
     bool is_replica = false;
-    std::vector<match> rows;
+    std::vector<match> rows = {};
   };
 
   struct sweep_progress {

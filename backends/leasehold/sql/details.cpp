@@ -64,7 +64,7 @@ failure outdated_table(const table_options& options) {
 
 bool names_later_column(std::string_view message) {
   return std::ranges::any_of(later_columns(dialect::mysql), [&](auto& column) {
-    return message.find(column.name) != std::string_view::npos;
+    return message.contains(column.name);
   });
 }
 

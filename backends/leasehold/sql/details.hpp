@@ -10,7 +10,6 @@
 #include "leasehold/sql/sql_text.hpp"
 
 #include <array>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>

@@ -5,7 +5,6 @@
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
-#include <cstddef>
 #include <utility>
 
 namespace leasehold::internal {
@@ -49,10 +48,10 @@ std::string apply_command(const std::string& url) {
   constexpr std::string_view plain = "`leasehold schema apply";
   if (url.find_first_of("*?[ ") == std::string::npos)
     return std::string{plain} + " -s " + url + "`";
-  if (url.find("***") == std::string::npos)
+  if (!url.contains("***"))
     return std::string{plain} + " -s '" + url + "'`";
   auto parameters = url.substr(std::min(url.find('?'), url.size()));
-  if (parameters.find("***") != std::string::npos)
+  if (parameters.contains("***"))
     parameters.clear();
   return std::string{plain} + "` with the URL "
          + (parameters.empty() ? "" : "that ends with " + parameters + " ")

@@ -13,8 +13,8 @@ namespace {
 /// Whether every version of the lease table has this column. A table that lacks
 /// any of these columns belongs to another program.
 bool is_key_column(std::string_view name) {
-  return name == "work_id" || name == "holder_id" || name == "fencing_token"
-         || name == "expires_at";
+  return is_one_of(name,
+                   {"work_id", "holder_id", "fencing_token", "expires_at"});
 }
 
 } // namespace

@@ -52,7 +52,7 @@ statement_fault classify_sqlstate(std::string_view sqlstate) {
 
 bool lacks_feature(std::string_view sqlstate, std::string_view message) {
   return sqlstate == "0A000" || sqlstate == "42601" || sqlstate == "42883"
-         || (sqlstate == "42704" && message.find("parameter") != message.npos);
+         || (sqlstate == "42704" && message.contains("parameter"));
 }
 
 bool is_refused_login(unsigned number) noexcept {

@@ -11,7 +11,6 @@
 #include <chrono>
 #include <cstring>
 #include <string_view>
-#include <system_error>
 #include <thread>
 #include <utility>
 
@@ -85,13 +84,13 @@ failure classify(int code, std::string_view message, bool in_commit,
                        + " (which loses all progress)";
       return result;
     default:
-      if (message.find("no such column") != std::string_view::npos
-          || message.find("has no column") != std::string_view::npos) {
+      if (message.contains("no such column")
+          || message.contains("has no column")) {
         if (names_later_column(message))
           return outdated_table(options);
         result.also = ec::not_a_store;
         result.detail += "; " + foreign_table(options.table);
-      } else if (message.find("no such table") != std::string_view::npos) {
+      } else if (message.contains("no such table")) {
         result.also = ec::schema_missing;
         result.detail += "; run " + apply_command(options.display)
                          + " for table " + options.table.plain();
@@ -146,7 +145,7 @@ sqlite_connection::sqlite_connection(const sqlite_options& options, bool create,
   // SOCI's parser of KEY=VALUE loops for ever if one of its allocations fails.
   auto& path = options.path;
   sql_.emplace(soci::sqlite3,
-               path.find('=') == path.npos ? path : "db=\"" + path + "\"");
+               !path.contains('=') ? path : "db=\"" + path + "\"");
   sqlite_api::sqlite3_busy_handler(handle(), on_busy, this);
   sqlite_api::sqlite3_progress_handler(handle(), 10'000, on_progress, this);
   sqlite_api::sqlite3_create_function(handle(), "first_lines", 2, SQLITE_UTF8,

@@ -5,13 +5,13 @@
 #include "leasehold/sql/details.hpp"
 #include "leasehold/sqlite/sqlite_api.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
+#include "leasehold/support/immovable.hpp"
 
 #include <soci/soci.h>
 
 #include <exception>
 #include <optional>
 #include <random>
-#include <string>
 
 namespace leasehold::internal {
 
@@ -26,13 +26,10 @@ bool is_out_of_space(const std::exception& e);
 
 /// An open file with our settings and a deadline. Errors are exceptions. Not
 /// movable: SQLite keeps a pointer to it.
-class sqlite_connection {
+class sqlite_connection : immovable {
 public:
   sqlite_connection(const sqlite_options& options, bool create,
                     limit_clock::time_point end);
-
-  sqlite_connection(const sqlite_connection&) = delete;
-  sqlite_connection& operator=(const sqlite_connection&) = delete;
 
   ~sqlite_connection() {
     roll_back();

@@ -64,13 +64,12 @@ protected:
         take_records(sql, calls, result);
       });
       auto is_held = [&](const lock_call& call) {
-        return std::any_of(
-          result.records.begin(), result.records.end(), [&](auto& record) {
-            return record.name == call.name && record.owner != call.owner
-                   && record.expires_us > result.now_us;
-          });
+        return std::ranges::any_of(result.records, [&](auto& record) {
+          return record.name == call.name && record.owner != call.owner
+                 && record.expires_us > result.now_us;
+        });
       };
-      if (!result.why.ok() || std::all_of(calls.begin(), calls.end(), is_held))
+      if (!result.why.ok() || std::ranges::all_of(calls, is_held))
         return result;
     }
     result.why = file_.run(true, end, [&](soci::session& sql) {
@@ -81,7 +80,7 @@ protected:
         take_records(sql, calls, result);
         std::erase_if(result.records, [&](auto& record) {
           return (verb == lock_verb::sweep && record.expires_us >= expires_us_)
-                 || std::none_of(calls.begin(), calls.end(), [&](auto& call) {
+                 || std::ranges::none_of(calls, [&](auto& call) {
                       return record.name == call.name
                              && record.owner == call.owner;
                     });

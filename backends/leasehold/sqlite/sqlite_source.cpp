@@ -36,9 +36,9 @@ source_parts configure_sqlite(const std::string& text,
   if (auto why = sqlite_name_problem(in.encoded_path);
       !why.empty() && !std::filesystem::exists(options.path, failed))
     in.refuse(std::string{why});
-  if (options.path.find('"') != std::string::npos)
+  if (options.path.contains('"'))
     in.refuse("has a double quote in its path, which is not supported");
-  options.timeout = given.timeout.value_or(usual_timeout);
+  options.timeout = in.timeout();
   options.clock = given.clock;
   options.display = in.display((in.has_authority ? "sqlite://" : "sqlite:")
                                + percent_encode(in.path, "/"));

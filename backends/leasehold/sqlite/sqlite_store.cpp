@@ -24,12 +24,7 @@ constexpr auto max_bytes = std::size_t{16} * 1024 * 1024;
 
 outcome answer(ec code, std::int64_t now, std::int64_t number,
                std::int64_t expires) {
-  outcome result;
-  result.code = code;
-  result.now_us = now;
-  result.number = number;
-  result.expires_us = expires;
-  return result;
+  return {.code = code, .number = number, .now_us = now, .expires_us = expires};
 }
 
 std::size_t state_size(const operation& op) {
@@ -137,10 +132,8 @@ private:
     if (why.ok())
       return;
     // One oversized checkpoint must not fail the other operations.
-    auto largest = std::max_element(
-      chunk.begin(), chunk.end(), [&](std::size_t lhs, std::size_t rhs) {
-        return state_size(ops[lhs]) < state_size(ops[rhs]);
-      });
+    auto largest = std::ranges::max_element(
+      chunk, {}, [&](auto i) { return state_size(ops[i]); });
     if (is_out_of_space_ && chunk.size() > 1 && state_size(ops[*largest]) > 0) {
       auto before = static_cast<std::size_t>(largest - chunk.begin());
       run(ops, chunk.first(before), results);
@@ -205,20 +198,14 @@ private:
     // statement. An earlier time can make a lapsed lease look held, which is
     // harmless, but never the reverse.
     auto now = clock_.now();
-    auto complete = true;
-    for (auto i : chunk) {
-      if (ops[i].kind == op_kind::read) {
-        results[i] = apply(ops[i], now);
-        continue;
-      }
+    auto complete = std::ranges::all_of(chunk, [&](auto i) {
       bind(ops[i], now);
-      auto found = refusal(ops[i], find(), now);
-      if (!found) {
-        complete = false;
-        break;
-      }
-      results[i] = std::move(*found);
-    }
+      auto found = ops[i].kind == op_kind::read ? apply(ops[i], now)
+                                                : refusal(ops[i], find(), now);
+      if (found)
+        results[i] = std::move(*found);
+      return found.has_value();
+    });
     sql_->commit.run();
     return complete;
   }

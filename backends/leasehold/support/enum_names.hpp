@@ -41,4 +41,26 @@ struct enum_names {
   }
 };
 
+/// An `enum_names` of the size that these names need.
+template <class... Names>
+constexpr auto names_of_enum(std::string_view type, const Names*... names) {
+  return enum_names<sizeof...(Names)>{type, {names...}};
+}
+
 } // namespace leasehold::internal
+
+/// Defines the three functions for the enum `type`, in its namespace.
+// NOLINTBEGIN(bugprone-macro-parentheses): `type` is not an expression.
+#define LEASEHOLD_ENUM_NAMES(type, ...)                                        \
+  constexpr auto type##_names                                                  \
+    = ::leasehold::internal::names_of_enum(#type, __VA_ARGS__);                \
+  std::string to_string(type x) {                                              \
+    return type##_names.to_string(x);                                          \
+  }                                                                            \
+  bool from_string(std::string_view name, type& x) {                           \
+    return type##_names.from_string(name, x);                                  \
+  }                                                                            \
+  bool from_integer(std::uint8_t raw, type& x) {                               \
+    return type##_names.from_integer(raw, x);                                  \
+  }
+// NOLINTEND(bugprone-macro-parentheses)

@@ -3,6 +3,7 @@
 
 #include "leasehold/clock.hpp"
 #include "leasehold/support/descriptor.hpp"
+#include "leasehold/support/immovable.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -84,11 +85,8 @@ public:
   };
 
   /// A one-shot deadline; cancelled with the object.
-  class timer {
+  class timer : immovable {
   public:
-    timer() noexcept = default;
-    timer(const timer&) = delete;
-    timer& operator=(const timer&) = delete;
     ~timer();
 
     void reset() noexcept;

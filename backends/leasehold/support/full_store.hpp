@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/support/text.hpp"
+
 #include <string_view>
 
 namespace leasehold::internal {
@@ -8,10 +10,7 @@ namespace leasehold::internal {
 /// Whether an error message says that the store has no room left. Such an
 /// outage does not end by itself, so it should be reported at once.
 inline bool says_store_is_full(std::string_view detail) noexcept {
-  for (auto* text : {" is full", "No space left", "OOM "})
-    if (detail.find(text) != detail.npos)
-      return true;
-  return false;
+  return contains_any(detail, {" is full", "No space left", "OOM "});
 }
 
 /// Follows an error whose code says that a server has no room for another
@@ -24,16 +23,13 @@ inline constexpr const char* connection_limit_advice
 /// texts are for poolers, Redis, nodes and `soci:postgresql`, which tell no
 /// code.
 inline bool says_server_is_full(std::string_view detail) noexcept {
-  for (auto* text :
-       {" 53300: ", "too many clients", "connection slots",
-        "Too many connections", "too many connections for", "max_connections",
-        "max_user_connections", "max_client_conn", "_client_connections",
-        "no more connections allowed", "query_wait_timeout",
-        "ax client connections reached", "ax clients reached",
-        "max number of clients", "max-connections"})
-    if (detail.find(text) != detail.npos)
-      return true;
-  return false;
+  return contains_any(
+    detail,
+    {" 53300: ", "too many clients", "connection slots", "Too many connections",
+     "too many connections for", "max_connections", "max_user_connections",
+     "max_client_conn", "_client_connections", "no more connections allowed",
+     "query_wait_timeout", "ax client connections reached",
+     "ax clients reached", "max number of clients", "max-connections"});
 }
 
 inline constexpr const char* silent_after_answer
@@ -43,11 +39,9 @@ inline constexpr const char* silent_after_answer
 /// stayed silent, as a pooler does that queues its clients. The SQL stores say
 /// "no answer" only after a login.
 inline bool says_server_queues(std::string_view detail) noexcept {
-  for (auto* text : {silent_after_answer, "PostgreSQL: no answer within",
-                     "MySQL: no answer within", "SOCI: no answer within"})
-    if (detail.find(text) != detail.npos)
-      return true;
-  return false;
+  return contains_any(detail,
+                      {silent_after_answer, "PostgreSQL: no answer within",
+                       "MySQL: no answer within", "SOCI: no answer within"});
 }
 
 } // namespace leasehold::internal

@@ -3,6 +3,7 @@
 // A store call on a thread that is only lent, and must soon be given back.
 #pragma once
 
+#include "leasehold/support/immovable.hpp"
 #include "leasehold/support/socket.hpp"
 
 namespace leasehold::internal {
@@ -26,12 +27,9 @@ public:
 /// thread. That takes the late reply instead of sending the request again. It
 /// does repeat a request that was answered, so only an acquire with a request
 /// ID may have an effect and still need a second request.
-class lent_call {
+class lent_call : immovable {
 public:
   explicit lent_call(std::chrono::nanoseconds limit) noexcept;
-
-  lent_call(const lent_call&) = delete;
-  lent_call& operator=(const lent_call&) = delete;
 
   ~lent_call();
 

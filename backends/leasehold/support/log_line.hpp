@@ -3,6 +3,8 @@
 // What the library says without an observer.
 #pragma once
 
+#include "leasehold/support/immovable.hpp"
+
 #include <atomic>
 #include <functional>
 #include <string>
@@ -24,11 +26,9 @@ void log_token_jump(bool is_for_new_server = false);
 extern std::atomic<unsigned> logged_token_jumps;
 
 /// While it exists, its function logs the jumps in place of `log_line`.
-class token_jump_log {
+class token_jump_log : immovable {
 public:
   explicit token_jump_log(std::function<void(const std::string&)> write);
-  token_jump_log(const token_jump_log&) = delete;
-  token_jump_log& operator=(const token_jump_log&) = delete;
   ~token_jump_log();
 };
 

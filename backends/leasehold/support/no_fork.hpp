@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/support/immovable.hpp"
+
 #include <pthread.h>
 
 namespace leasehold::internal {
@@ -8,14 +10,11 @@ namespace leasehold::internal {
 /// Keeps forks out of a short section that takes a process-wide lock, in CAF or
 /// OpenSSL for example. A child that was forked meanwhile would find the lock
 /// taken for ever. Scopes may nest, and must not wait for the network.
-class no_fork {
+class no_fork : immovable {
 public:
   no_fork() noexcept {
     ::pthread_rwlock_rdlock(&gate_);
   }
-
-  no_fork(const no_fork&) = delete;
-  no_fork& operator=(const no_fork&) = delete;
 
   ~no_fork() {
     ::pthread_rwlock_unlock(&gate_);

@@ -24,7 +24,7 @@ host_and_port split_address(std::string_view text) noexcept {
 }
 
 std::string url_host(const std::string& host) {
-  return host.find(':') == host.npos ? host : '[' + host + ']';
+  return !host.contains(':') ? host : '[' + host + ']';
 }
 
 std::optional<socket_address> socket_address::of_file(const std::string& path) {

@@ -14,7 +14,7 @@ bool is_continuation(char byte) noexcept {
 } // namespace
 
 bool is_digits(std::string_view text) noexcept {
-  return !text.empty() && std::all_of(text.begin(), text.end(), is_digit);
+  return !text.empty() && std::ranges::all_of(text, is_digit);
 }
 
 std::string to_lower(std::string_view text) {
@@ -149,8 +149,7 @@ std::string without_secret(std::string text, std::string_view secret) {
     return text;
   // A secret of only letters or only digits is not replaced where it stands
   // alone, because there it is probably an ordinary part of the message.
-  auto is_word
-    = std::all_of(secret.begin(), secret.end(), is_letter) || is_digits(secret);
+  auto is_word = std::ranges::all_of(secret, is_letter) || is_digits(secret);
   auto is_part = [](char c) { return is_alphanumeric(c) || c == '_'; };
   for (auto& form : {std::string{secret}, percent_encode(secret)}) {
     for (std::size_t pos = 0;

@@ -35,6 +35,13 @@ bool is_one_of(const T& x, const Range& all) {
   return std::find(std::begin(all), std::end(all), x) != std::end(all);
 }
 
+inline bool
+contains_any(std::string_view text,
+             std::initializer_list<std::string_view> parts) noexcept {
+  return std::ranges::any_of(parts,
+                             [text](auto x) { return text.contains(x); });
+}
+
 /// These two convert only ASCII letters.
 std::string to_lower(std::string_view text);
 std::string to_upper(std::string_view text);

@@ -4,6 +4,8 @@
 // its own threads receives them.
 #pragma once
 
+#include "leasehold/support/immovable.hpp"
+
 #include <csignal>
 #include <thread>
 #include <utility>
@@ -12,16 +14,13 @@ namespace leasehold::internal {
 
 /// Blocks all signals while it lives. A thread that is created meanwhile
 /// inherits that mask.
-class blocked_signals {
+class blocked_signals : immovable {
 public:
   blocked_signals() noexcept {
     sigset_t all;
     ::sigfillset(&all);
     ::pthread_sigmask(SIG_SETMASK, &all, &saved_);
   }
-
-  blocked_signals(const blocked_signals&) = delete;
-  blocked_signals& operator=(const blocked_signals&) = delete;
 
   ~blocked_signals() {
     ::pthread_sigmask(SIG_SETMASK, &saved_, nullptr);

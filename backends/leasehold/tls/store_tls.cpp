@@ -18,7 +18,7 @@ std::shared_ptr<store_tls> store_tls::take(url_reader& in, bool is_secure) {
       return std::string{};
     auto value = in.take(key, "");
     // Someone may have pasted a key in place of its file name.
-    if (value.empty() || value.find("-----") != std::string::npos)
+    if (value.empty() || value.contains("-----"))
       in.refuse("needs a name as the value of " + key);
     in.show(key, value);
     is_secure = true;

@@ -30,7 +30,7 @@ constexpr int record_bytes = 16384;
                            const std::string& why) {
   ERR_clear_error();
   // Someone may have pasted a key in place of its file name.
-  auto is_pem = path.find("-----") != std::string::npos;
+  auto is_pem = path.contains("-----");
   throw certificate_error{
     "the TLS " + role
     + (is_pem ? " must be the name of a file" : " " + path + " " + why)};
@@ -307,7 +307,7 @@ void tls_session::give_up() {
   if (ERR_GET_REASON(code) == SSL_R_TLSV1_ALERT_UNKNOWN_CA
       || ERR_GET_REASON(code) == SSL_R_TLSV1_ALERT_DECRYPT_ERROR
       || (ERR_GET_REASON(code) > SSL_AD_REASON_OFFSET
-          && reason.find("certificate") != std::string::npos))
+          && reason.contains("certificate")))
     throw certificate_error{"it does not accept our certificate (" + reason
                             + "), which must be valid and signed by its CA"};
   if (ERR_GET_REASON(code) == SSL_R_WRONG_VERSION_NUMBER)

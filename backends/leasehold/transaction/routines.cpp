@@ -13,7 +13,6 @@
 #include "leasehold/url/drivers.hpp"
 
 #include <cstdint>
-#include <utility>
 
 namespace leasehold::internal {
 
@@ -71,8 +70,7 @@ schema_statements(dialect kind, const table_name& table,
   auto result = sql.render_all("create_tables");
   for (auto name : extras)
     result.push_back(replace_all(sql.render(name), ";\n", "; \n"));
-  for (auto& stmt : routine_statements(sql))
-    result.push_back(std::move(stmt));
+  result.append_range(routine_statements(sql));
   return result;
 }
 

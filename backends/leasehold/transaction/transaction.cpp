@@ -82,11 +82,10 @@ void run_call(soci::session& sql, const token& tok, new_state state,
     // its state.
     auto message = e.get_error_message();
     message = message.substr(0, message.find('\n'));
-    auto is_fenced = message.find(internal::fenced_text) != std::string::npos;
+    auto is_fenced = message.contains(internal::fenced_text);
     if (is_fenced)
       message = internal::fenced_text;
-    else if (message.find("not exist") != std::string::npos
-             || message.find("no such") != std::string::npos)
+    else if (message.contains("not exist") || message.contains("no such"))
       message += "; check the table name, and run `leasehold schema apply` on "
                  "this database";
     std::throw_with_nested(

@@ -121,7 +121,7 @@ std::string connection_string(url x, const backend::credentials& who) {
       value = replace_all(replace_all(value, "\\", "\\\\"), "'", "\\'");
     std::erase_if(x.query, [&](auto& item) { return item.first == key; });
     // Firebird has no escapes, and needs quotes only for blanks.
-    x.query.emplace_back(key, quote == '"' && value.find(' ') == value.npos
+    x.query.emplace_back(key, quote == '"' && !value.contains(' ')
                                 ? value
                                 : quote + value + quote);
   };

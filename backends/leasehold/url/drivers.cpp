@@ -78,8 +78,7 @@ const store_client& client_of(const store_driver& driver) {
 
 const store_driver* find_driver(std::string_view scheme) {
   for (auto& x : store_drivers())
-    if (x.scheme == scheme
-        || std::count(x.aliases.begin(), x.aliases.end(), scheme) != 0)
+    if (x.scheme == scheme || std::ranges::contains(x.aliases, scheme))
       return &x;
   return nullptr;
 }

@@ -17,12 +17,6 @@
 
 namespace leasehold::backend {
 
-class store_source::impl : public internal::source_parts {
-public:
-  std::string_view kind;
-  bool single_writer = true;
-};
-
 namespace {
 
 constexpr auto highest_state_limit = std::size_t{512} * 1024 * 1024;
@@ -70,9 +64,12 @@ std::variant<store_source, failure> store_source::parse(std::string_view text,
   if (has_server)
     internal::keep_openssl_at_exit();
   try {
-    return store_source{std::make_shared<impl>(
-      impl{internal::client_of(*driver).configure(url, options), driver->scheme,
-           !has_server})};
+    store_source result;
+    result.parts_ = std::make_shared<internal::source_parts>(
+      internal::client_of(*driver).configure(url, options));
+    result.kind_ = driver->scheme;
+    result.single_writer_ = !has_server;
+    return result;
   } catch (const internal::invalid_url& e) {
     return invalid(e.what());
   }
@@ -143,70 +140,50 @@ store_source::store_source(internal::source_parts parts, std::string_view kind,
                            store_options options)
   : store_source("memory:", std::move(options)) {
   internal::keep_openssl_at_exit();
-  impl_ = std::make_shared<impl>(impl{std::move(parts), kind, false});
-}
-
-store_source::store_source(std::shared_ptr<const impl> ptr)
-  : impl_(std::move(ptr)) {
-  // nop
-}
-
-store_source::store_source(const store_source&) = default;
-store_source& store_source::operator=(const store_source&) = default;
-store_source::store_source(store_source&&) noexcept = default;
-store_source& store_source::operator=(store_source&&) noexcept = default;
-store_source::~store_source() = default;
-
-const internal::source_parts& store_source::parts() const noexcept {
-  return *impl_;
+  parts_ = std::make_shared<internal::source_parts>(std::move(parts));
+  kind_ = kind;
+  single_writer_ = false;
 }
 
 store_ptr store_source::open() const {
-  return impl_->open();
+  return parts_->open();
 }
 
 void store_source::reload_credentials() const {
-  if (impl_->login)
-    impl_->login->forget();
-}
-
-bool store_source::single_writer() const noexcept {
-  return impl_->single_writer;
-}
-
-std::string_view store_source::kind() const noexcept {
-  return impl_->kind;
+  if (parts_->login)
+    parts_->login->forget();
 }
 
 const std::string& store_source::table() const noexcept {
-  return impl_->table;
+  return parts_->table;
 }
 
 std::string store_source::display() const {
-  return impl_->display;
+  return parts_->display;
 }
 
 std::vector<std::string> store_source::schema_statements() const {
-  return impl_->statements;
+  return parts_->statements;
 }
 
 failure store_source::check_schema() const {
-  return impl_->check_schema();
+  return parts_->check_schema();
 }
 
 failure store_source::inspect() const {
-  return impl_->inspect ? impl_->inspect() : failure{};
+  return parts_->inspect ? parts_->inspect() : failure{};
 }
 
 failure store_source::apply_schema() const {
-  return impl_->apply_schema();
+  return parts_->apply_schema();
 }
 
 failure store_source::prepare_schema(schema_policy policy) const {
   switch (policy) {
     case schema_policy::check: {
-      auto found = impl_->check_briefly ? impl_->check_briefly(impl_->pass_on)
-                                        : check_schema();
+      auto found = parts_->check_briefly
+                     ? parts_->check_briefly(parts_->pass_on)
+                     : check_schema();
       return found.heals ? failure{} : found;
     }
     case schema_policy::apply:

@@ -35,7 +35,7 @@ bool has_stray_end(std::string_view name) {
 } // namespace
 
 std::string sqlite_start_problem(std::string_view path) {
-  if ((has_stray_start(path) && path.find('/') != path.npos)
+  if ((has_stray_start(path) && path.contains('/'))
       || path.starts_with("file:/") || path.starts_with("sqlite:/"))
     return "has a blank, a quote or a second scheme before its path; remove it";
   if (path.starts_with("~/") && with_home_folder(path) == path)
@@ -66,7 +66,7 @@ std::string with_home_folder(std::string_view path) {
 std::string_view sqlite_name_problem(std::string_view path) {
   using namespace std::string_literals;
   auto name = path.substr(path.rfind('/') + 1);
-  auto has = [&](std::string_view x) { return name.find(x) != name.npos; };
+  auto has = [&](std::string_view x) { return name.contains(x); };
   if (name.starts_with('$') || has(":$") || has("${"))
     return "has an unexpanded variable as its file name; write the path itself "
            "(or %24 for a literal $)";

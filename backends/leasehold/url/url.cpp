@@ -20,7 +20,7 @@ namespace {
 bool decode(std::string_view text, std::string& out) {
   out = percent_decode(text);
   auto escapes = static_cast<std::size_t>(std::ranges::count(text, '%'));
-  return out.size() + 2 * escapes == text.size() && out.find('\0') == out.npos;
+  return out.size() + 2 * escapes == text.size() && !out.contains('\0');
 }
 
 constexpr std::array<std::string_view, 7> url_blanks{
@@ -45,7 +45,7 @@ std::string usual_name(const std::string& scheme) {
 /// redis+sentinel, for an error message. Such URLs are not converted, because
 /// those clients disagree on what the path and the password mean.
 std::string redis_form_of(std::string_view scheme) {
-  auto has = [&](auto part) { return scheme.find(part) != scheme.npos; };
+  auto has = [&](auto part) { return scheme.contains(part); };
   if (!has("redis") && !has("valkey") && scheme != "sentinel")
     return {};
   auto is_secure = has("rediss") || has("valkeys") || has("tls") || has("ssl");
@@ -89,16 +89,14 @@ std::string explain_scheme(std::string_view text) {
     location = location.substr(0, location.find('?'));
     line = location.starts_with('/') ? "sqlite://"
            : is_file || location.starts_with('.')
-               || (location.ends_with(".db")
-                   && location.find(':') == location.npos)
+               || (location.ends_with(".db") && !location.contains(':'))
              ? "sqlite:"
              : "";
     for (auto& driver : store_drivers())
       if (!driver.port.empty()
-          && location.find(std::string{":"}.append(driver.port))
-               != location.npos)
+          && location.contains(std::string{":"}.append(driver.port)))
         line = std::string{driver.scheme} + "://";
-    if (!line.empty() && text.find("://") == text.npos
+    if (!line.empty() && !text.contains("://")
         && percent_encode(location, "/:,[]") == location)
       return "the store URL does not start with a scheme; write " + line
              + (at == std::string_view::npos ? "" : "USER:PASSWORD@")
@@ -117,8 +115,7 @@ std::string explain_scheme(std::string_view text) {
                               "name before it, and use one of "
                             : "use one of ")
                 + join(known);
-  if (scheme.empty()
-      || (is_missing && text.find('@') != std::string_view::npos))
+  if (scheme.empty() || (is_missing && text.contains('@')))
     return "the store URL does not start with a scheme; " + advice;
   auto meant = nearest(candidates, scheme);
   return "store URL: unknown scheme " + printable(scheme)
@@ -181,7 +178,7 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
       auto info = authority.substr(0, at);
       authority.remove_prefix(at + 1);
       auto colon = info.find(':');
-      if (info.find('@') != std::string_view::npos)
+      if (info.contains('@'))
         return fail("contains more than one @; write %40 inside a password");
       if (!decode(info.substr(0, colon), result.user.emplace()))
         return fail(bad_percent);
@@ -197,7 +194,7 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
           "reserved characters in the user and password, such as %2F for /");
     result.hosts = authority;
     if (auto rest = std::string{text} + std::string{query};
-        !authority.empty() && rest.find('@') != std::string::npos)
+        !authority.empty() && rest.contains('@'))
       return fail("contains an @ after its host; inside a password write %2F "
                   "for /, %3F for ? and %40 for @, elsewhere %40 for @");
   }

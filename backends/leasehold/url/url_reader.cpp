@@ -8,15 +8,15 @@
 #include "leasehold/url/url_login.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <utility>
 
 namespace leasehold::internal {
 
 bool is_secret_parameter(std::string_view key) {
-  return key == "password" || key == "sslpassword"
-         || key == "oauth_client_secret" || key == "scram_client_key"
-         || key == "scram_server_key";
+  return is_one_of(key, {"password", "sslpassword", "oauth_client_secret",
+                         "scram_client_key", "scram_server_key"});
 }
 
 url_reader::url_reader(std::string_view text,
@@ -47,8 +47,7 @@ bool url_reader::has(std::string_view key) const {
 }
 
 std::string url_reader::take(std::string_view key, std::string_view fallback) {
-  auto pos = std::find_if(query.begin(), query.end(),
-                          [&](auto& item) { return item.first == key; });
+  auto pos = std::ranges::find(query | std::views::keys, key).base();
   if (pos == query.end())
     return std::string{fallback};
   auto result = std::move(pos->second);
@@ -85,7 +84,7 @@ std::optional<lock_layout> url_reader::take_lock_columns() {
   auto take_column = [&](const std::string& key, std::string& name) {
     auto given = take(key, name);
     table_name checked;
-    if (given.find('.') != std::string::npos
+    if (given.contains('.')
         || !parse_table_name(given, dialect::mysql, checked).empty())
       refuse("has " + key + "=" + printable(given)
              + "; use at most 63 letters, digits and underscores, not starting "
@@ -113,6 +112,12 @@ std::optional<lock_layout> url_reader::take_lock_prefix() {
     shown_layout_ += "&prefix=" + percent_encode(prefix);
   names.prefix = std::move(prefix);
   return names;
+}
+
+void url_reader::refuse_locks() {
+  if (take_lock_prefix())
+    refuse("has layout=locks, which is for the tables of other programs; "
+           "remove it, since locks work without it");
 }
 
 std::uint32_t url_reader::take_history() {
@@ -195,15 +200,15 @@ std::string url_reader::database(const std::string& example) const {
   auto name = path.substr(path.empty() ? 0 : 1);
   if (name.ends_with('/'))
     name.pop_back();
-  if (hosts.empty() && name.find('/') != std::string::npos)
+  if (hosts.empty() && name.contains('/'))
     refuse("has three slashes; write two before a host");
   return name;
 }
 
 url_reader::address url_reader::single_host() const {
-  if (hosts.find(',') != std::string::npos)
+  if (hosts.contains(','))
     refuse("names more than one host, which is not supported");
-  if (hosts.find('%') != std::string::npos)
+  if (hosts.contains('%'))
     refuse(
       "has a % in its host; for a Unix socket write ?socket=/path/to/socket");
   auto parts = split_address(hosts);

@@ -39,6 +39,11 @@ public:
   /// `what`.
   [[noreturn]] void refuse(const std::string& what) const;
 
+  /// The time limit of the store's calls.
+  duration timeout() const {
+    return options_.timeout.value_or(usual_timeout);
+  }
+
   bool has(std::string_view key) const;
 
   std::string take(std::string_view key, std::string_view fallback);
@@ -61,6 +66,9 @@ public:
 
   /// Takes `password-file`. Returns where the user and the password come from.
   std::shared_ptr<login_source> take_login();
+
+  /// For a store without a table: refuses layout=locks.
+  void refuse_locks();
 
   void check_port(std::string_view port) const;
 
