@@ -2,9 +2,9 @@
 #pragma once
 
 #include "leasehold/messages.hpp"
+#include "leasehold/support/immovable.hpp"
 
 #include <algorithm>
-#include <chrono>
 #include <optional>
 #include <tuple>
 #include <unordered_map>
@@ -20,13 +20,9 @@ namespace leasehold::internal {
 /// A wake carries no meaning: the owner asks `pop_due` what is due, so a stale
 /// or early one does no harm.
 template <class Key>
-class alarms {
+class alarms : immovable {
 public:
   using time_point = caf::actor_clock::time_point;
-
-  alarms() = default;
-  alarms(const alarms&) = delete;
-  alarms& operator=(const alarms&) = delete;
 
   /// Sets, or moves, the deadline of `key`.
   void set(const Key& key, time_point when) {

@@ -39,26 +39,24 @@ internal::lease_terms complete_terms(duration ttl, duration renew,
 caf::error check(const lease_options& options) {
   if (auto err = check_ttl(options.ttl))
     return err;
-  if (auto problem = internal::identifier_problem(options.holder_id);
-      !problem.empty())
+  if (auto why = internal::identifier_complaint("holder ID", options.holder_id))
     return fail(ec::holder_invalid,
-                "holder ID " + internal::printable(options.holder_id) + " "
-                  + std::string{problem}
-                  + "; give this process a name, such as that of its host",
+                *why + "; give this process a name, such as that of its host",
                 ec::config_invalid);
-  if (auto problem = internal::identifier_problem(options.contact);
-      !options.contact.empty() && !problem.empty())
-    return fail(ec::config_invalid, "contact "
-                                      + internal::printable(options.contact)
-                                      + " " + std::string{problem});
+  if (auto why = internal::identifier_complaint("contact", options.contact);
+      why && !options.contact.empty())
+    return fail(ec::config_invalid, *why);
   if (options.peers)
     if (auto contact = options.peers->contact(options.contact); !contact)
       return contact.error();
-  if (options.store_timeout && options.store_timeout <= duration::zero())
-    return fail(ec::config_invalid,
-                "a store_timeout of "
-                  + internal::format_duration(*options.store_timeout)
-                  + " is invalid; it must be positive");
+  return internal::check_store_timeout(options.store_timeout);
+}
+
+caf::error internal::check_store_timeout(std::optional<duration> timeout) {
+  if (timeout && timeout <= duration::zero())
+    return fail(ec::config_invalid, "a store_timeout of "
+                                      + internal::format_duration(*timeout)
+                                      + " is invalid; it must be positive");
   return {};
 }
 
