@@ -38,7 +38,6 @@
 #include <functional>
 #include <memory>
 #include <optional>
-#include <stdexcept>
 #include <stop_token>
 #include <string>
 #include <string_view>
@@ -630,7 +629,7 @@ public:
 private:
   friend class held_lease;
   friend class open_call;
-  friend class open_run;
+  friend struct open_run;
 
   class impl;
 

@@ -63,9 +63,6 @@ public:
   /// `reason`, and its function stops waiting for the store.
   void end_grace(const caf::error& reason);
 
-  /// For an actor worker: `end_grace` closes this gate.
-  void add_gate(std::weak_ptr<detail::gate> gate);
-
   /// For the calls of a function: `end_grace` gives them up.
   internal::repeats_ptr repeats();
 
@@ -151,50 +148,15 @@ void finish(Self* self, const assignment& job, work_result result) {
 namespace internal {
 
 /// What a worker function sees. Used by the one thread that runs the function.
-class work_context {
+class work_context : public assignment {
 public:
   work_context(caf::actor_system& sys, assignment job);
-
-  const leasehold::token& token() const noexcept {
-    return job_.tok;
-  }
-
-  const prior& found() const noexcept {
-    return job_.found;
-  }
-
-  const run_info& info() const noexcept {
-    return job_.info;
-  }
-
-  /// See work_control. Look at it between steps; after a loss nothing that is
-  /// written with this token will be accepted.
-  bool stop_requested() const noexcept {
-    return job_.control->stop_requested();
-  }
-
-  /// For whatever waits on a std::stop_token; see work_control.
-  std::stop_token stop_token() const noexcept {
-    return job_.control->stop_token();
-  }
-
-  duration window_left() const noexcept {
-    return job_.control->window_left();
-  }
-
-  release_reason stop_reason() const noexcept {
-    return job_.control->stop_reason();
-  }
-
-  bool wait_for(duration pause) {
-    return job_.control->wait_for(pause);
-  }
 
   /// Call it when the work has returned. The work may have seen `stop` while
   /// the message about that is still on its way to the SLOT.
   void note_stop(const std::stop_token& stop) {
     if (stop.stop_requested())
-      job_.control->request_stop(release_reason::stop);
+      control->request_stop(release_reason::stop);
   }
 
   /// Stores progress and extends the lease; returns when it is stored, also
@@ -203,12 +165,11 @@ public:
   [[nodiscard]] caf::error checkpoint(std::optional<std::string> state);
 
 private:
-  assignment job_;
   caf::scoped_actor self_;
 };
 
-/// Runs until it returns; must look at `stop_requested` often enough to return
-/// within the pool's grace, since a thread cannot be killed.
+/// Runs until it returns; must ask its `control` for a stop often enough to
+/// return within the pool's grace, since a thread cannot be killed.
 using work_function = std::function<work_result(work_context&)>;
 
 /// Runs a function on a thread of its own. An exception that leaves it ends

@@ -48,9 +48,9 @@ open_job_of(client_state& owner, const std::string& work_id,
   if (terms.lock == 0 && terms.shared != 0)
     refuse("only a lock can be shared; set lock too");
   if (terms.lock == 0)
-    return std::make_unique<blocking::open_run>(
-      owner.leases, work_id, x, log_waits(owner.log), terms.dry_run != 0,
-      terms.nested != 0);
+    return blocking::open_run::start(owner.leases, work_id, x,
+                                     log_waits(owner.log), terms.dry_run != 0,
+                                     terms.nested != 0);
   if (x.places != 0 || x.afresh || x.discard || x.again || !x.due.empty()
       || !x.every.empty() || x.once || terms.dry_run != 0
       || x.at_most_every + x.time_limit + x.late_after > duration::zero())

@@ -88,7 +88,7 @@ BOOST_AUTO_TEST_CASE(a_mistake_is_an_error_and_creates_no_file) {
 BOOST_AUTO_TEST_CASE(a_main_fails_if_any_unit_is_given_up) {
   lease_system sys;
   auto work = internal::run_function([](internal::work_context& job) {
-    return job.token().work_id() == "bad" ? failed_for_good("no") : retired();
+    return job.tok.work_id() == "bad" ? failed_for_good("no") : retired();
   });
   auto status_of = [&](std::vector<std::string> units) {
     return pool_main(sys, open_lease(sys, "memory:", {.holder_id = "a"}),

@@ -105,8 +105,8 @@ BOOST_AUTO_TEST_SUITE(function_worker_suite)
 // contract 127, 128, 148
 BOOST_FIXTURE_TEST_CASE(a_function_stores_progress_and_its_result, fixture) {
   run([](internal::work_context& job) {
-    if (job.token().work_id() != "w" || job.found().state
-        || job.stop_requested() || job.window_left() <= 0s)
+    if (job.tok.work_id() != "w" || job.found.state
+        || job.control->stop_requested() || job.control->window_left() <= 0s)
       return failed_for_good("a strange start");
     for (auto step : {"1", "2", "3"})
       if (auto err = job.checkpoint(step))
@@ -124,7 +124,7 @@ BOOST_FIXTURE_TEST_CASE(a_fenced_function_is_woken_and_refused, watchful) {
   std::promise<std::pair<bool, ec>> seen;
   run([&](internal::work_context& job) {
     started.set_value();
-    auto waited = job.wait_for(patience);
+    auto waited = job.control->wait_for(patience);
     seen.set_value({waited, code_of(job.checkpoint("late"))});
     return failed_for_good("fenced");
   });
@@ -151,7 +151,7 @@ BOOST_FIXTURE_TEST_CASE(a_pause_may_last_longer_than_a_window, short_leases) {
   std::promise<std::pair<bool, clock::duration>> seen;
   run([&](internal::work_context& job) {
     auto began = clock::now();
-    auto waited = job.wait_for(3s);
+    auto waited = job.control->wait_for(3s);
     seen.set_value({waited, clock::now() - began});
     return retired();
   });
@@ -166,7 +166,7 @@ BOOST_FIXTURE_TEST_CASE(a_stopped_pool_wakes_a_function_that_waits, fixture) {
   std::promise<void> started;
   run([&](internal::work_context& job) {
     started.set_value();
-    job.wait_for(patience);
+    job.control->wait_for(patience);
     return work_result{ec::cancelled, "asked to stop", "so far"};
   });
   started.get_future().wait();
@@ -208,12 +208,12 @@ BOOST_FIXTURE_TEST_CASE(a_function_that_is_left_alone_has_lost, watchful) {
   options.observer = heard;
   options.grace = 10ms;
   options.work = internal::run_function([&](internal::work_context& job) {
-    auto tok = job.token();
+    auto tok = job.tok;
     std::vector<backend::operation> ops{
       backend::operation::release(tok, exit_mode::abandoned),
       backend::operation::acquire("w", "thief", 1h)};
     data.execute(ops);
-    while (job.wait_for(1h)) {
+    while (job.control->wait_for(1h)) {
     }
     noticed.set_value();
     over.get_future().wait(); // Deaf to every wish to stop.

@@ -51,9 +51,9 @@ struct fixture {
   /// A worker that notes its begin and its end, and waits for a stop.
   worker_factory patient() {
     return internal::run_function([this](internal::work_context& job) {
-      seen.add("+" + job.token().work_id());
-      job.wait_for(1h);
-      seen.add("-" + job.token().work_id());
+      seen.add("+" + job.tok.work_id());
+      job.control->wait_for(1h);
+      seen.add("-" + job.tok.work_id());
       return succeeded();
     });
   }
@@ -133,11 +133,11 @@ BOOST_AUTO_TEST_CASE(a_signal_stops_workers_before_the_entities_they_call) {
     caf::scoped_actor self{sys};
     auto ask = [&](const std::string& mark) {
       post(self, 1)
-        .request(entity(echo, job.token().work_id() + mark), caf::infinite)
+        .request(entity(echo, job.tok.work_id() + mark), caf::infinite)
         .receive([&](int) { seen.add(mark); }, [](const caf::error&) {});
     };
     ask("before");
-    job.wait_for(1h);
+    job.control->wait_for(1h);
     ask("after");
     return succeeded();
   });
@@ -275,7 +275,7 @@ BOOST_AUTO_TEST_CASE(a_list_that_hangs_is_a_problem_until_it_returns) {
 BOOST_AUTO_TEST_CASE(work_that_does_not_stop_gives_1) {
   auto gate = std::make_shared<std::counting_semaphore<>>(0);
   auto deaf = internal::run_function([this, gate](internal::work_context& job) {
-    seen.add("+" + job.token().work_id());
+    seen.add("+" + job.tok.work_id());
     gate->acquire();
     seen.add("freed");
     return succeeded();

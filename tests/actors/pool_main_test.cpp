@@ -25,7 +25,7 @@ struct fixture {
   static worker_factory work_after(const std::function<void()>& then) {
     return internal::run_function([then](internal::work_context& job) {
       then();
-      job.wait_for(1min);
+      job.control->wait_for(1min);
       return succeeded("saved");
     });
   }

@@ -91,8 +91,8 @@ inline std::string unit_of(const token& tok) {
 }
 
 inline work_result as_function(internal::work_context& job) {
-  return script{unit_of(job.token()), job.found()}.play(
-    [&] { return job.stop_requested(); },
+  return script{unit_of(job.tok), job.found}.play(
+    [&] { return job.control->stop_requested(); },
     [&](const std::string& state) {
       auto why = job.checkpoint(state);
       return why ? blocking::failure{code_of(why), {}, render(why)}
@@ -102,8 +102,8 @@ inline work_result as_function(internal::work_context& job) {
 
 inline work_result as_place(internal::work_context& job) {
   return play_in_file(
-    unit_of(job.token()), [&] { return job.stop_requested(); },
-    [&] { return job.window_left() > duration::zero(); });
+    unit_of(job.tok), [&] { return job.control->stop_requested(); },
+    [&] { return job.control->window_left() > duration::zero(); });
 }
 
 /// Like the guide's worker, this one has no handler for a checkpoint that
@@ -131,8 +131,8 @@ inline caf::behavior as_actor(caf::event_based_actor* self,
 /// Holds the units that test the moment `waiting`, so that their holders have
 /// to wait.
 inline work_result as_rival(internal::work_context& job) {
-  await_gate(unit_of(job.token()), "waiting", job.stop_token());
-  return internal::used_as_lock(succeeded(), job.found().exit);
+  await_gate(unit_of(job.tok), "waiting", job.control->stop_token());
+  return internal::used_as_lock(succeeded(), job.found.exit);
 }
 
 // -- pools, runners and leaders -----------------------------------------------

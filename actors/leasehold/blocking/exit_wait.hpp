@@ -4,6 +4,8 @@
 // system behind a blocking client) that was never destroyed.
 #pragma once
 
+#include "leasehold/support/immovable.hpp"
+
 #include <memory>
 
 namespace leasehold::blocking {
@@ -26,11 +28,9 @@ bool is_worth_awaiting(host& whom);
 /// While this object exists, an `exit` on its thread does not wait for
 /// releases. So a callback that calls `exit` after a lease is lost ends the
 /// process, and with it the work, at once.
-class prompt_exit {
+class prompt_exit : leasehold::internal::immovable {
 public:
   prompt_exit();
-  prompt_exit(const prompt_exit&) = delete;
-  prompt_exit& operator=(const prompt_exit&) = delete;
   ~prompt_exit();
 };
 

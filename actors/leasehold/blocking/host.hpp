@@ -11,15 +11,14 @@
 #include "leasehold/caf_extensions/lent_thread.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/messages.hpp"
+#include "leasehold/support/immovable.hpp"
 
 #include <unistd.h>
 
 #include <atomic>
-#include <chrono>
 #include <future>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <utility>
 #include <vector>
 
@@ -32,14 +31,11 @@ failure cancelled(std::string detail);
 failure client_is_gone();
 
 template <class F>
-class scope_exit {
+class scope_exit : leasehold::internal::immovable {
 public:
   explicit scope_exit(F fn) : fn_(std::move(fn)) {
     // nop
   }
-
-  scope_exit(const scope_exit&) = delete;
-  scope_exit& operator=(const scope_exit&) = delete;
 
   ~scope_exit() {
     fn_();
@@ -51,12 +47,8 @@ private:
 
 /// Needed wherever a user's thread uses actors, because the thread may outlive
 /// the actor system: see forget_system.
-class caf_scope {
+class caf_scope : leasehold::internal::immovable {
 public:
-  caf_scope() = default;
-  caf_scope(const caf_scope&) = delete;
-  caf_scope& operator=(const caf_scope&) = delete;
-
   ~caf_scope() {
     leasehold::internal::forget_system();
   }

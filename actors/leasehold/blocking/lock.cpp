@@ -15,6 +15,7 @@
 #include <list>
 #include <map>
 #include <mutex>
+#include <ranges>
 #include <set>
 #include <thread>
 
@@ -183,10 +184,8 @@ private:
                    internal::max_duration));
       return post(self, what).request(x, longest);
     };
-    std::vector<decltype(ask(all.front()))> answers;
-    answers.reserve(all.size());
-    for (auto& x : all)
-      answers.push_back(ask(x));
+    auto answers
+      = std::ranges::to<std::vector>(std::views::transform(all, ask));
     for (auto& answer : answers)
       // NOLINTNEXTLINE(*-move-const-arg): CAF 1.x needs the move.
       std::move(answer).receive([](const unlocked&) {},
@@ -345,25 +344,6 @@ bool is_taken(const result<void>& got) {
   throw blocking::error{got.why()};
 }
 
-/// The view of the latest acquisition. libc++ has no atomic shared pointer.
-class latest_view {
-public:
-  lock_view_ptr load() const {
-    std::lock_guard guard{mtx_};
-    return view_;
-  }
-
-  void advance_to(lock_view_ptr next) {
-    std::lock_guard guard{mtx_};
-    if (!view_ || view_->number() < next->number())
-      view_.swap(next);
-  }
-
-private:
-  mutable std::mutex mtx_;
-  lock_view_ptr view_;
-};
-
 } // namespace
 
 class named_lock::impl {
@@ -419,7 +399,10 @@ public:
         owner->holds->add(name, [seen = won.view] { return seen->locked(); })};
     }
     // Another thread may have released it and taken it again meanwhile.
-    view.advance_to(won.view);
+    auto last = view.load();
+    while ((!last || last->number() < won.view->number())
+           && !view.compare_exchange_weak(last, won.view))
+      ;
     if (notifier)
       watch_for_loss(won);
   }
@@ -521,7 +504,8 @@ public:
 
   const std::shared_ptr<lock_manager::impl> owner;
   const std::string name;
-  latest_view view;
+  /// The view of the latest acquisition.
+  std::atomic<lock_view_ptr> view;
 
 private:
   struct acquisition {

@@ -4,18 +4,36 @@
 #pragma once
 
 #include "leasehold/blocking/open_call.hpp"
+#include "leasehold/support/immovable.hpp"
 
+#include <atomic>
 #include <stop_token>
 
 namespace leasehold::blocking {
 
+/// The stop sources through which the actors report on a job. The actors share
+/// this object, so it must not hold a handle to any actor.
+struct job_signals {
+  void end() {
+    ended.request_stop();
+    stopping.request_stop();
+    overdue.request_stop();
+  }
+
+  std::stop_source stopping;
+  std::stop_source ended;
+  std::stop_source overdue;
+  std::atomic<bool> is_overdue{false};
+};
+
 /// A lease that the caller holds between `begin` and `finish`: an `open_run` or
 /// an `open_lock`. Thread-safe.
-class open_job {
+class open_job : leasehold::internal::immovable {
 public:
-  open_job() = default;
-  open_job(const open_job&) = delete;
-  open_job& operator=(const open_job&) = delete;
+  /// The derived class keeps `signals` alive.
+  explicit open_job(const job_signals& signals) : reports_(signals) {
+    // nop
+  }
 
   /// Withdraws the request for the lease. If the lease was granted and `finish`
   /// was not called, it is released as unused.
@@ -27,17 +45,25 @@ public:
   virtual std::stop_token decided() const noexcept = 0;
 
   /// Triggered when the work is asked to stop, or when `ended` is triggered.
-  virtual std::stop_token stopping() const noexcept = 0;
+  std::stop_token stopping() const noexcept {
+    return reports_.stopping.get_token();
+  }
 
   /// Triggered when the lease is lost, even if the work was asked to stop
   /// before. `finish` triggers it too.
-  virtual std::stop_token ended() const noexcept = 0;
+  std::stop_token ended() const noexcept {
+    return reports_.ended.get_token();
+  }
 
   /// Triggered at the run's time limit, or when `ended` is triggered.
-  virtual std::stop_token overdue() const noexcept = 0;
+  std::stop_token overdue() const noexcept {
+    return reports_.overdue.get_token();
+  }
 
   /// Whether the run has reached its time limit. It then ends with work_failed.
-  virtual bool is_overdue() const noexcept = 0;
+  bool is_overdue() const noexcept {
+    return reports_.is_overdue;
+  }
 
   /// Waits for the grant. Every call has the same result.
   virtual result<void> begin() = 0;
@@ -69,6 +95,9 @@ public:
   /// `cancelled` if the run counts as stopped although the work has not read
   /// its `stop_reason`. Call it once.
   virtual open_call_ptr finish(work_result outcome, bool has_read_stop) = 0;
+
+private:
+  const job_signals& reports_;
 };
 
 } // namespace leasehold::blocking

@@ -10,17 +10,8 @@ namespace leasehold::blocking {
 
 namespace {
 
-/// What the actors report on a lock. They share this object, so it must not
-/// hold a handle to any actor.
-struct lock_signals {
-  void end() {
-    ended.request_stop();
-    stopping.request_stop();
-  }
-
+struct lock_signals : job_signals {
   std::stop_source decided;
-  std::stop_source stopping;
-  std::stop_source ended;
   std::stop_source released;
   std::promise<void> has_ended;
   std::promise<result<lock_view_ptr>> answer;
@@ -39,10 +30,11 @@ failure refusal_of_lock(const caf::error& why) {
 
 class lock_job final : public open_job {
 public:
-  lock_job(std::shared_ptr<host> owner, lock_actor actor, std::stop_token stop,
-           bool is_nested)
-    : owner_(std::move(owner)), actor_(std::move(actor)),
-      stop_(std::move(stop)) {
+  lock_job(std::shared_ptr<host> owner,
+           const std::shared_ptr<lock_signals>& signals, lock_actor actor,
+           std::stop_token stop, bool is_nested)
+    : open_job(*signals), owner_(std::move(owner)), actor_(std::move(actor)),
+      stop_(std::move(stop)), signals_(signals) {
     auto on_answer = [to = signals_](caf::expected<lock_grant> got) {
       auto end = [to](const caf::error&) {
         to->has_ended.set_value();
@@ -81,22 +73,6 @@ public:
 
   std::stop_token decided() const noexcept override {
     return signals_->decided.get_token();
-  }
-
-  std::stop_token stopping() const noexcept override {
-    return signals_->stopping.get_token();
-  }
-
-  std::stop_token ended() const noexcept override {
-    return signals_->ended.get_token();
-  }
-
-  std::stop_token overdue() const noexcept override {
-    return ended();
-  }
-
-  bool is_overdue() const noexcept override {
-    return false;
   }
 
   result<void> begin() override {
@@ -227,8 +203,7 @@ private:
   const std::shared_ptr<host> owner_;
   lock_actor actor_;
   const std::stop_token stop_;
-  const std::shared_ptr<lock_signals> signals_
-    = std::make_shared<lock_signals>();
+  const std::shared_ptr<lock_signals> signals_;
   const std::shared_future<result<lock_view_ptr>> answer_
     = signals_->answer.get_future().share();
   const prior nothing_found_{};
@@ -268,8 +243,9 @@ std::unique_ptr<open_job> open_lock(std::shared_ptr<host> owner,
   else
     actor
       = spawn_lock_for(owner->system(), owner->lease(), std::move(*subject));
-  return std::make_unique<lock_job>(std::move(owner), std::move(actor),
-                                    options.stop, options.is_nested);
+  return std::make_unique<lock_job>(
+    std::move(owner), std::make_shared<lock_signals>(), std::move(actor),
+    options.stop, options.is_nested);
 }
 
 } // namespace leasehold::blocking

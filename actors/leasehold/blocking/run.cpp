@@ -29,7 +29,7 @@ struct pool_function {
   work_result call(leasehold::internal::work_context& job) {
     std::shared_lock guard{calls};
     if (is_closed)
-      return actors::unused_result(job.found().exit);
+      return actors::unused_result(job.found.exit);
     work_context context{job};
     auto result = fn(context);
     job.note_stop(stop);
@@ -84,7 +84,7 @@ run_report run_here(host& owner, std::string_view work_id,
     work_result got;
     try {
       if (granted)
-        granted(tok, job.found());
+        granted(tok, job.found);
       work_context context{job};
       got = work(context);
     } catch (const std::exception& x) {
@@ -115,35 +115,35 @@ work_result stopped(std::optional<std::string> state) {
 }
 
 const token& work_context::token() const noexcept {
-  return real_.token();
+  return real_.tok;
 }
 
 const prior& work_context::found() const noexcept {
-  return real_.found();
+  return real_.found;
 }
 
 const run_info& work_context::info() const noexcept {
-  return real_.info();
+  return real_.info;
 }
 
 bool work_context::stop_requested() const noexcept {
-  return real_.stop_requested();
+  return real_.control->stop_requested();
 }
 
 std::stop_token work_context::stop_token() const noexcept {
-  return real_.stop_token();
+  return real_.control->stop_token();
 }
 
 release_reason work_context::stop_reason() const noexcept {
-  return real_.stop_reason();
+  return real_.control->stop_reason();
 }
 
 duration work_context::window_left() const noexcept {
-  return real_.window_left();
+  return real_.control->window_left();
 }
 
 bool work_context::wait_for(duration pause) {
-  return real_.wait_for(pause);
+  return real_.control->wait_for(pause);
 }
 
 result<void> work_context::checkpoint(std::optional<std::string> state) {

@@ -9,8 +9,6 @@
 #include "leasehold/caf_extensions/mailbox.hpp"
 #include "leasehold/worker/family.hpp"
 
-#include <algorithm>
-
 namespace leasehold::detail {
 
 namespace {

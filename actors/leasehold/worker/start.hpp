@@ -6,7 +6,6 @@
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/work.hpp"
 
-#include <atomic>
 #include <optional>
 
 namespace leasehold::internal {

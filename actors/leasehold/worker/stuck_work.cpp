@@ -33,6 +33,8 @@ stuck_runs& all_stuck_runs() {
 } // namespace
 
 worker_factory internal::flag_if_stuck(stuck_flag flag, worker_factory work) {
+  if (!work)
+    return nullptr;
   return [flag = std::move(flag),
           work = std::move(work)](caf::actor_system& sys, assignment job) {
     job.control->family().is_stuck = flag;

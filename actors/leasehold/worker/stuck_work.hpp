@@ -15,6 +15,7 @@ namespace leasehold::internal {
 using stuck_flag = std::shared_ptr<std::atomic<bool>>;
 
 /// Wraps `work`, so that `flag` becomes true if one of its runs gets stuck.
+/// Null stays null.
 worker_factory flag_if_stuck(stuck_flag flag, worker_factory work);
 
 /// Records that a run is stuck, until its worker and all children have ended.

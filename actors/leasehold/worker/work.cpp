@@ -105,10 +105,6 @@ void work_control::end_grace(const caf::error& reason) {
   family_->end_all(reason);
 }
 
-void work_control::add_gate(std::weak_ptr<detail::gate> gate) {
-  family_->add_worker_gate(std::move(gate));
-}
-
 bool work_control::takes_result(const caf::actor_addr& caller,
                                 work_result& result) {
   return family_->takes_result(caller, result);
@@ -122,19 +118,19 @@ internal::repeats_ptr work_control::repeats() {
 }
 
 internal::work_context::work_context(caf::actor_system& sys, assignment job)
-  : job_(std::move(job)), self_(sys) {
+  : assignment(std::move(job)), self_(sys) {
   // nop
 }
 
 caf::error
 internal::work_context::checkpoint(std::optional<std::string> state) {
   caf::error result;
-  auto repeats = job_.control ? job_.control->repeats() : nullptr;
+  auto repeats = control ? control->repeats() : nullptr;
   auto ask = [&] {
     const lent_thread scope;
-    return post(self_, checkpoint_request{job_.tok, std::move(state),
-                                          std::move(repeats)})
-      .request(job_.lease, caf::infinite);
+    return post(self_,
+                checkpoint_request{tok, std::move(state), std::move(repeats)})
+      .request(lease, caf::infinite);
   };
   ask().receive([](const confirmation&) {},
                 [&](caf::error& err) { result = std::move(err); });

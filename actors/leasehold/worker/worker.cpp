@@ -27,7 +27,7 @@ std::shared_ptr<gate> gate_for(const assignment& job) {
   auto result = new_gate(job);
   gate::watch_hold(result);
   if (job.control)
-    job.control->add_gate(result);
+    job.control->family().add_worker_gate(result);
   return result;
 }
 
