@@ -3,7 +3,6 @@
 
 #include "leasehold/messages.hpp"
 
-#include <chrono>
 #include <memory>
 #include <optional>
 #include <string>

@@ -87,6 +87,8 @@ caf::error check(const lease_options& options);
 
 namespace internal {
 
+caf::error check_store_timeout(std::optional<duration> timeout);
+
 /// Fills what was left open: interval, margin, retry corrections, a silent
 /// observer, the system's randomness. spawn_lease fills the store's timeout.
 lease_options filled_in(lease_options options);

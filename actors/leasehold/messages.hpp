@@ -10,7 +10,6 @@
 
 #include "leasehold/backend/store.hpp"
 #include "leasehold/caf.hpp"
-#include "leasehold/errors.hpp"
 #include "leasehold/fleet/requests.hpp"
 #include "leasehold/lease_terms.hpp"
 #include "leasehold/lease_window.hpp"
@@ -24,7 +23,6 @@
 #include <chrono>
 #include <cstdint>
 #include <limits>
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -695,5 +693,6 @@ using lock_actor = actor_with<
 } // namespace leasehold
 
 // What CAF needs to know about the types above.
+#include "leasehold/errors.hpp"
 #include "leasehold/protocol/inspectors.hpp"
 #include "leasehold/protocol/type_ids.hpp"

@@ -236,9 +236,8 @@ BOOST_AUTO_TEST_CASE(a_router_keeps_renewals_and_lists_apart) {
   auto work = std::make_shared<test::store_script>();
   auto renewals = std::make_shared<test::store_script>();
   auto bulk = std::make_shared<test::store_script>();
-  auto aut = spawn<internal::router>(
-    std::vector<backend_actor>{session(work), session(work)}, session(renewals),
-    session(bulk));
+  auto aut = spawn<internal::router>(std::vector<backend_actor>{
+    session(work), session(work), session(renewals), session(bulk)});
   auto a = ask<store_reply>(backend_actor{aut}, claim("a")).outcomes.front();
   auto tok = internal::token_access::make("a", "a", a.number, a.expires_us);
   auto reply = ask<store_reply>(
@@ -266,9 +265,8 @@ BOOST_AUTO_TEST_CASE(a_router_keeps_renewals_and_lists_apart) {
 BOOST_AUTO_TEST_CASE(a_router_sends_one_work_id_to_one_session) {
   auto first = std::make_shared<test::store_script>();
   auto second = std::make_shared<test::store_script>();
-  auto aut = spawn<internal::router>(
-    std::vector<backend_actor>{session(first), session(second)},
-    session(script), session(script));
+  auto aut = spawn<internal::router>(std::vector<backend_actor>{
+    session(first), session(second), session(script), session(script)});
   for (int i = 0; i < 40; ++i)
     ask<store_reply>(backend_actor{aut}, claim("w" + std::to_string(i % 20)));
   BOOST_TEST(!first->seen.empty());
@@ -286,8 +284,8 @@ BOOST_AUTO_TEST_CASE(the_calls_of_one_session_do_not_wait_for_another) {
     }};
   });
   store = spawn<internal::router>(
-    std::vector{session(script), caf::actor_cast<backend_actor>(silent)},
-    session(script), session(script));
+    std::vector{session(script), caf::actor_cast<backend_actor>(silent),
+                session(script), session(script)});
   auto lease = spawn_lease(options_for("ann"));
   std::vector<grant> grants;
   spawn_fn([&](caf::event_based_actor* me) {

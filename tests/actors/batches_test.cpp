@@ -146,7 +146,7 @@ BOOST_AUTO_TEST_CASE(operations_on_one_work_id_keep_their_order) {
 
 BOOST_AUTO_TEST_CASE(callers_of_a_lease_fall_into_step) {
   backend_actor sessions
-    = spawn<internal::router>(std::vector{store}, store, store);
+    = spawn<internal::router>(std::vector{store, store, store});
   auto lease = *spawn_lease(sys, sessions, {.holder_id = "ann"});
   std::vector<token> held;
   auto caller = spawn_fn([&](caf::event_based_actor* me) {

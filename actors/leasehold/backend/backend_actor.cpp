@@ -17,6 +17,7 @@
 #include <exception>
 #include <iterator>
 #include <mutex>
+#include <ranges>
 #include <span>
 #include <unordered_set>
 #include <utility>
@@ -39,11 +40,8 @@ template <class T>
 std::vector<T> take(std::vector<T>& all, std::size_t& next, std::size_t count) {
   if (count == all.size())
     return std::move(all);
-  auto first = all.begin() + static_cast<std::ptrdiff_t>(next);
-  next += count;
-  return {
-    std::make_move_iterator(first),
-    std::make_move_iterator(all.begin() + static_cast<std::ptrdiff_t>(next))};
+  auto part = std::span{all}.subspan(std::exchange(next, next + count), count);
+  return {std::from_range, std::views::as_rvalue(part)};
 }
 
 std::size_t count_of(const std::vector<backend::operation>& ops,
@@ -296,9 +294,10 @@ std::size_t backend_serializer::put_acquires_last() {
     for (auto& op : x.request.ops)
       if (!work_ids.insert(op.work_id).second)
         return 0;
-  auto first = std::stable_partition(queue_.begin(), queue_.end(), goes_first);
-  std::for_each(first, queue_.end(), [](auto& x) { x.was_put_last = true; });
-  return static_cast<std::size_t>(queue_.end() - first);
+  auto last = std::ranges::stable_partition(queue_, goes_first);
+  for (auto& x : last)
+    x.was_put_last = true;
+  return last.size();
 }
 
 std::vector<backend_serializer::waiting>
@@ -476,7 +475,7 @@ backend_actor internal::spawn_backends(caf::actor_system& sys,
                                        const internal::session_factory& factory,
                                        std::size_t sessions) {
   using namespace internal;
-  // The last two are for lists and sweeps, and for renewals.
+  // The last two are for renewals, and for lists and sweeps.
   auto count = std::max<std::size_t>(sessions, 1) + 2;
   std::vector<backend::store_ptr> stores;
   stores.push_back(factory());
@@ -490,9 +489,7 @@ backend_actor internal::spawn_backends(caf::actor_system& sys,
     for (auto& x : share_sessions(std::move(stores)))
       all.push_back(spawn_backend(sys, std::move(x)));
   }
-  auto bulk = all.end() - 2;
-  return spawn_placed<router>(
-    sys, senders_thread, std::vector(all.begin(), bulk), all.back(), *bulk);
+  return spawn_placed<router>(sys, senders_thread, std::move(all));
 }
 
 } // namespace leasehold

@@ -5,7 +5,6 @@
 
 #include <algorithm>
 #include <functional>
-#include <map>
 #include <string_view>
 #include <unordered_map>
 #include <utility>
@@ -23,12 +22,10 @@ struct gathering {
 
 } // namespace
 
-router::router(caf::actor_config& cfg, std::vector<backend_actor> workers,
-               backend_actor renewals, backend_actor bulk)
-  : backend_actor::base(cfg), shares<const session_map>{{workers.size()}},
-    shares<const store_facts>{*shared_by<const store_facts>(bulk)},
-    workers_(std::move(workers)), renewals_(std::move(renewals)),
-    bulk_(std::move(bulk)) {
+router::router(caf::actor_config& cfg, std::vector<backend_actor> sessions)
+  : backend_actor::base(cfg), shares<const session_map>{{sessions.size() - 2}},
+    shares<const store_facts>{*shared_by<const store_facts>(sessions.back())},
+    sessions_(std::move(sessions)) {
   // nop
 }
 
@@ -44,37 +41,34 @@ router::behavior_type router::make_behavior() {
         return store_reply{};
       if (auto parts = shared.parts_of(ops); !parts.empty())
         return split(request, parts);
-      auto& to = at(shared.destination(ops.front()));
+      auto& to = sessions_[shared.destination(ops.front())];
       return post(this, std::move(request)).delegate(to);
     },
     [this](list_request& request) -> caf::result<backend::listing> {
       // A listing of the library's own records includes operators' requests,
       // such as pauses, and no work starts until those are read. So it must not
-      // queue behind a slow cleanup of old records in `bulk_`. Nor must the
-      // line of a name, which is a step of an acquire.
+      // queue behind a slow cleanup of old records. Nor must the line of a
+      // name, which is a step of an acquire.
       auto& to = request.query.prefix.starts_with(reserved_prefix)
                      || fleet::is_line_query(request.query)
-                   ? workers_.front()
-                   : bulk_;
+                   ? sessions_.front()
+                   : sessions_.back();
       return post(this, std::move(request)).delegate(to);
     },
     [this](sweep_request& request) -> caf::result<backend::sweep_result> {
-      return post(this, request).delegate(bulk_);
+      return post(this, request).delegate(sessions_.back());
     },
-    [this](const watch_freed& request) { post(this, request).send(bulk_); },
+    [this](const watch_freed& request) {
+      post(this, request).send(sessions_.back());
+    },
   };
 }
 
 void router::on_exit() {
   // The exit messages have no sender: an actor that ends because nobody refers
   // to it any more has no execution context left to send from.
-  for (auto& worker : workers_)
-    caf::anon_send_exit(worker, caf::exit_reason::user_shutdown);
-  caf::anon_send_exit(renewals_, caf::exit_reason::user_shutdown);
-  caf::anon_send_exit(bulk_, caf::exit_reason::user_shutdown);
-  workers_.clear();
-  renewals_ = nullptr;
-  bulk_ = nullptr;
+  for (auto& session : std::exchange(sessions_, {}))
+    caf::anon_send_exit(session, caf::exit_reason::user_shutdown);
 }
 
 std::size_t session_map::destination(const backend::operation& op) const {
@@ -83,10 +77,6 @@ std::size_t session_map::destination(const backend::operation& op) const {
   if (op.kind == backend::op_kind::renew && op.request == 0)
     return sessions;
   return sessions == 1 ? 0 : std::hash<std::string>{}(op.work_id) % sessions;
-}
-
-const backend_actor& router::at(std::size_t index) const {
-  return index < workers_.size() ? workers_[index] : renewals_;
 }
 
 session_map::partition
@@ -100,9 +90,8 @@ session_map::parts_of(const std::vector<backend::operation>& ops) const {
   // Operations on one work ID must keep their order. So a renewal goes to the
   // BACKEND of the other operations on its work ID, if there are any.
   std::unordered_map<std::string_view, std::size_t> chosen;
-  if (std::ranges::count(ops, backend::op_kind::renew,
-                         &backend::operation::kind)
-      > 0)
+  if (std::ranges::contains(ops, backend::op_kind::renew,
+                            &backend::operation::kind))
     for (auto& op : ops)
       if (op.kind != backend::op_kind::renew)
         chosen.emplace(op.work_id, destination(op));
@@ -139,7 +128,7 @@ caf::result<store_reply> router::split(store_request& request,
     for (auto i : indexes)
       part.ops.push_back(std::move(request.ops[i]));
     post(this, std::move(part))
-      .request(at(index), caf::infinite)
+      .request(sessions_[index], caf::infinite)
       .then(
         [whole, finish_part, members = indexes](store_reply& reply) {
           for (std::size_t i = 0; i < members.size(); ++i)
@@ -147,10 +136,9 @@ caf::result<store_reply> router::split(store_request& request,
           finish_part();
         },
         [whole, finish_part, members = indexes](caf::error&) {
-          for (auto i : members) {
-            whole->reply.outcomes[i].code = ec::unknown_outcome;
-            whole->reply.outcomes[i].detail = "the store session is gone";
-          }
+          for (auto i : members)
+            whole->reply.outcomes[i] = failed_with<backend::outcome>(
+              ec::unknown_outcome, "the store session is gone");
           finish_part();
         });
   }

@@ -4,7 +4,6 @@
 #include "leasehold/backend/store_requests.hpp"
 
 #include <map>
-#include <memory>
 #include <vector>
 
 namespace leasehold::internal {
@@ -32,8 +31,8 @@ class router : public backend_actor::base,
                public shares<const session_map>,
                public shares<const store_facts> {
 public:
-  router(caf::actor_config& cfg, std::vector<backend_actor> workers,
-         backend_actor renewals, backend_actor bulk);
+  /// The last two of `sessions` are for renewals, and for lists and sweeps.
+  router(caf::actor_config& cfg, std::vector<backend_actor> sessions);
 
   const char* name() const override;
 
@@ -45,14 +44,10 @@ protected:
 private:
   using shares<const session_map>::shared;
 
-  const backend_actor& at(std::size_t index) const;
-
   caf::result<store_reply> split(store_request& request,
                                  const session_map::partition& parts);
 
-  std::vector<backend_actor> workers_;
-  backend_actor renewals_;
-  backend_actor bulk_;
+  std::vector<backend_actor> sessions_;
 };
 
 } // namespace leasehold::internal

@@ -115,10 +115,7 @@ public:
     waiting_.emplace(id, waiting{ops.size(), std::move(then)});
     limits_.set(id, now + limit_ + slack);
     limits_.arm(self, to);
-    store_request request;
-    request.ops = std::move(ops);
-    request.not_after = limit_for(self, store_, limit_);
-    post(self, std::move(request))
+    post(self, store_request{std::move(ops), limit_for(self, store_, limit_)})
       .request(store_, caf::infinite)
       .then(
         [this, id](store_reply& reply) {

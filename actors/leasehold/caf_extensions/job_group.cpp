@@ -34,9 +34,6 @@ public:
     // nop
   }
 
-  job_group(const job_group&) = delete;
-  job_group& operator=(const job_group&) = delete;
-
   // Jobs are left over only if the scheduler has stopped. The scheduler may
   // still hold its lock, so `discard_job` ends their actors without scheduling
   // the actors that monitor them.

@@ -5,6 +5,7 @@
 // includes no CAF.
 #pragma once
 
+#include "leasehold/support/immovable.hpp"
 #include "leasehold/support/threads.hpp"
 
 #include <chrono>
@@ -39,7 +40,7 @@ enum class lending : std::uint8_t {
 /// Collects the idle actors that this thread wakes, and runs them at the end of
 /// its scope. Actors that are not done after a short while go on at their usual
 /// place. The thread must not wait for an answer within the scope.
-class lent_thread {
+class lent_thread : immovable {
 public:
   /// A store that is slower than this gains next to nothing.
   static constexpr std::chrono::nanoseconds longest_wait
@@ -51,9 +52,6 @@ public:
 
   /// For the one message that an actor is about to send.
   static lent_thread for_one_message() noexcept;
-
-  lent_thread(const lent_thread&) = delete;
-  lent_thread& operator=(const lent_thread&) = delete;
 
   ~lent_thread();
 

@@ -118,12 +118,6 @@ executor* scheduler_of(caf::actor_system& sys) {
 #endif
 }
 
-placement::~placement() = default;
-
-void placement::close() {
-  // nop
-}
-
 placement_ptr own_thread(caf::actor_system& sys) {
   return std::make_shared<on_own_thread>(sys, nullptr);
 }

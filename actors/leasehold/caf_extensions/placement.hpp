@@ -25,13 +25,15 @@ executor* scheduler_of(caf::actor_system& sys);
 /// Decides on which thread one actor runs, in place of CAF's scheduler.
 class placement {
 public:
-  virtual ~placement();
+  virtual ~placement() = default;
 
   /// Runs the actor `job`, and takes over one reference to it.
   virtual void run(caf::resumable* job) = 0;
 
   /// Called when the actor has ended.
-  virtual void close();
+  virtual void close() {
+    // nop
+  }
 };
 
 using placement_ptr = std::shared_ptr<placement>;

@@ -5,6 +5,7 @@
 
 #include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/caf_extensions/gate.hpp"
+#include "leasehold/support/immovable.hpp"
 
 #include <cstdint>
 #include <utility>
@@ -69,7 +70,7 @@ struct relayed_answer {
 /// Sends requests on behalf of an actor, and hands each answer to a callback.
 /// It scales to any number of open requests, whereas CAF searches the open
 /// requests of an actor one by one.
-class relay {
+class relay : immovable {
 public:
   /// `on_answer` gets a relayed_answer and an executor, on any thread.
   template <class F>
@@ -86,9 +87,6 @@ public:
       })) {
     // nop
   }
-
-  relay(const relay&) = delete;
-  relay& operator=(const relay&) = delete;
 
   ~relay() {
     // If a receiver has delegated a request to another process, the middleman

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/codec/binary.hpp"
 
-#include <array>
 #include <cstdint>
 
 namespace leasehold::codec::internal {

@@ -8,7 +8,6 @@
 #include "leasehold/errors.hpp"
 #include "leasehold/worker.hpp"
 
-#include <string>
 #include <type_traits>
 #include <utility>
 

@@ -34,16 +34,12 @@ constexpr duration hurried_grace = 500ms;
 // the scheduler of CAF 0.17 walks its whole queue for each job that it steals.
 constexpr std::size_t max_stopping = 1024;
 
-std::size_t index_of_phase(entity_phase x) {
-  return static_cast<std::size_t>(x);
-}
-
 } // namespace
 
 std::size_t activation_context::count(entity_phase first,
                                       entity_phase last) const {
-  return std::accumulate(in_phase.begin() + index_of_phase(first),
-                         in_phase.begin() + index_of_phase(last) + 1,
+  return std::accumulate(in_phase.begin() + std::to_underlying(first),
+                         in_phase.begin() + std::to_underlying(last) + 1,
                          std::size_t{0});
 }
 
@@ -53,7 +49,7 @@ bool activation_context::has_room() const {
 }
 
 bool activation_context::may_stop() const {
-  return in_phase[index_of_phase(entity_phase::stopping)] < max_stopping;
+  return in_phase[std::to_underlying(entity_phase::stopping)] < max_stopping;
 }
 
 activation::activation(activation_context& shared, std::uint64_t number,
@@ -61,11 +57,11 @@ activation::activation(activation_context& shared, std::uint64_t number,
   : serial(number), home(shard), id(name),
     shared_(shared), state_{.is_singleton = shared.host.is_singleton()},
     queue_(shard.pending) {
-  ++shared_.in_phase[index_of_phase(state_.phase)];
+  ++shared_.in_phase[std::to_underlying(state_.phase)];
 }
 
 activation::~activation() {
-  --shared_.in_phase[index_of_phase(state_.phase)];
+  --shared_.in_phase[std::to_underlying(state_.phase)];
   auto& lease = shared_.host.options.lease;
   if (worker_)
     caf::anon_send_exit(worker_, caf::exit_reason::kill);
@@ -92,8 +88,8 @@ entity_effect activation::step(const entity_events::any& event) {
     if (window_)
       window_->lose(ec::lease_window_exhausted);
   }
-  --shared_.in_phase[index_of_phase(state_.phase)];
-  ++shared_.in_phase[index_of_phase(after.phase)];
+  --shared_.in_phase[std::to_underlying(state_.phase)];
+  ++shared_.in_phase[std::to_underlying(after.phase)];
   state_ = after;
   return effect;
 }
@@ -238,14 +234,13 @@ void activation::on_answer(relayed_answer& got, host_time now) {
 
 void activation::acquire() {
   auto& host = shared_.host;
-  acquire_request what;
-  what.work_id = work_id_of(host.options, id);
-  what.wait = true;
-  what.poll = entity_poll;
-  what.spread = entity_poll / 5;
-  what.style = wait_style::standby;
-  what.ticket = shared_.first_ticket + serial;
-  what.repeats = acquire_repeats::in_doubt;
+  acquire_request what{.work_id = work_id_of(host.options, id),
+                       .wait = true,
+                       .poll = entity_poll,
+                       .spread = entity_poll / 5,
+                       .ticket = shared_.first_ticket + serial,
+                       .repeats = acquire_repeats::in_doubt,
+                       .style = wait_style::standby};
   due_ = host_time::max();
   shared_.requests.ask<grant>(host.options.lease, next_key(), std::move(what),
                               host.self->context());

@@ -5,6 +5,7 @@
 #include "leasehold/entities/entity_state.hpp"
 #include "leasehold/entities/request_queue.hpp"
 #include "leasehold/entities/shard_table.hpp"
+#include "leasehold/support/immovable.hpp"
 
 #include <array>
 #include <cstdint>
@@ -48,13 +49,10 @@ struct activation_context {
 /// An entity that has a lease, a request, or both. It turns messages into the
 /// events of entity_state, and carries out the effects. Its owner must call
 /// `advance` after each other member function that is not const.
-class activation {
+class activation : immovable {
 public:
   activation(activation_context& shared, std::uint64_t number,
              hosted_shard& shard, const std::string& name);
-
-  activation(const activation&) = delete;
-  activation& operator=(const activation&) = delete;
 
   /// Kills the worker if one is left, as after a failure of the HOST. The
   /// entity's lease then lapses.

@@ -245,10 +245,7 @@ alarm_keeper& activation::alarm() {
         found_exit_ == exit_mode::finished,
         [observer = shared_.host.options.observer,
          work_id = tok_.work_id()](auto& detail) {
-          observer->on_event(
-            {.kind = event_kind::entity_failed,
-             .work_id = work_id,
-             .result = {.code = ec::work_failed, .detail = detail}});
+          report_failure(*observer, work_id, ec::work_failed, detail);
         },
         [&touched = shared_.touched, number = serial] {
           touched.push_back(number);

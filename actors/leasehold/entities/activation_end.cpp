@@ -100,10 +100,8 @@ void activation::conclude(const entity_state& before) {
     return;
   }
   if (x.has_failed)
-    shared_.host.options.observer->on_event(
-      {.kind = event_kind::entity_failed,
-       .work_id = tok_.work_id(),
-       .result = {.code = code, .detail = detail}});
+    report_failure(*shared_.host.options.observer, tok_.work_id(), code,
+                   detail);
   // If the worker has ended by itself before it took any request, it would do
   // so again for each waiting request. So all of them fail now.
   if (!link.has_served && before.stops == 0 && lost == ec::none) {
@@ -226,10 +224,8 @@ void activation::release() {
     x.has_failed = true;
     result
       = failed("its final state was not stored, because its alarm was not");
-    host.options.observer->on_event(
-      {.kind = event_kind::entity_failed,
-       .work_id = tok_.work_id(),
-       .result = {.code = result.code, .detail = result.detail}});
+    report_failure(*host.options.observer, tok_.work_id(), result.code,
+                   result.detail);
   }
   if (alarm_)
     alarm_->seal();
@@ -289,12 +285,10 @@ void activation::rest() {
       keeper && !keeper->failure()) {
     keeper->let_go();
   } else if (keeper) {
-    shared_.host.options.observer->on_event(
-      {.kind = event_kind::entity_failed,
-       .work_id = tok_.work_id(),
-       .result = {.code = code_of(keeper->failure()),
-                  .detail = "its alarm could not be read or stored: "
-                            + describe_error(keeper->failure())}});
+    report_failure(*shared_.host.options.observer, tok_.work_id(),
+                   code_of(keeper->failure()),
+                   "its alarm could not be read or stored: "
+                     + describe_error(keeper->failure()));
     // Drop the due alarms from the entity's queue; they are the items with a
     // `marker`. The scan that finds due alarms delivers them again after a
     // pause.

@@ -8,6 +8,7 @@
 #include <map>
 #include <mutex>
 #include <optional>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -30,10 +31,8 @@ public:
     std::lock_guard guard{mtx_};
     if (!std::exchange(has_changed_, false))
       return std::nullopt;
-    std::vector<token> all;
-    for (auto& [subject, some] : markers_)
-      all.insert(all.end(), some.begin(), some.end());
-    return all;
+    return std::ranges::to<std::vector>(markers_ | std::views::values
+                                        | std::views::join);
   }
 
   void on_wish(const fleet::wish& what, bool in_force) {

@@ -58,6 +58,14 @@ inline ec lease_code(const caf::error& why) {
   return why && !error_as<ec>(why) ? ec::cancelled : code_of(why);
 }
 
+/// Tells the observer that an entity, or a message to it, has failed.
+inline void report_failure(event_stream& to, std::string_view work_id, ec code,
+                           std::string_view detail) {
+  to.on_event({.kind = event_kind::entity_failed,
+               .work_id = work_id,
+               .result = {.code = code, .detail = detail}});
+}
+
 /// The work ID of the entity `id`. With 0 shards, the type itself is the work
 /// ID of a singleton.
 inline std::string work_id_of(const entity_options& options,

@@ -284,10 +284,8 @@ void entity_router::settle(call& x, caf::message content) {
 void entity_router::answer(call& x, caf::message content) {
   if (!x.what.id.is_request() && content.match_elements<caf::error>()) {
     auto& why = content.get_as<caf::error>(0);
-    options_.observer->on_event(
-      {.kind = event_kind::entity_failed,
-       .work_id = work_id_of(options_, x.entity),
-       .result = {.code = code_of(why), .detail = describe_error(why)}});
+    report_failure(*options_.observer, work_id_of(options_, x.entity),
+                   code_of(why), describe_error(why));
   }
   answer_once(x.what, x.handle, std::move(content), context());
 }

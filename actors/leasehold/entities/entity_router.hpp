@@ -6,6 +6,7 @@
 #include "leasehold/entities/routes.hpp"
 #include "leasehold/entities/trouble_reporter.hpp"
 #include "leasehold/protocol/batch_queue.hpp"
+#include "leasehold/support/immovable.hpp"
 
 #include <cstdint>
 #include <list>
@@ -96,10 +97,8 @@ private:
   /// A message that was sent to an entity's handle. If it is an unanswered
   /// request, the destructor answers it with an error. That also covers calls
   /// left in the mailbox of a router that has ended.
-  struct call {
+  struct call : immovable {
     call(caf::strong_actor_ptr to, const std::string& id, envelope message);
-    call(const call&) = delete;
-    call& operator=(const call&) = delete;
     ~call();
 
     /// The error for this request: not_delivered, or unknown_outcome if it is

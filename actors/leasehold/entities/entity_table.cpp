@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/entities/entity_table.hpp"
 
-#include <vector>
-
 namespace leasehold::internal {
 
 entity_table::entity_table(activation_context& shared,

@@ -387,12 +387,10 @@ void entity_host::handle(entity_down& x) {
 
 void entity_host::handle(entity_released& x) {
   if (x.of_state)
-    parts_->host.options.observer->on_event(
-      {.kind = event_kind::entity_failed,
-       .work_id = x.report.tok.work_id(),
-       .result = {.code = lease_code(x.of_state),
-                  .detail = "its final state was not stored: "
-                            + describe_error(x.of_state)}});
+    report_failure(*parts_->host.options.observer, x.report.tok.work_id(),
+                   lease_code(x.of_state),
+                   "its final state was not stored: "
+                     + describe_error(x.of_state));
   parts_->entities.visit(x.serial, clock().now(),
                          [&](activation& own) { own.on_released(x.report); });
 }

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/entities/trouble_reporter.hpp"
 
+#include "leasehold/entities/delivery.hpp"
+
 #include <utility>
 #include <vector>
 
@@ -35,10 +37,7 @@ void trouble_reporter::report(std::uint32_t shard,
   // The log is avoided because `reach` takes no observer, so the user could not
   // turn it off.
   if (what.work_id != type_ || !has_record)
-    observer_->on_event(
-      {.kind = event_kind::entity_failed,
-       .work_id = what.work_id,
-       .result = {.code = ec::not_delivered, .detail = what.problem}});
+    report_failure(*observer_, what.work_id, ec::not_delivered, what.problem);
   if (!has_record)
     return;
   auto work_id = fleet::trouble_report_prefix(type_) + std::to_string(shard);

@@ -7,7 +7,6 @@
 #include "leasehold/duration.hpp"
 #include "leasehold/support/text.hpp"
 
-#include <algorithm>
 #include <charconv>
 #include <string>
 #include <string_view>
@@ -41,13 +40,10 @@ struct line_reader {
   std::string_view value{};
 
   bool next() {
-    auto end = rest.find('\n');
-    if (end == rest.npos)
+    if (!rest.contains('\n'))
       return false;
-    auto line = rest.substr(0, end);
-    rest.remove_prefix(end + 1);
-    key = line.substr(0, line.find(' '));
-    value = line.substr(std::min(key.size() + 1, line.size()));
+    value = internal::take_until(rest, "\n");
+    key = internal::take_until(value, " ");
     return true;
   }
 

@@ -32,12 +32,12 @@ std::int64_t unit_report::success_us() const {
 }
 
 backend::list_query overview_query(std::string prefix) {
-  backend::list_query query;
-  query.prefix = std::move(prefix);
-  query.limit = backend::history_page_rows;
-  query.with_details = query.with_history = true;
-  query.with_state = query.only_small_states = true;
-  return query;
+  return {.prefix = std::move(prefix),
+          .limit = backend::history_page_rows,
+          .with_state = true,
+          .with_details = true,
+          .with_history = true,
+          .only_small_states = true};
 }
 
 overview to_overview(backend::listing records, view all,

@@ -238,10 +238,7 @@ std::vector<token> leftovers(const backend::listing& records) {
 }
 
 backend::list_query holder_query(std::string_view work_id) {
-  backend::list_query query;
-  query.work_id = work_id;
-  query.with_details = true;
-  return query;
+  return {.work_id = std::string{work_id}, .with_details = true};
 }
 
 holder_info to_holder(std::string_view work_id, const backend::listing& got) {

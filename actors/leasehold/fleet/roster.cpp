@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/roster.hpp"
 
+#include "leasehold/support/text.hpp"
+
 #include <algorithm>
 #include <charconv>
 #include <cstdint>
@@ -52,13 +54,11 @@ struct numbered_name {
 
 /// Removes the first entry of `text`. Returns its first name and its count.
 std::pair<numbered_name, std::uint64_t> take_entry(std::string_view& text) {
-  auto entry = text.substr(0, text.find(entry_end));
-  text.remove_prefix(std::min(entry.size() + 1, text.size()));
-  auto name = entry.substr(0, entry.find(count_separator));
+  auto rest = internal::take_until(text, {&entry_end, 1});
+  auto name = internal::take_until(rest, {&count_separator, 1});
   std::uint64_t count = name.empty() ? 0 : 1;
-  if (!name.empty() && name.size() < entry.size())
-    std::from_chars(entry.data() + name.size() + 1, entry.data() + entry.size(),
-                    count);
+  if (!name.empty())
+    std::from_chars(rest.data(), rest.data() + rest.size(), count);
   return {numbered_name{name}, count};
 }
 

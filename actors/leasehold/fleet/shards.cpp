@@ -30,22 +30,15 @@ std::string encode(shard_report x) {
   return out.text;
 }
 
-std::optional<shard_report>
-decode_report(const std::optional<std::string>& state) {
-  if (!state || !state->starts_with(shard_header))
-    return std::nullopt;
-  shard_report x;
-  for (line_reader in{*state}; in.next();)
-    each_key(x, in);
-  return x;
-}
-
 std::optional<shard_report> decode_shard(const backend::row& record,
                                          std::int64_t now_us) {
-  auto x = decode_report(record.state);
-  return !x || (x->number == record.number && is_held(record, now_us))
-           ? x
-           : shard_report{};
+  if (!record.state || !record.state->starts_with(shard_header))
+    return std::nullopt;
+  shard_report x;
+  for (line_reader in{*record.state}; in.next();)
+    each_key(x, in);
+  return x.number == record.number && is_held(record, now_us) ? x
+                                                              : shard_report{};
 }
 
 } // namespace leasehold::fleet

@@ -33,10 +33,6 @@ struct shard_report {
 
 std::string encode(shard_report x);
 
-/// Decodes a shard's report; nothing if `state` is not that of a shard.
-std::optional<shard_report>
-decode_report(const std::optional<std::string>& state);
-
 /// The current report in a record; nothing if the record is not a shard. All
 /// counts are 0 unless the shard is held and its holder has reported.
 std::optional<shard_report> decode_shard(const backend::row& record,

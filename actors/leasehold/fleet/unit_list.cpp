@@ -6,7 +6,7 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <iterator>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -29,8 +29,7 @@ backend::listing list_without_entities(
     if (is_full)
       query.after = std::max(page.rows.back().work_id, cursor_after_entities());
     auto dropped = std::erase_if(page.rows, is_entity);
-    page.rows.insert(page.rows.begin(), std::make_move_iterator(before.begin()),
-                     std::make_move_iterator(before.end()));
+    page.rows.insert_range(page.rows.begin(), std::views::as_rvalue(before));
     if (!is_full || dropped == 0)
       return page;
     before = std::move(page.rows);

@@ -7,7 +7,6 @@
 #include "leasehold/backend/catalogue.hpp"
 
 #include <functional>
-#include <string>
 
 namespace leasehold::fleet {
 

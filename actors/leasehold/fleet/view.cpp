@@ -11,24 +11,7 @@
 
 namespace leasehold::fleet {
 
-namespace {
-
-constexpr internal::enum_names<4> wish_kinds{
-  "wish_kind", {"pause", "handover", "drain", "trigger"}};
-
-} // namespace
-
-std::string to_string(wish_kind x) {
-  return wish_kinds.to_string(x);
-}
-
-bool from_string(std::string_view name, wish_kind& x) {
-  return wish_kinds.from_string(name, x);
-}
-
-bool from_integer(std::uint8_t raw, wish_kind& x) {
-  return wish_kinds.from_integer(raw, x);
-}
+LEASEHOLD_ENUM_NAMES(wish_kind, "pause", "handover", "drain", "trigger")
 
 std::string describe(const wish& x) {
   auto text = internal::enum_names<4>{"wish_kind",
@@ -47,10 +30,7 @@ std::string describe(const wish& x) {
 }
 
 backend::list_query view_query() {
-  backend::list_query query;
-  query.prefix = internal::reserved_prefix;
-  query.with_state = true;
-  return query;
+  return {.prefix = std::string{internal::reserved_prefix}, .with_state = true};
 }
 
 view to_view(const backend::listing& records) {

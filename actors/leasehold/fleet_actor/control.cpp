@@ -11,6 +11,7 @@
 #include <condition_variable>
 #include <map>
 #include <mutex>
+#include <ranges>
 #include <utility>
 
 namespace leasehold::fleet {
@@ -20,11 +21,8 @@ namespace {
 using grants = std::map<std::string, transfer>;
 
 void drop_ended(session& steps, grants& running, const wish& pause) {
-  std::vector<std::string> ids;
-  ids.reserve(running.size());
-  for (auto& x : running)
-    ids.push_back(x.first);
-  for (row_finder finder{std::move(ids)}; !finder.done();)
+  for (row_finder finder{{std::from_range, std::views::keys(running)}};
+       !finder.done();)
     finder.take(
       steps.list(finder.query()), [&](auto& id, const backend::row* x) {
         if (x == nullptr || !is_held(*x, steps.now_us())

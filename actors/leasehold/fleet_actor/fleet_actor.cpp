@@ -6,6 +6,8 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/fleet_call.hpp"
+#include "leasehold/lease/refusals.hpp"
+#include "leasehold/lease_options.hpp"
 
 #include <algorithm>
 #include <map>
@@ -41,14 +43,14 @@ protected:
     return {
       [this](const get_view&) { return read<view>(view_query(), to_view); },
       [this](const find_holder& x) -> caf::result<holder_info> {
-        if (auto err = check_id(x.work_id))
+        if (auto err = internal::check_work_id(x.work_id))
           return err;
         return read<holder_info>(
           holder_query(x.work_id),
           [id = x.work_id](auto& got) { return to_holder(id, got); });
       },
       [this](const watch_holder& x) -> caf::result<void> {
-        if (auto err = check_id(x.work_id))
+        if (auto err = internal::check_work_id(x.work_id))
           return err;
         add(x);
         return caf::unit;
@@ -98,13 +100,6 @@ private:
     moment valid_until = not_planned;
     bool reading = false;
   };
-
-  static caf::error check_id(const std::string& id) {
-    if (auto problem = work_id_problem(id); !problem.empty())
-      return fail(ec::invalid_argument, "work ID " + internal::printable(id)
-                                          + " " + std::string{problem});
-    return {};
-  }
 
   fleet_call_actor spawn_call() {
     return spawn_fleet_call(system(), io_->store(), timeout_,
@@ -212,11 +207,8 @@ spawned<fleet_actor> spawn_fleet(caf::actor_system& sys, backend_actor store,
                                  std::optional<duration> store_timeout) {
   if (!store)
     return fail(ec::nil_backend, {}, ec::config_invalid);
-  if (store_timeout && store_timeout <= duration::zero())
-    return fail(ec::config_invalid,
-                "a store_timeout of "
-                  + internal::format_duration(*store_timeout)
-                  + " is invalid; it must be positive");
+  if (auto err = internal::check_store_timeout(store_timeout))
+    return err;
   auto limit = internal::timeout_on(store, store_timeout);
   return fleet_actor{sys.spawn<fleet::fleet_server>(std::move(store), limit)};
 }

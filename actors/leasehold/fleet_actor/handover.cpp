@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <map>
+#include <ranges>
 #include <utility>
 
 namespace leasehold::fleet {
@@ -49,10 +50,7 @@ public:
       if (why)
         throw blocking::failure{*why};
     }
-    handover_report report;
-    for (auto& x : results_)
-      report.units.push_back(std::move(x.second));
-    return report;
+    return {{std::from_range, std::views::values(results_)}};
   }
 
 private:
@@ -123,11 +121,7 @@ private:
   }
 
   std::vector<std::string> open_units() const {
-    std::vector<std::string> ids;
-    ids.reserve(wish_.units.size());
-    for (auto& x : wish_.units)
-      ids.push_back(x.first);
-    return ids;
+    return {std::from_range, std::views::keys(wish_.units)};
   }
 
   /// Waits for runs to end by themselves, while their holder starts no others.
@@ -244,24 +238,10 @@ private:
   std::map<std::string, handed_unit> results_;
 };
 
-constexpr internal::enum_names<8> handover_results{
-  "handover_result",
-  {"moved", "not_held", "in_place", "ended", "no_successor", "ignored",
-   "silent", "lapsed"}};
-
 } // namespace
 
-std::string to_string(handover_result x) {
-  return handover_results.to_string(x);
-}
-
-bool from_string(std::string_view name, handover_result& x) {
-  return handover_results.from_string(name, x);
-}
-
-bool from_integer(std::uint8_t raw, handover_result& x) {
-  return handover_results.from_integer(raw, x);
-}
+LEASEHOLD_ENUM_NAMES(handover_result, "moved", "not_held", "in_place", "ended",
+                     "no_successor", "ignored", "silent", "lapsed")
 
 blocking::result<handover_report> hand_over(backend::store& store,
                                             const handover_request& request,

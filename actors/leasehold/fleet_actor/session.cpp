@@ -11,6 +11,7 @@
 #include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet/wishes.hpp"
+#include "leasehold/lease/refusals.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/support/digest.hpp"
 #include "leasehold/support/text.hpp"
@@ -83,10 +84,7 @@ void session::each_past(std::vector<std::string> work_ids,
 
 void session::each_unit(const std::string& prefix,
                         const std::function<void(const backend::row&)>& visit) {
-  backend::list_query query;
-  query.prefix = prefix;
-  query.limit = page_rows;
-  for (;;) {
+  for (backend::list_query query{.prefix = prefix, .limit = page_rows};;) {
     auto page = list_without_entities(
       query, [this](const backend::list_query& x) { return list(x); });
     for (auto& x : page.rows)
@@ -218,10 +216,9 @@ void reject(std::string detail) {
 }
 
 void check_text(const char* what, const std::string& text) {
-  if (auto problem = internal::identifier_problem(text);
-      !text.empty() && !problem.empty())
-    reject(std::string{what} + " " + internal::printable(text) + " "
-           + std::string{problem});
+  if (auto why = internal::identifier_complaint(what, text);
+      why && !text.empty())
+    reject(std::move(*why));
 }
 
 void check_period(const char* what, duration x) {
@@ -231,8 +228,8 @@ void check_period(const char* what, duration x) {
 }
 
 void check_work_id(std::string_view id) {
-  if (auto problem = work_id_problem(id); !problem.empty())
-    reject("work ID " + internal::printable(id) + " " + std::string{problem});
+  if (auto why = internal::check_work_id(id))
+    reject(detail_of(why));
 }
 
 std::string trigger_subject(const wish& x) {
@@ -261,8 +258,7 @@ const member* member_for(const view& all, const unit_judge& judge,
 }
 
 bool is_member(const view& all, std::string_view holder_id) {
-  return std::ranges::any_of(all.members,
-                             [&](auto& x) { return x.holder_id == holder_id; });
+  return std::ranges::contains(all.members, holder_id, &member::holder_id);
 }
 
 } // namespace leasehold::fleet

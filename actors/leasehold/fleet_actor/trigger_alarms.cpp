@@ -3,6 +3,8 @@
 
 #include "leasehold/fleet/unit_judge.hpp"
 
+#include <ranges>
+
 namespace leasehold::fleet {
 
 namespace {
@@ -78,11 +80,7 @@ public:
     choose(all);
     if (!open_.empty())
       steps_.withdraw_after(wish_, [this] { await(); });
-    std::vector<triggered_unit> result;
-    result.reserve(reports_.size());
-    for (auto& [name, x] : reports_)
-      result.push_back(std::move(x));
-    return result;
+    return {std::from_range, std::views::values(reports_)};
   }
 
 private:

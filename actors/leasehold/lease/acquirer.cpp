@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/lease/acquirer.hpp"
 
-#include "leasehold/fleet/records.hpp"
 #include "leasehold/lease/refusals.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/support/request_id.hpp"
@@ -41,10 +40,8 @@ acquirer::acquirer(lease_impl::base* self, outbox& out, repeater& again,
 
 void acquirer::start(grant_call wanted) {
   const auto& request = wanted.request;
-  if (auto problem = fleet::work_id_problem(request.work_id); !problem.empty())
-    return wanted.refuse(
-      fail(ec::invalid_argument, "work ID " + printable(request.work_id) + " "
-                                   + std::string{problem}));
+  if (auto why = check_work_id(request.work_id))
+    return wanted.refuse(std::move(why));
   acquisition x;
   x.terms = terms_;
   if (request.ttl > duration::zero()) {
@@ -74,11 +71,8 @@ void acquirer::start(grant_call wanted) {
 }
 
 void acquirer::cancel(const cancel_acquire& request) {
-  std::vector<std::uint64_t> ids;
   auto [first, last] = tickets_.equal_range(request.ticket);
-  for (; first != last; ++first)
-    ids.push_back(first->second);
-  for (auto id : ids) {
+  for (auto [ticket, id] : std::vector(first, last)) {
     auto& x = acquisitions_.at(id);
     if (request.after_attempt && (x.in_flight || x.outage.is_in_doubt())) {
       x.cancelled = true;
@@ -285,11 +279,11 @@ void acquirer::on_attempt(std::uint64_t id, const std::string& work_id,
   auto pos = acquisitions_.find(id);
   if (got.code == ec::not_due && pos != acquisitions_.end())
     got.detail = describe_due(work_id, pos->second.request.due, got);
-  options_.observer->on_event({.kind = event_kind::acquire,
-                               .tok = tok,
-                               .work_id = work_id,
-                               .found = got.previous,
-                               .result = outbox_.info_of(got, sent)});
+  outbox_.report({.kind = event_kind::acquire,
+                  .tok = tok,
+                  .work_id = work_id,
+                  .found = got.previous},
+                 got, sent);
   if (debts_.contains(id))
     attempted.debt = id;
   if (got.ok() ? pos != acquisitions_.end()
@@ -425,10 +419,9 @@ void acquirer::give_back(backend::operation op, const unanswered& attempted,
      op = std::move(op)](backend::outcome& got, const repeater::attempt& how) {
       if (how.was_sent) {
         auto tok = token_access::make(op.work_id, op.holder_id, op.number, 0);
-        options_.observer->on_event({.kind = event_kind::release,
-                                     .tok = tok,
-                                     .result = outbox_.info_of(got, how.sent),
-                                     .exit = op.exit});
+        outbox_.report(
+          {.kind = event_kind::release, .tok = tok, .exit = op.exit}, got,
+          how.sent);
         if (is_released(got.code))
           on_free(op.work_id);
       }
@@ -501,12 +494,10 @@ acquirer::acquisition acquirer::take(std::uint64_t id) {
   if (result.is_in_line)
     in_line_.erase({result.request.work_id, id});
   auto [first, last] = tickets_.equal_range(result.request.ticket);
-  for (; first != last; ++first) {
-    if (first->second == id) {
-      tickets_.erase(first);
-      break;
-    }
-  }
+  if (auto own
+      = std::find_if(first, last, [id](auto& x) { return x.second == id; });
+      own != last)
+    tickets_.erase(own);
   auto queue = queues_.find(result.request.work_id);
   if (!result.request.wait || queue == queues_.end())
     return result;
@@ -614,7 +605,7 @@ void acquirer::close() {
   alarms_.clear();
   after_attempts_ = nullptr;
   for (auto& [id, call] : std::exchange(acquisitions_, {})) {
-    call.promise.deliver(fail(ec::cancelled, "the lease actor ended"));
+    call.promise.deliver(ended_error());
     states_.conclude(call.fetch);
   }
 }

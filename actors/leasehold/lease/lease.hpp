@@ -4,6 +4,7 @@
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/lease/acquirer.hpp"
 #include "leasehold/lease/outer_leases.hpp"
+#include "leasehold/lease/refusals.hpp"
 #include "leasehold/lease/repeater.hpp"
 #include "leasehold/lease/share_queues.hpp"
 #include "leasehold/renewal/renewal.hpp"
@@ -69,11 +70,11 @@ private:
   /// work ID is granted again.
   struct held {
     token tok;
-    lease_window_ptr window;
+    lease_window_ptr window{};
     lease_terms_ptr terms;
     /// The HOLD: the actor that workers monitor, and whose end tells them that
     /// the lease is over. Null once it has ended.
-    hold_actor hold;
+    hold_actor hold{};
     /// The actor ID of the HOLD, by which RENEWAL identifies this lease.
     caf::actor_id hold_id = 0;
     /// The sequence number of the last checkpoint.
@@ -85,7 +86,7 @@ private:
     exit_mode found = exit_mode::none;
     caf::actor_clock::time_point granted_at;
     /// For a place that is not released: the token of its reader.
-    token share;
+    token share{};
     /// The holder has ended the automatic renewals on purpose. From then on,
     /// the LEASE passes calls to the store even if `window` has run out.
     bool stopped = false;
@@ -96,13 +97,13 @@ private:
     bool is_released_late = false;
     /// The details that the holder has last stored for this run's history
     /// entry; usually null.
-    std::unique_ptr<const run_note> note;
+    std::unique_ptr<const run_note> note{};
     /// Replies deferred until the HOLD is down, so that a worker gets its down
     /// message first.
-    std::vector<std::function<void()>> after_down;
+    std::vector<std::function<void()>> after_down{};
     /// Calls in flight. A loss fails them at once, so that their callers do not
     /// keep working while the store is silent.
-    std::vector<promise_ptr> pending;
+    std::vector<promise_ptr> pending{};
   };
 
   caf::result<grant> accept(acquire_request& request, bool is_reader);
@@ -163,8 +164,6 @@ private:
   // -- calls with a token: token_calls.cpp ------------------------------------
 
   static caf::error fenced_error(const token& tok);
-
-  static caf::error ended_error();
 
   static void answer(caf::typed_response_promise<confirmation>& promise,
                      const token& tok, const backend::outcome& got);

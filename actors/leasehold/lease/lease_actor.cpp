@@ -177,17 +177,16 @@ std::optional<grant> lease::install(const token& tok,
   auto until = sent.window + lasts;
   if (options_.clock->now() >= until)
     return std::nullopt;
-  held x;
-  x.tok = tok;
-  x.managed = how.managed;
-  x.is_run = how.is_run;
-  x.of_places = how.of_places;
-  x.found = got.previous.exit;
+  held x{.tok = tok,
+         .terms = terms,
+         .managed = how.managed,
+         .is_run = how.is_run,
+         .of_places = how.of_places,
+         .found = got.previous.exit,
+         .granted_at = sent.actor};
   // Earlier versions let the holder of a place store a checkpoint.
   if (how.of_places != 0)
     got.previous.state.reset();
-  x.terms = terms;
-  x.granted_at = sent.actor;
   const auto* share
     = how.of_places != 0 ? shares_.share_for(how.ticket) : nullptr;
   x.window = std::make_shared<lease_window>(

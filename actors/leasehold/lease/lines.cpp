@@ -5,6 +5,8 @@
 #include "leasehold/lease/turns.hpp"
 #include "leasehold/protocol/run_end.hpp"
 
+#include <ranges>
+
 namespace leasehold::internal {
 
 namespace {
@@ -169,9 +171,9 @@ void lines::write(const position_ptr& x, std::vector<backend::operation> ops) {
     if (!x->is_over)
       return x->on_write(why);
     // Those who wait for the debt would not wait for a new pending release.
-    std::vector<backend::operation> deletions;
-    for (const auto& record : std::exchange(x->records, {}))
-      deletions.push_back(backend::operation::forget(record));
+    std::vector deletions(std::from_range,
+                          std::views::transform(std::exchange(x->records, {}),
+                                                &backend::operation::forget));
     if (deletions.empty())
       return releases_.remove(x->debt);
     calls_.execute(deletions, share_calls::never,

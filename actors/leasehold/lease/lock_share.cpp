@@ -31,8 +31,7 @@ caf::error error_of_list(const backend::listing& got) {
 
 /// A list that lacks a record which this process has written is out of date.
 bool shows_record(const backend::listing& got, const token& own) {
-  return std::ranges::any_of(
-    got.rows, [&own](auto& x) { return x.work_id == own.work_id(); });
+  return std::ranges::contains(got.rows, own.work_id(), &backend::row::work_id);
 }
 
 } // namespace

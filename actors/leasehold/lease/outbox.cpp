@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <array>
 #include <exception>
-#include <numeric>
+#include <ranges>
 #include <span>
 #include <unordered_set>
 #include <utility>
@@ -24,11 +24,8 @@ std::size_t load_of(const backend::operation& op) {
 template <class T>
 std::vector<T> take_at(std::vector<T>& all,
                        std::span<const std::size_t> positions) {
-  std::vector<T> result;
-  result.reserve(positions.size());
-  for (auto i : positions)
-    result.push_back(std::move(all[i]));
-  return result;
+  auto take = [&all](std::size_t i) -> T&& { return std::move(all[i]); };
+  return {std::from_range, std::views::transform(positions, take)};
 }
 
 /// If `positions` has both releases and acquires, moves the acquires to its end
@@ -50,17 +47,15 @@ std::size_t move_acquires_to_end(const std::vector<backend::operation>& ops,
   for (auto i : positions)
     if (!work_ids.insert(ops[i].work_id).second)
       return 0;
-  return static_cast<std::size_t>(
-    positions.end()
-    - std::stable_partition(positions.begin(), positions.end(),
-                            std::not_fn(is_acquire)));
+  return std::ranges::stable_partition(positions, std::not_fn(is_acquire))
+    .size();
 }
 
 } // namespace
 
 outbox::outbox(lease_impl::base* self, backend_actor store,
                const lease_options& options)
-  : self_(self), clock_(options.clock),
+  : self_(self), options_(options),
     requests_(std::move(store), options.store_timeout.value()),
     store_timeout_(options.store_timeout.value()),
     lanes_{lane{flow_limit{store_timeout_}},
@@ -154,7 +149,7 @@ outbox::lane_id outbox::next_lane(const loads& taken,
   auto result = lane_count;
   auto oldest = UINT64_MAX;
   for (auto id : {calls, states, acquires}) {
-    auto& [queue, flow] = lanes_.at(id);
+    auto& [flow, queue] = lanes_.at(id);
     if (queue.empty() || queue.front().order > oldest)
       continue;
     oldest = queue.front().order;
@@ -208,10 +203,8 @@ void outbox::send_by_session(std::vector<backend::operation> ops,
   if (sessions == nullptr)
     return send(std::move(ops), std::move(then));
   auto parts = sessions->parts_of(ops);
-  if (parts.empty()) {
-    auto& all = parts[0] = std::vector<std::size_t>(ops.size());
-    std::iota(all.begin(), all.end(), 0);
-  }
+  if (parts.empty())
+    parts[0].assign_range(std::views::iota(0uz, ops.size()));
   for (auto& [session, positions] : parts) {
     auto apart = move_acquires_to_end(ops, positions);
     if (parts.size() == 1 && apart == 0)
@@ -236,7 +229,7 @@ void outbox::send(std::vector<backend::operation> ops,
   // Read the lease's clock just before sending. The time for which a lease
   // counts as held (its window) must start before the request leaves, and
   // should end as late as possible.
-  sent.window = clock_->now();
+  sent.window = options_.clock->now();
   requests_.send(
     self_, lease_impl{self_}, std::move(ops),
     [this, then = std::move(then), sent, tickets](store_reply& reply) {
@@ -315,18 +308,18 @@ void outbox::close() {
   requests_.clear();
 }
 
-result_info outbox::info_of(const backend::outcome& got,
-                            const send_time& sent) const {
-  result_info result{
-    got.code,
-    got.also,
-    got.detail,
-    std::chrono::duration_cast<duration>(self_->clock().now() - sent.actor),
-    {}};
+void outbox::report(event_view event, const backend::outcome& got,
+                    const send_time& sent) const {
+  event.result
+    = {got.code,
+       got.also,
+       got.detail,
+       std::chrono::duration_cast<duration>(self_->clock().now() - sent.actor),
+       {}};
   if (got.free_since_us != 0)
-    result.free_for
+    event.result.free_for
       = duration{std::max<std::int64_t>(got.now_us - got.free_since_us, 0)};
-  return result;
+  options_.observer->on_event(event);
 }
 
 } // namespace leasehold::internal

@@ -89,8 +89,9 @@ public:
     return !lanes_[states].queue.empty();
   }
 
-  /// Converts an outcome to the form that observers get.
-  result_info info_of(const backend::outcome& got, const send_time& sent) const;
+  /// Tells the observer of `event`, with the outcome of its call as the result.
+  void report(event_view event, const backend::outcome& got,
+              const send_time& sent) const;
 
 private:
   struct waiting {
@@ -100,12 +101,8 @@ private:
   };
 
   struct lane {
-    explicit lane(flow_limit limit) : flow(limit) {
-      // nop
-    }
-
-    std::deque<waiting> queue;
     flow_limit flow;
+    std::deque<waiting> queue{};
   };
 
   /// The queues of operations, by priority. No operation overtakes an older one
@@ -144,7 +141,7 @@ private:
   void keep_note(backend::operation op);
 
   lease_impl::base* self_;
-  const window_clock* clock_;
+  const lease_options& options_;
   store_requests requests_;
   duration store_timeout_;
   std::array<lane, lane_count> lanes_;

@@ -83,7 +83,7 @@ void outer_leases::cancel(std::uint64_t ticket) {
 
 void outer_leases::close() {
   for (auto& [id, x] : std::exchange(checking_, {}))
-    x.promise.deliver(fail(ec::cancelled, "the lease actor ended"));
+    x.promise.deliver(ended_error());
 }
 
 } // namespace leasehold::internal

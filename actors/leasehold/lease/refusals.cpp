@@ -2,6 +2,7 @@
 #include "leasehold/lease/refusals.hpp"
 
 #include "leasehold/backend/catalogue.hpp"
+#include "leasehold/fleet/records.hpp"
 
 #include <algorithm>
 
@@ -35,6 +36,17 @@ std::string describe_due(const std::string& work_id,
     text += ": its last successful run began "
             + approximate(rule.since_begin - left) + " ago";
   return text;
+}
+
+caf::error check_work_id(std::string_view work_id) {
+  if (auto problem = fleet::work_id_problem(work_id); !problem.empty())
+    return fail(ec::invalid_argument,
+                "work ID " + printable(work_id) + " " + std::string{problem});
+  return {};
+}
+
+caf::error ended_error() {
+  return fail(ec::cancelled, "the lease actor ended");
 }
 
 caf::error cancelled_acquire(const std::string& work_id) {

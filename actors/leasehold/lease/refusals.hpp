@@ -17,6 +17,12 @@ std::string describe_due(const std::string& work_id,
                          const backend::due_rule& rule,
                          const backend::outcome& got);
 
+/// Refuses a work ID that is not valid.
+caf::error check_work_id(std::string_view work_id);
+
+/// The answer of a LEASE that is ending.
+caf::error ended_error();
+
 caf::error cancelled_acquire(const std::string& work_id);
 
 /// For a caller that holds the name itself, and so cannot wait for it.

@@ -93,10 +93,7 @@ void repeater::explain_fence(serial id, backend::outcome got,
   auto doubt = [conclude](const std::string& why) {
     conclude(failed_with<backend::outcome>(ec::unknown_outcome, why));
   };
-  list_request request;
-  request.query.work_id = op.work_id;
-  request.query.with_history = true;
-  post(self_, std::move(request))
+  post(self_, list_request{{.work_id = op.work_id, .with_history = true}})
     .request(outbox_.store(), options_.store_timeout.value())
     .then(
       [conclude, doubt, op, got = std::move(got)](backend::listing& found) {

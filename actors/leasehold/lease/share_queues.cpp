@@ -6,6 +6,8 @@
 #include "leasehold/lease/refusals.hpp"
 #include "leasehold/protocol/run_end.hpp"
 
+#include <ranges>
+
 namespace leasehold::internal {
 
 namespace {
@@ -137,8 +139,7 @@ void share_queues::on_deadline(call& x) {
 void share_queues::close() {
   attempts_.clear();
   while (!calls_.empty())
-    answer(calls_.begin()->second,
-           fail(ec::cancelled, "the lease actor ended"));
+    answer(calls_.begin()->second, ended_error());
 }
 
 // -- rounds -------------------------------------------------------------------
@@ -182,8 +183,7 @@ void share_queues::on_list(const queue_ptr& line, backend::listing& got) {
   std::erase_if(line->refused, [&](auto& x) {
     return token_of_place(got, x.first) != x.second;
   });
-  for (auto& [place, number] : line->refused)
-    settled.insert(place);
+  settled.insert_range(std::views::keys(line->refused));
   auto seen = lines_.judge(at, own, std::move(settled), got, luck);
   if (!seen.turns.front()) {
     line->refused.clear();

@@ -3,7 +3,6 @@
 
 #include "leasehold/lease/state_waits.hpp"
 
-#include <cstdint>
 #include <map>
 #include <set>
 

@@ -38,10 +38,6 @@ caf::error lease::fenced_error(const token& tok) {
                             + std::to_string(tok.number()));
 }
 
-caf::error lease::ended_error() {
-  return fail(ec::cancelled, "the lease actor ended");
-}
-
 void lease::answer(caf::typed_response_promise<confirmation>& promise,
                    const token& tok, const backend::outcome& got) {
   if (!promise.pending())
@@ -149,11 +145,10 @@ caf::result<confirmation> lease::checkpoint(checkpoint_request& request) {
            if (how.is_last)
              record_checkpoint(tok, got.code, digest);
            if (how.was_sent)
-             options_.observer->on_event(
-               {.kind = event_kind::checkpoint,
-                .tok = tok,
-                .result = outbox_.info_of(got, how.sent),
-                .state_bytes = size});
+             outbox_.report({.kind = event_kind::checkpoint,
+                             .tok = tok,
+                             .state_bytes = size},
+                            got, how.sent);
            settle(tok, "Checkpoint", got, how, promise);
          });
   return *promise;
@@ -199,12 +194,11 @@ caf::result<confirmation> lease::renew(renew_request& request) {
                     backend::outcome& got, const attempt& how) {
     auto margin = window ? window->left() : std::chrono::nanoseconds::zero();
     if (how.was_sent)
-      options_.observer->on_event(
-        {.kind = event_kind::renew,
-         .tok = tok,
-         .result = outbox_.info_of(got, how.sent),
-         .attempt = 1,
-         .window_left = duration_cast<duration>(margin)});
+      outbox_.report({.kind = event_kind::renew,
+                      .tok = tok,
+                      .attempt = 1,
+                      .window_left = duration_cast<duration>(margin)},
+                     got, how.sent);
     settle(tok, "Renew", got, how, promise);
   };
   auto op = backend::operation::renew(request.tok, ttl);
@@ -295,31 +289,29 @@ caf::result<confirmation> lease::release(release_request& request) {
   if (known != nullptr)
     stop(*known);
   auto promise = make_promise(nullptr);
-  on_attempt conclude
-    = [this, promise, tok = request.tok, mode = request.exit, note = op_note,
-       is_bare = !request.repeats](backend::outcome& got, const attempt& how) {
-        if (how.was_sent)
-          options_.observer->on_event({.kind = event_kind::release,
-                                       .tok = tok,
-                                       .result = outbox_.info_of(got, how.sent),
-                                       .exit = mode});
-        if (how.is_last)
-          note_release(tok, got.code, note);
-        if (auto* entry = find(tok)) {
-          if (is_outage(got.code))
-            entry->unanswered_release = mode;
-          else if (got.ok() && entry->unanswered_release == mode
-                   && !promise->pending())
-            entry->is_released_late = true;
-          else if (is_released(got.code))
-            erase(tok.work_id());
-        }
-        settle(tok, "Release", got, how, promise);
-        if (is_bare && !how.is_last)
-          answer(*promise, tok, got);
-        if (got.ok())
-          on_released(tok.work_id());
-      };
+  on_attempt conclude =
+    [this, promise, tok = request.tok, mode = request.exit, note = op_note,
+     is_bare = !request.repeats](backend::outcome& got, const attempt& how) {
+      if (how.was_sent)
+        outbox_.report({.kind = event_kind::release, .tok = tok, .exit = mode},
+                       got, how.sent);
+      if (how.is_last)
+        note_release(tok, got.code, note);
+      if (auto* entry = find(tok)) {
+        if (is_outage(got.code))
+          entry->unanswered_release = mode;
+        else if (got.ok() && entry->unanswered_release == mode
+                 && !promise->pending())
+          entry->is_released_late = true;
+        else if (is_released(got.code))
+          erase(tok.work_id());
+      }
+      settle(tok, "Release", got, how, promise);
+      if (is_bare && !how.is_last)
+        answer(*promise, tok, got);
+      if (got.ok())
+        on_released(tok.work_id());
+    };
   // A lock that has found no record leaves none, unless its database user may
   // not delete. A later deletion would lose the race with the next waiter.
   if (valid && !known->is_run && known->of_places == 0
@@ -352,8 +344,9 @@ void lease::note_release(const token& tok, ec code, const std::string& sent) {
 
 caf::result<confirmation> lease::forget(forget_request& request) {
   if (readers_.contains(request.tok)) {
-    release_request as_release{request.tok, exit_mode::finished};
-    as_release.repeats = request.repeats;
+    release_request as_release{.tok = request.tok,
+                               .exit = exit_mode::finished,
+                               .repeats = request.repeats};
     return release(as_release);
   }
   auto* entry = find(request.tok);
@@ -364,10 +357,8 @@ caf::result<confirmation> lease::forget(forget_request& request) {
              [this, promise, tok = request.tok](backend::outcome& got,
                                                 const attempt& how) {
                if (how.was_sent)
-                 options_.observer->on_event(
-                   {.kind = event_kind::forget,
-                    .tok = tok,
-                    .result = outbox_.info_of(got, how.sent)});
+                 outbox_.report({.kind = event_kind::forget, .tok = tok}, got,
+                                how.sent);
                if (find(tok) != nullptr && (got.ok() || got.code == ec::fenced))
                  erase(tok.work_id());
                settle(tok, "Forget", got, how, promise);
@@ -419,10 +410,10 @@ caf::result<prior> lease::read(read_request& request) {
   auto conclude = [this, promise, tok = request.tok](
                     backend::outcome& got, const attempt& how) mutable {
     if (how.was_sent)
-      options_.observer->on_event({.kind = event_kind::read_checkpoint,
-                                   .tok = tok,
-                                   .found = got.previous,
-                                   .result = outbox_.info_of(got, how.sent)});
+      outbox_.report({.kind = event_kind::read_checkpoint,
+                      .tok = tok,
+                      .found = got.previous},
+                     got, how.sent);
     if (!how.is_last)
       return;
     if (auto* entry = find(tok); entry != nullptr && entry->of_places != 0)

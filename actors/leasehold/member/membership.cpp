@@ -5,6 +5,7 @@
 #include "leasehold/fleet/records.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace leasehold::fleet {
@@ -119,13 +120,10 @@ void membership::tidy(const snapshot& got) {
   if (got.stale.empty() || io_.now() < tidy_at_)
     return;
   tidy_at_ = io_.now() + after_refusal;
-  std::vector<operation> ops;
-  ops.reserve(got.stale.size());
-  for (auto& x : got.stale)
-    ops.push_back(operation::forget(x));
-  io_.execute(std::move(ops), [this](auto& outcomes) {
-    if (std::ranges::count(outcomes, ec::store_failed, &backend::outcome::code)
-        == 0)
+  auto ops = std::views::transform(got.stale, &operation::forget);
+  io_.execute({std::from_range, ops}, [this](auto& outcomes) {
+    if (!std::ranges::contains(outcomes, ec::store_failed,
+                               &backend::outcome::code))
       tidy_at_ = long_ago;
   });
 }

@@ -10,6 +10,7 @@
 #include "leasehold/support/request_id.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace leasehold::fleet {
@@ -97,8 +98,7 @@ void removals::on_poll(const snapshot& got) {
     needs_recheck_ = false;
     recheck_at_
       = io_.now() + 5 * how_.poll + recheck_pause_per_unit * self.units;
-    for (const auto& x : permits_.index_of)
-      queue_.insert(x.first);
+    queue_.insert_range(std::views::keys(permits_.index_of));
   }
   queue_.merge(std::exchange(later_, {}));
   go_on();
@@ -120,8 +120,7 @@ void removals::finish() {
     return is_list_in_doubt || x.claimed == claim::foreign
            || (x.list != 0 && x.claimed != claim::none);
   });
-  for (auto& x : dropped_)
-    queue_.insert(x.first);
+  queue_.insert_range(std::views::keys(dropped_));
   go_on();
 }
 
@@ -241,9 +240,8 @@ void removals::read_for_audit() {
       return;
     if (is_outage(page.code))
       return io_.wake_at(audit_at_ = io_.now() + how_.poll);
-    for (auto& work_id : audit_->take(
-           page, [this](const std::string& id) { return is_listed(id); }))
-      queue_.insert(std::move(work_id));
+    queue_.insert_range(
+      audit_->take(page, std::bind_front(&removals::is_listed, this)));
     if (audit_->done())
       end_audit();
     else

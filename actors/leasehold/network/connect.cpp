@@ -24,7 +24,7 @@ connect_options take_parameters(internal::url_reader& in) {
     auto value = in.take(key, "");
     if (in.has(key))
       in.refuse("has " + key + " twice; keep one");
-    if (is_given && (value.empty() || value.find("-----") != value.npos))
+    if (is_given && (value.empty() || value.contains("-----")))
       in.refuse(
         (key == "spread" ? "needs a duration after " : "needs a name after ")
         + key + "=");
@@ -70,7 +70,7 @@ internal::source_parts read_node_url(const std::string& text,
                                 + " cannot be chosen by a client of a node; "
                                   "set it on the node"};
   auto settings = take_parameters(in);
-  settings.timeout = options.timeout.value_or(internal::usual_timeout);
+  settings.timeout = in.timeout();
   settings.max_state_bytes = options.max_state_bytes;
   auto names = internal::split_list(in.hosts, ',');
   std::shared_ptr<network::node_list> nodes;

@@ -23,22 +23,11 @@ constexpr std::size_t max_member_bytes = std::size_t{32} * 1024;
 constexpr std::size_t max_wish_bytes = mebibyte;
 
 bool needs_only_wishes(const backend::list_query& x) {
-  return (x.work_id.empty() ? x.prefix : x.work_id)
-    .starts_with(internal::wish_prefix);
-}
-
-bool selects(const backend::list_query& x, const std::string& work_id) {
-  return work_id > x.after
-         && (x.work_id.empty() ? work_id.starts_with(x.prefix)
-                               : work_id == x.work_id);
+  return internal::start_of(x).starts_with(internal::wish_prefix);
 }
 
 backend::row row_written_by(const backend::operation& op) {
-  backend::row record;
-  record.work_id = op.work_id;
-  record.number = op.number;
-  record.state = op.state;
-  return record;
+  return {.work_id = op.work_id, .number = op.number, .state = op.state};
 }
 
 } // namespace
@@ -107,7 +96,7 @@ void fleet_screen::conceal(std::string& work_id) {
 
 std::optional<backend::list_query>
 fleet_screen::source_for(const backend::list_query& wanted) {
-  auto& start = wanted.work_id.empty() ? wanted.prefix : wanted.work_id;
+  auto& start = internal::start_of(wanted);
   auto is_within = start.starts_with(internal::reserved_prefix);
   auto is_around
     = wanted.work_id.empty() && internal::reserved_prefix.starts_with(start);
@@ -129,7 +118,7 @@ fleet_screen::show(backend::listing source, const backend::list_query& wanted) {
     screen_members(source);
   std::vector<backend::row> result;
   for (auto& x : source.rows) {
-    if (!selects(wanted, x.work_id)
+    if (x.work_id <= wanted.after || !internal::selects(wanted, x.work_id)
         || !(fleet::is_member_record(x.work_id) || screen_wish(x)))
       continue;
     // Hide the record's previous holder and history, because records are

@@ -20,7 +20,6 @@
 #include <map>
 #include <set>
 #include <thread>
-#include <unordered_set>
 #include <utility>
 
 namespace leasehold {
@@ -479,10 +478,8 @@ private:
   /// be sent.
   void enforce_memory_budget() {
     while (reap(), buffered_ > memory_budget) {
-      auto largest
-        = std::max_element(peers_.begin(), peers_.end(), [](auto& a, auto& b) {
-            return a.second.buffered < b.second.buffered;
-          });
+      auto largest = std::ranges::max_element(
+        peers_, {}, [](auto& x) { return x.second.buffered; });
       if (buffered_ - largest->second.buffered <= memory_budget)
         return;
       close(largest->first, "it used the most memory when the node ran short");
@@ -521,7 +518,6 @@ private:
 } // namespace network
 
 class node::impl : public network::server {
-public:
   using server::server;
 };
 

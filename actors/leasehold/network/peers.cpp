@@ -9,6 +9,7 @@
 #include "leasehold/network/local_users.hpp"
 #include "leasehold/network/tunnel.hpp"
 #include "leasehold/settings/overrides.hpp"
+#include "leasehold/support/immovable.hpp"
 #include "leasehold/support/threads.hpp"
 #include "leasehold/support/transient_error.hpp"
 
@@ -77,7 +78,7 @@ void require_user(const local_users& users, const descriptor& fd,
 }
 
 /// Accepts and makes the connections to peers. It runs on the thread of `loop`.
-class peer_connector {
+class peer_connector : internal::immovable {
 public:
   peer_connector(caf::actor_system& sys, peer_options options,
                  caf::actor directory)
@@ -109,9 +110,6 @@ public:
     accepting_ = loop.add(listener_.get(), EPOLLIN, [this](auto) { accept(); });
     or_errno(accepting_ ? 0 : -1);
   }
-
-  peer_connector(const peer_connector&) = delete;
-  peer_connector& operator=(const peer_connector&) = delete;
 
   ~peer_connector() {
     loop.inbox()->close();
@@ -269,7 +267,7 @@ private:
     if (x->socket)
       ::shutdown(x->socket.get(), SHUT_RDWR);
     x->addresses.note_failure();
-    if (x->problems.find(why) == std::string::npos)
+    if (!x->problems.contains(why))
       x->problems += (x->problems.empty() ? "" : "; ") + why;
     if (x->addresses.has_more())
       return try_next_address(contact, *x);

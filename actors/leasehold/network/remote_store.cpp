@@ -12,6 +12,7 @@
 #include <algorithm>
 #include <iterator>
 #include <mutex>
+#include <ranges>
 #include <utility>
 
 namespace leasehold::network {
@@ -89,11 +90,7 @@ public:
   }
 
   backend::sweep_result sweep(const backend::sweep_query& query) override {
-    backend::sweep_result result;
-    if (auto why = call(sweep_request{query}, result, call_deadline());
-        !why.ok())
-      return result_of<backend::sweep_result>(why);
-    return result;
+    return ask<backend::sweep_result>(sweep_request{query}, call_deadline());
   }
 
   std::unique_ptr<backend::listener> listen(backend::on_freed tell) override {
@@ -118,14 +115,18 @@ public:
   }
 
   store_report report(internal::store_question question) {
-    store_report result;
-    if (auto why = call(report_request{question}, result, call_deadline());
-        !why.ok())
-      return result_of<store_report>(why);
-    return result;
+    return ask<store_report>(report_request{question}, call_deadline());
   }
 
 private:
+  /// As `call`, with a failure as the reply.
+  template <class Reply, class Request>
+  Reply ask(Request request, deadline end) {
+    Reply reply;
+    auto why = call(std::move(request), reply, end);
+    return why.ok() ? std::move(reply) : result_of<Reply>(why);
+  }
+
   deadline call_deadline() const {
     return limit_clock::now() + nodes_->options.timeout;
   }
@@ -138,16 +139,13 @@ private:
       auto size = std::min<std::size_t>(
         left, query.with_state && !query.only_small_states ? 256 : max_batch);
       request.query.limit = static_cast<std::uint32_t>(size);
-      backend::listing page;
-      if (auto why = call(request, page, end); !why.ok())
-        return result_of<backend::listing>(why);
+      auto page = ask<backend::listing>(request, end);
       if (page.code != ec::none)
         return page;
       result.now_us = page.now_us;
       if (!page.detail.empty())
         result.detail = std::move(page.detail);
-      std::move(page.rows.begin(), page.rows.end(),
-                std::back_inserter(result.rows));
+      result.rows.append_range(page.rows | std::views::as_rvalue);
       left -= size;
       if (page.rows.size() < size || left == 0)
         return result;

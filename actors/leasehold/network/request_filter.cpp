@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <iterator>
+#include <ranges>
 #include <stdexcept>
 #include <utility>
 
@@ -35,9 +36,9 @@ listing unless_stale(listing answer) {
   // Refuse the answer of a replica, because the client would take its stale
   // rows for current ones.
   if (answer.is_replica)
-    return result_of<listing>({ec::unavailable, ec::none,
-                               "the node's database is a replica; point "
-                               "the node at the primary"});
+    return internal::failed_with<listing>(
+      ec::unavailable,
+      "the node's database is a replica; point the node at the primary");
   return answer;
 }
 
@@ -101,8 +102,7 @@ struct request_filter::partial_list {
     fleet.reset();
     auto pos = std::ranges::lower_bound(
       rows, std::string{internal::reserved_prefix}, {}, &backend::row::work_id);
-    rows.insert(pos, std::make_move_iterator(shown.begin()),
-                std::make_move_iterator(shown.end()));
+    rows.insert_range(pos, shown | std::views::as_rvalue);
     rows.resize(std::min<std::size_t>(rows.size(), request.query.limit));
   }
 };
@@ -378,7 +378,7 @@ void request_filter::note_health(std::span<Answer> answers) {
   if (answers.empty())
     return;
   auto is_fault = [](auto& x) { return is_store_fault(x.code, x.also); };
-  auto is_down = std::all_of(answers.begin(), answers.end(), is_fault);
+  auto is_down = std::ranges::all_of(answers, is_fault);
   if (on_store_)
     on_store_(is_down ? answers[0].code : ec::none,
               is_down ? answers[0].detail : std::string{});

@@ -53,11 +53,8 @@ std::size_t batch_length(std::span<const backend::operation> ops,
 access_rules::access_rules(node_rights rights) : rights_(std::move(rights)) {
   auto all = rights_.work_prefixes;
   for (auto& prefix : all)
-    if (auto why = internal::identifier_problem(prefix); !why.empty())
-      throw std::runtime_error{
-        ("the work prefix " + internal::printable(prefix))
-          .append(" ")
-          .append(why)};
+    if (auto why = internal::identifier_complaint("the work prefix", prefix))
+      throw std::runtime_error{*why};
   if (all.empty())
     all.emplace_back();
   work_ = disjoint_prefixes(all);

@@ -73,7 +73,7 @@ endpoint parse_endpoint(std::string_view text, std::uint16_t default_port) {
   auto ok = !address.port || address.port_number();
   std::string_view signs = address.is_bracketed() ? ".:%" : ".-_";
   for (auto c : result.host)
-    ok = ok && (internal::is_alphanumeric(c) || signs.find(c) != signs.npos);
+    ok = ok && (internal::is_alphanumeric(c) || signs.contains(c));
   // A bare number would be taken for an IPv4 address.
   if (!ok || result.host.find_first_not_of("0123456789") == std::string::npos)
     throw std::runtime_error{internal::printable(text)

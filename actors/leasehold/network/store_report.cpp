@@ -105,10 +105,8 @@ void store_reporter::answer_first() {
       thread->post(std::bind_front(deliver, answer_question(*source, asked)));
     }).detach();
   } catch (const std::exception& error) {
-    store_report unanswered;
-    unanswered.code = ec::unavailable;
-    unanswered.detail = error.what();
-    thread_->post(std::bind_front(deliver, unanswered));
+    thread_->post(std::bind_front(deliver, internal::failed_with<store_report>(
+                                             ec::unavailable, error.what())));
   }
 }
 

@@ -27,9 +27,8 @@ caf::expected<pool_result> run_pool_here(caf::actor_system& sys,
                                          internal::pool_watcher watcher,
                                          std::optional<stop_mode>& stop) {
   std::stop_source stopping;
-  if (options.work)
-    options.work
-      = internal::stopped_by(stopping.get_token(), std::move(options.work));
+  options.work
+    = internal::stopped_by(stopping.get_token(), std::move(options.work));
   auto pool
     = internal::spawn_watched_pool(sys, std::move(options), std::move(watcher));
   if (!pool)
@@ -69,8 +68,7 @@ int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
   options.lease = *lease;
   options.work_ids = std::move(work_ids);
   auto is_stuck = std::make_shared<std::atomic<bool>>(false);
-  if (work)
-    options.work = internal::flag_if_stuck(is_stuck, std::move(work));
+  options.work = internal::flag_if_stuck(is_stuck, std::move(work));
   options.observer = log_events();
   auto has_failed_here = std::make_shared<std::atomic<bool>>(true);
   auto watcher = [has_failed_here](const internal::pool_report& x) {

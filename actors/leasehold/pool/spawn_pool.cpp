@@ -19,11 +19,9 @@ caf::error bad(ec code, std::string detail = {}) {
 }
 
 caf::error check(const fleet::options& x, const lease_actor& lease) {
-  if (auto problem = internal::identifier_problem(x.name);
-      !x.name.empty() && !problem.empty())
-    return bad(ec::pool_config_invalid, "pool name "
-                                          + internal::printable(x.name) + " "
-                                          + std::string{problem});
+  if (auto why = internal::identifier_complaint("pool name", x.name);
+      why && !x.name.empty())
+    return bad(ec::pool_config_invalid, *why);
   if (x.weight > internal::max_weight)
     return bad(ec::pool_config_invalid,
                "a weight of " + std::to_string(x.weight)

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/pool/stop_signals.hpp"
 
+#include "leasehold/support/immovable.hpp"
+
 #include <linux/futex.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -48,16 +50,13 @@ void replace_handlers(void (*from)(int), void (*to)(int)) {
 }
 
 /// The signal handlers are installed while any object of this class lives.
-class signal_claim {
+class signal_claim : immovable {
 public:
   signal_claim() {
     std::lock_guard guard{mtx_};
     ++count_;
     replace_handlers(SIG_DFL, count_signal);
   }
-
-  signal_claim(const signal_claim&) = delete;
-  signal_claim& operator=(const signal_claim&) = delete;
 
   ~signal_claim() {
     std::lock_guard guard{mtx_};
@@ -108,6 +107,8 @@ std::function<bool()> stop_in_steps(caf::actor_system& sys,
 }
 
 worker_factory stopped_by(std::stop_token stop, worker_factory work) {
+  if (!work)
+    return nullptr;
   return [stop = std::move(stop),
           work = std::move(work)](caf::actor_system& sys, assignment job) {
     auto pass_on = [control = job.control] {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/support/immovable.hpp"
 #include "leasehold/work.hpp"
 
 #include <functional>
@@ -12,13 +13,10 @@ namespace leasehold::internal {
 /// separate thread, instead of ending the process. Signals that the program
 /// handles or ignores are left alone. Any number of these objects may live at
 /// once.
-class stop_signals {
+class stop_signals : immovable {
 public:
   /// Once `on_signal` returns false, this object stops catching the signals.
   explicit stop_signals(std::function<bool()> on_signal);
-
-  stop_signals(const stop_signals&) = delete;
-  stop_signals& operator=(const stop_signals&) = delete;
 
   ~stop_signals();
 

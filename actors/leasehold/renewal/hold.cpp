@@ -15,10 +15,6 @@ const char* hold::name() const {
   return "leasehold.hold";
 }
 
-bool hold::is_watched(const hold_actor& whom) {
-  return has_many_monitors(whom);
-}
-
 std::shared_ptr<std::atomic<bool>> hold::new_busy_flag(const hold_actor& whom) {
   auto flag = std::make_shared<std::atomic<bool>>(false);
   if (auto* flags = shared_by<busy_flags>(whom)) {

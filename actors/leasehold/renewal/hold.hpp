@@ -39,10 +39,6 @@ public:
 
   const char* name() const override;
 
-  /// Whether anything besides the LEASE monitors the HOLD or is attached to it.
-  /// True for an actor of another class, whose monitors are unknown.
-  static bool is_watched(const hold_actor& whom);
-
   /// Returns a new flag, which a worker under this lease sets while it runs a
   /// handler.
   static std::shared_ptr<std::atomic<bool>>

@@ -112,7 +112,7 @@ void renewal::on_state_wait(state_wait& news) {
   if (!x.is_renewed())
     x.due = clock().now() + first_wait(x.held);
   x.has_waiting_state = news.what.has_value();
-  if (!x.has_waiting_state && !x.held.hold)
+  if (x.is_needless())
     return forget({news.hold});
   arm(news.hold, x);
   alarms_.arm(this, renewal_impl{this});
@@ -138,9 +138,7 @@ void renewal::warn_if_low(entry& x) {
   if (!x.held.managed || left > x.held.terms->warn_below
       || (x.bad && x.bad->warned))
     return;
-  if (!x.bad)
-    x.bad = std::make_unique<trouble>();
-  x.bad->warned = true;
+  x.troubled().warned = true;
   report(x.held, {.kind = event_kind::window_low,
                   .tok = x.held.tok,
                   .result = {.detail = x.bad->last_error},
@@ -233,7 +231,7 @@ void renewal::send_due() {
         || pos->second.held.window->why_lost() != ec::none)
       continue;
     auto& held = pos->second.held;
-    if (!held.hold && !pos->second.has_waiting_state) {
+    if (pos->second.is_needless()) {
       end(pos->first, ec::none);
       continue;
     }
@@ -285,6 +283,11 @@ void renewal::settle(lease_id id, window_time sent, time_point began,
                     .result = info,
                     .attempt = x.attempt,
                     .window_left = left});
+  // A failed attempt is kept for the report of a loss.
+  auto note_failure = [&x](std::string detail) {
+    ++x.troubled().failures;
+    x.bad->last_error = std::move(detail);
+  };
   if (got.ok()) {
     auto until = sent + x.held.terms->window();
     if (!x.held.window->extend(until)) {
@@ -306,15 +309,15 @@ void renewal::settle(lease_id id, window_time sent, time_point began,
                     .tok = x.held.tok,
                     .result = {.code = ec::fenced},
                     .operation = "Renew"});
-    note_failure(x, got.detail);
+    note_failure(got.detail);
     end(id, ec::fenced);
     return;
   } else if (got.code == ec::lease_expired) {
-    note_failure(x, got.detail);
+    note_failure(got.detail);
     end(id, ec::lease_window_exhausted, ec::lease_expired);
     return;
   } else {
-    note_failure(x, to_string(got.code) + ": " + got.detail);
+    note_failure(to_string(got.code) + ": " + got.detail);
     auto wait
       = retry_wait(options_.retry, x.attempt, options_.random->fraction());
     // Never sleep through what is left of the window: a store that comes back
@@ -323,7 +326,7 @@ void renewal::settle(lease_id id, window_time sent, time_point began,
     x.due = now + wait;
     ++x.attempt;
   }
-  if (!x.held.hold && !x.has_waiting_state)
+  if (x.is_needless())
     return end(id, ec::none);
   arm(id, x);
 }
@@ -338,14 +341,12 @@ void renewal::forget(const drop_hold& what) {
     pos->second.held.hold = nullptr;
     pos->second.held.managed = false;
     // A release may need the time that a renewal on its way still adds.
-    if (!pos->second.has_waiting_state && !pos->second.in_flight)
+    if (pos->second.is_needless() && !pos->second.in_flight)
       end(id, ec::none);
     return;
   }
-  if (!pos->second.bad)
-    pos->second.bad = std::make_unique<trouble>();
   if (!what.detail.empty())
-    pos->second.bad->last_error = what.detail;
+    pos->second.troubled().last_error = what.detail;
   end(id, what.cause, what.also);
 }
 
@@ -370,13 +371,6 @@ void renewal::check_alarms() {
 void renewal::report(const keep& subject, const event_view& what) const {
   if (!subject.is_for_places)
     options_.observer->on_event(what);
-}
-
-void renewal::note_failure(entry& x, std::string detail) {
-  if (!x.bad)
-    x.bad = std::make_unique<trouble>();
-  ++x.bad->failures;
-  x.bad->last_error = std::move(detail);
 }
 
 void renewal::end(lease_id id, ec cause, ec also) {
@@ -416,24 +410,20 @@ bool renewal::is_abandoned() const {
       return false;
     // Handles before monitors: a user may monitor, then drop the handle.
     return !x.hold || x.window.use_count() > ours
-           || references_to(x.hold) > ours || hold::is_watched(x.hold);
+           || references_to(x.hold) > ours || hold::has_many_monitors(x.hold);
   };
   // Any message from or to the LEASE counts as a reference, so entries_ is up
   // to date if ours is the only one.
   return busy_lease_ && references_to(busy_lease_) == 1
-         && std::none_of(entries_.begin(), entries_.end(), in_use);
+         && std::ranges::none_of(entries_, in_use);
 }
 
 void renewal::arm(lease_id id, const entry& x) {
-  auto next = window_end(x);
+  auto next = clock().now()
+              + duration_cast<time_point::duration>(x.held.window->until_end());
   if (x.held.managed && !(x.bad && x.bad->warned))
     next -= x.held.terms->warn_below;
   alarms_.set(id, std::min(x.next_attempt(), next));
-}
-
-renewal::time_point renewal::window_end(const entry& x) {
-  return clock().now()
-         + duration_cast<time_point::duration>(x.held.window->until_end());
 }
 
 } // namespace leasehold::internal

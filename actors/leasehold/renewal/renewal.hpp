@@ -70,6 +70,15 @@ private:
     /// Null while all is well.
     std::unique_ptr<trouble> bad;
 
+    /// Neither a HOLD nor a waiting state needs the entry any more.
+    bool is_needless() const noexcept {
+      return !held.hold && !has_waiting_state;
+    }
+
+    trouble& troubled() {
+      return *(bad ? bad : bad = std::make_unique<trouble>());
+    }
+
     bool is_renewed() const noexcept {
       return held.managed || has_waiting_state;
     }
@@ -120,9 +129,6 @@ private:
   void settle(lease_id id, window_time sent, time_point began,
               const backend::outcome& got);
 
-  /// Keeps a failed attempt for the report of a loss.
-  void note_failure(entry& x, std::string detail);
-
   /// Stops renewing; with a cause, the LEASE met a refusal that says so.
   void forget(const drop_hold& what);
 
@@ -137,9 +143,6 @@ private:
 
   /// Sets the alarm of an entry to whatever comes first.
   void arm(lease_id id, const entry& x);
-
-  /// Where a window ends, on the actor clock.
-  time_point window_end(const entry& x);
 
   /// Whether nobody but this actor and the LEASE itself can reach the LEASE or
   /// find out if one of its leases is still held.

@@ -589,13 +589,12 @@ private:
   void explain_fence(call& x) {
     if (!policy_.explains_losses || !io_ || x.report.code != ec::fenced)
       return rest(x);
-    backend::list_query query;
-    query.work_id = x.report.tok.work_id();
-    io_->list(std::move(query), [this, &x](const backend::listing& got) {
-      if (got.code == ec::none)
-        x.report.detail = describe_successor(got.rows);
-      rest(x);
-    });
+    io_->list({.work_id = x.report.tok.work_id()},
+              [this, &x](const backend::listing& got) {
+                if (got.code == ec::none)
+                  x.report.detail = describe_successor(got.rows);
+                rest(x);
+              });
   }
 
   std::string describe_successor(const std::vector<backend::row>& rows) const {

@@ -57,7 +57,7 @@ follower_ptr follow_with(pool_options& options, lease_service::unit_source list,
     = [weak = std::weak_ptr{result}, given = options.fleet.current_problems] {
         auto all = given ? given() : std::vector<fleet::member_problem>{};
         if (auto own = weak.lock())
-          std::ranges::move(own->problems(), std::back_inserter(all));
+          all.append_range(own->problems());
         return all;
       };
   return result;
@@ -82,14 +82,12 @@ public:
   }
 
   pool_actor add_pool(pool_options options, unit_source list, duration every) {
-    if (!complete(options))
+    if (!complete(options, options.work))
       return {};
     if (!options.fleet.observer)
       options.fleet.observer = options_.observer;
-    if (options.work)
-      options.work = internal::flag_if_stuck(is_stuck_, options.work);
     // A pool that lets its runs finish must not have them stopped directly.
-    if (options.work && options.timing.finish <= duration::zero())
+    if (options.timing.finish <= duration::zero())
       options.work = internal::stopped_by(stop_.get_token(), options.work);
     auto follower
       = list ? follow_with(options, std::move(list), every) : nullptr;
@@ -119,11 +117,9 @@ public:
   void add_election(std::string name, leader_options options) {
     if (auto why = internal::check_each_work_id({name}))
       return give_up(why);
-    if (!complete(options))
+    if (!complete(options, options.work))
       return;
-    if (options.work)
-      options.work = internal::stopped_by(
-        stop_.get_token(), internal::flag_if_stuck(is_stuck_, options.work));
+    options.work = internal::stopped_by(stop_.get_token(), options.work);
     auto own = std::make_shared<part>();
     auto& repeat = options.policy.repeat;
     repeat
@@ -145,14 +141,12 @@ public:
   }
 
   region_actor add_entities(entity_options options) {
-    if (!complete(options))
+    if (!complete(options, options.make))
       return {};
     auto own = std::make_shared<part>();
     own->is_region = true;
     // A REGION that only sends does not keep the service running.
     own->is_over = !options.make;
-    if (options.make)
-      options.make = internal::flag_if_stuck(is_stuck_, options.make);
     auto region = spawn_entities(sys_, std::move(options));
     if (!is_good(region))
       return {};
@@ -237,10 +231,12 @@ private:
     return internal::spawn_prepared(sys_, store, plan->options);
   }
 
-  /// Gives a part the service's LEASE and observer, where it has none. Returns
-  /// false if the store could not be opened, or the service has stopped.
+  /// Gives a part the service's LEASE and observer, where it has none, and
+  /// watches its `work`. Returns false if the store could not be opened, or the
+  /// service has stopped.
   template <class Options>
-  bool complete(Options& x) {
+  bool complete(Options& x, worker_factory& work) {
+    work = internal::flag_if_stuck(is_stuck_, std::move(work));
     if (!x.lease && !stop_.stop_requested())
       x.lease = lease();
     if (!x.observer)

@@ -13,7 +13,7 @@
 
 namespace leasehold::internal {
 
-template <class Answer, class Request, class F>
+template <class Request, class F>
 void slot::ask_before_start(Request request, F then) {
   auto is_awaited = [this, number = run_->held.tok.number()] {
     return is_current(number) && state_.phase == unit_phase::checking;
@@ -21,7 +21,7 @@ void slot::ask_before_start(Request request, F then) {
   post(this, std::move(request))
     .request(options_->lease, caf::infinite)
     .then(
-      [is_awaited, then](const Answer&) {
+      [is_awaited, then](const confirmation&) {
         if (is_awaited())
           then();
       },
@@ -111,12 +111,11 @@ void slot::begin_attempt(slot_start start) {
     return note_start(std::move(start.note), std::move(standing));
   // Clear the old checkpoint before the start is written, because that says
   // that the stored checkpoint belongs to this run.
-  ask_before_start<confirmation>(
-    checkpoint_request{x.held.tok, {}, x.control->repeats()},
-    [this, note = std::move(start.note), standing] {
-      run_->held.found.state.reset();
-      note_start(note, standing);
-    });
+  ask_before_start(checkpoint_request{x.held.tok, {}, x.control->repeats()},
+                   [this, note = std::move(start.note), standing] {
+                     run_->held.found.state.reset();
+                     note_start(note, standing);
+                   });
 }
 
 void slot::note_start(run_note start, std::string ledger) {
@@ -155,8 +154,7 @@ void slot::note_start(run_note start, std::string ledger) {
   // of attempts, or the new checkpoint would seem to belong to an earlier run.
   // So in these cases the work waits until the store has it.
   if (x.policy.attempts != 0 || !request.standing.empty())
-    return ask_before_start<confirmation>(std::move(request),
-                                          [this] { on_start(); });
+    return ask_before_start(std::move(request), [this] { on_start(); });
   post_anon(options_->lease, std::move(request));
   on_start();
 }

@@ -2,21 +2,19 @@
 #pragma once
 
 #include "leasehold/messages.hpp"
+#include "leasehold/support/immovable.hpp"
 
 namespace leasehold::internal {
 
 /// A place in the semaphore that limits how many runs go on at once. The place
 /// is itself a lease, which the POOL normally releases. If the POOL ends first,
 /// the destructor does so when the SLOT drops the place.
-class semaphore_place {
+class semaphore_place : immovable {
 public:
   semaphore_place(lease_actor lease, grant won)
     : held(std::move(won)), lease_(std::move(lease)) {
     // nop
   }
-
-  semaphore_place(const semaphore_place&) = delete;
-  semaphore_place& operator=(const semaphore_place&) = delete;
 
   ~semaphore_place() {
     if (lapses)

@@ -12,7 +12,6 @@
 #include "leasehold/slot/semaphore_place.hpp"
 #include "leasehold/slot/unit_state.hpp"
 
-#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -324,7 +323,7 @@ private:
 
   /// Sends a request to the LEASE, and calls `then` after its answer. If the
   /// request fails, the grant is given back instead.
-  template <class Answer, class Request, class F>
+  template <class Request, class F>
   void ask_before_start(Request request, F then);
 
   /// Collects the facts of the ended work, counts a failure, and calls

@@ -226,11 +226,6 @@ constexpr std::array unit_event_names{
   "stop",      "lost",   "overdue", "grace_over", "worker_down", "released"};
 static_assert(unit_event_names.size() == std::variant_size_v<unit_events::any>);
 
-constexpr enum_names<12> unit_phases{
-  "unit_phase",
-  {"resting", "blocked", "parked", "ready", "acquiring", "checking", "running",
-   "releasing", "returning", "retired", "dead", "stopped"}};
-
 } // namespace
 
 unit_step next(const unit_state& state, const unit_events::any& event) {
@@ -250,16 +245,8 @@ unit_effect advance(unit_state& state, const unit_events::any& event,
   return step.effect;
 }
 
-std::string to_string(unit_phase x) {
-  return unit_phases.to_string(x);
-}
-
-bool from_string(std::string_view name, unit_phase& x) {
-  return unit_phases.from_string(name, x);
-}
-
-bool from_integer(std::uint8_t raw, unit_phase& x) {
-  return unit_phases.from_integer(raw, x);
-}
+LEASEHOLD_ENUM_NAMES(unit_phase, "resting", "blocked", "parked", "ready",
+                     "acquiring", "checking", "running", "releasing",
+                     "returning", "retired", "dead", "stopped")
 
 } // namespace leasehold::internal

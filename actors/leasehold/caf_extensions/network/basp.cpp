@@ -13,7 +13,6 @@
 #include <caf/io/middleman.hpp>
 
 #include <algorithm>
-#include <future>
 #include <set>
 #include <stdexcept>
 #include <utility>
@@ -218,8 +217,8 @@ public:
       return result;
     }
     auto& known = side_ == side::server ? shared_.requests : shared_.replies;
-    if (std::none_of(known.begin(), known.end(),
-                     [&](auto& x) { return payload.starts_with(x); }))
+    if (std::ranges::none_of(known,
+                             [&](auto& x) { return payload.starts_with(x); }))
       violation("it sent a message of an unknown type");
     // Give all messages the same sender, because CAF would keep a proxy for
     // each sender. The sender cannot be null, since CAF 1.1 then crashes.
@@ -240,27 +239,12 @@ public:
 #endif
   }
 
-  void request(std::uint64_t id, const caf::message& what) {
-    send(published_, caf::make_message_id(id), what);
-  }
-
-  void subscribe() {
-    request(0,
-            caf::make_message(watch_freed{caf::actor_cast<freed_sink>(self_)}));
-  }
-
-  void send_heartbeat() {
-    instance_.write_heartbeat(context(), output_);
-  }
-
-  std::string take_output() {
-    return text_of(std::exchange(output_, {}));
-  }
-
 private:
+  friend basp_session;
+
   void greet_node() {
     instance_.write_client_handshake(context(), output_);
-    auto frame = take_output();
+    auto frame = text_of(output_);
     basp::header hdr{};
     if (!internal::from_binary(frame.substr(0, basp::header_size), hdr))
       throw std::logic_error{"CAF cannot read its own handshake"};
@@ -414,11 +398,12 @@ bool basp_session::is_ready() const noexcept {
 }
 
 void basp_session::request(std::uint64_t id, const caf::message& what) {
-  engine_->request(id, what);
+  engine_->send(engine_->published_, caf::make_message_id(id), what);
 }
 
 void basp_session::subscribe() {
-  engine_->subscribe();
+  request(0, caf::make_message(
+               watch_freed{caf::actor_cast<freed_sink>(engine_->self_)}));
 }
 
 void basp_session::send(caf::actor_id to, caf::message_id id,
@@ -428,11 +413,11 @@ void basp_session::send(caf::actor_id to, caf::message_id id,
 }
 
 void basp_session::send_heartbeat() {
-  engine_->send_heartbeat();
+  engine_->instance_.write_heartbeat(engine_->context(), engine_->output_);
 }
 
 std::string basp_session::take_output() {
-  return engine_ ? engine_->take_output() : std::string{};
+  return engine_ ? text_of(std::exchange(engine_->output_, {})) : "";
 }
 
 } // namespace leasehold::network

@@ -65,11 +65,6 @@ private:
   std::uint64_t handshake_reads_ = 0;
 };
 
-caf::io::scribe_ptr scribe_for(caf::actor_system& sys,
-                               internal::descriptor fd) {
-  return caf::make_counted<peer_scribe>(sys, std::move(fd));
-}
-
 } // namespace
 
 caf::actor basp_broker_of(caf::actor_system& sys) {
@@ -91,9 +86,11 @@ void middleman::serve(internal::descriptor fd, std::uint16_t port,
   internal::deliver(
     broker_,
     {nullptr, caf::make_message_id(),
-     caf::make_message(caf::publish_atom_v, scribe_for(sys_, std::move(fd)),
-                       port, caf::actor_cast<caf::strong_actor_ptr>(published),
-                       std::set<std::string>{})});
+     caf::make_message(
+       caf::publish_atom_v,
+       caf::io::scribe_ptr{caf::make_counted<peer_scribe>(sys_, std::move(fd))},
+       port, caf::actor_cast<caf::strong_actor_ptr>(published),
+       std::set<std::string>{})});
 }
 
 void middleman::join(internal::descriptor fd, std::uint16_t port,
@@ -118,10 +115,13 @@ void middleman::join(internal::descriptor fd, std::uint16_t port,
         fn(
           fail(ec::unavailable, "it is a CAF program, but serves no entities"));
     });
-  internal::deliver(broker_,
-                    {std::move(caller), caf::make_message_id(1),
-                     caf::make_message(caf::connect_atom_v,
-                                       scribe_for(sys_, std::move(fd)), port)});
+  internal::deliver(
+    broker_,
+    {std::move(caller), caf::make_message_id(1),
+     caf::make_message(
+       caf::connect_atom_v,
+       caf::io::scribe_ptr{caf::make_counted<peer_scribe>(sys_, std::move(fd))},
+       port)});
 }
 
 } // namespace network
