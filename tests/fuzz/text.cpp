@@ -94,7 +94,7 @@ void kubernetes_reply(std::string_view text) {
   using namespace internal::kubernetes;
   std::string bytes{text};
   try {
-    if (auto reply = reply_reader{}.take(bytes))
+    if (auto reply = make_reply_reader()(bytes))
       bytes = reply->body;
   } catch (const std::runtime_error&) {
     // The input may also be a body alone.

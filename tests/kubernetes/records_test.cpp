@@ -120,17 +120,17 @@ BOOST_AUTO_TEST_CASE(a_reply_may_arrive_byte_by_byte_and_in_chunks) {
     = "HTTP/1.1 429 Slow\r\nretry-after: 3\r\nTransfer-Encoding: chunked\r\n"
       "Date: Fri, 15 Jan 2027 08:00:00 "
       "GMT\r\n\r\n2\r\nab\r\n1\r\nc\r\n0\r\n\r\n";
-  reply_reader in;
+  auto in = make_reply_reader();
   std::string bytes;
   http_reply got;
   for (auto c : whole) {
     BOOST_TEST(got.status == 0);
-    got = in.take(bytes += c).value_or(http_reply{});
+    got = in(bytes += c).value_or(http_reply{});
   }
   BOOST_TEST((got.status == 429 && got.body == "abc" && !got.is_last));
   BOOST_TEST((got.retry_after_seconds == 3 && got.date_us == noon));
   bytes = "SSH-2.0-OpenSSH\r\n\r\n";
-  BOOST_CHECK_THROW(reply_reader{}.take(bytes), std::runtime_error);
+  BOOST_CHECK_THROW(make_reply_reader()(bytes), std::runtime_error);
 }
 
 // contract 512

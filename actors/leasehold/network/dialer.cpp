@@ -47,8 +47,9 @@ public:
   void sort(std::vector<internal::socket_address>& all) {
     internal::no_fork scope;
     std::lock_guard lock{mtx_};
-    std::ranges::stable_sort(
-      all, {}, [this](auto& x) { return rank_of(address_text(x)); });
+    std::stable_sort(all.begin(), all.end(), [this](auto& a, auto& b) {
+      return rank_of(address_text(a)) < rank_of(address_text(b));
+    });
   }
 
 private:
@@ -73,10 +74,11 @@ descriptor dialer::dial(deadline& end, int stop) {
   if (!has_more()) {
     addresses_ = resolve(name_, end);
     if (is_random_)
-      std::ranges::rotate(
-        addresses_, addresses_.begin()
-                      + static_cast<std::ptrdiff_t>(
-                        internal::system_random()->next() % addresses_.size()));
+      std::rotate(addresses_.begin(),
+                  addresses_.begin()
+                    + static_cast<std::ptrdiff_t>(
+                      internal::system_random()->next() % addresses_.size()),
+                  addresses_.end());
     else
       address_ranks::instance().sort(addresses_);
     tried_ = 0;
@@ -118,6 +120,10 @@ bool dialer::has_failed() const {
 
 std::string dialer::describe() const {
   return to_string(name_) + (has_several() ? " at " + current_address_ : "");
+}
+
+descriptor dial(const endpoint& to, deadline end, int stop) {
+  return dialer{to}.dial(end, stop);
 }
 
 } // namespace leasehold::network
