@@ -55,9 +55,9 @@ source_parts configure_sqlite(const std::string& text,
     in.refuse("is on a network file system, where SQLite cannot keep two "
               "holders apart; move the file to a local disk, or use a "
               "database server");
-  if (options.path.find('"') != std::string::npos)
+  if (options.path.contains('"'))
     in.refuse("has a double quote in its path, which is not supported");
-  options.timeout = given.timeout.value_or(usual_timeout);
+  options.timeout = in.timeout();
   options.clock = given.clock;
   options.display = in.display((in.has_authority ? "sqlite://" : "sqlite:")
                                + percent_encode(in.path, "/"));
