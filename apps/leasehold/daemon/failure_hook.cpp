@@ -49,11 +49,7 @@ private:
       spec.directory = "/";
     if (x.lacks_file && spec.output == process::output_mode::file)
       spec.output = process::output_mode::prefix;
-    // The command holds no lease, but it is killed when its `window` (normally
-    // the time left on a lease) ends. So a fixed window serves as its timeout.
-    auto& clock = internal::system_window_clock();
-    spec.window
-      = std::make_shared<lease_window>(clock, clock.now() + on_failure_limit);
+    spec.set_time_limit(on_failure_limit);
     process::child_events events;
     events.on_exit
       = std::bind_front(&alert_queue::on_exit, shared_from_this(), x);

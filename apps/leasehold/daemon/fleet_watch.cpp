@@ -2,6 +2,7 @@
 #include "leasehold/daemon/fleet_watch.hpp"
 
 #include "leasehold/fleet/view_reading.hpp"
+#include "leasehold/run/poller.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/text/fleet.hpp"
 
@@ -74,52 +75,6 @@ struct fleet_watch::pool_reader {
   }
 };
 
-class fleet_watch::poller : public caf::event_based_actor {
-public:
-  poller(caf::actor_config& cfg, fleet_watch* owner, backend_actor store)
-    : caf::event_based_actor(cfg), owner_(owner), store_(std::move(store)) {
-    // nop
-  }
-
-  const char* name() const override {
-    return "leasehold.fleet_reader";
-  }
-
-protected:
-  caf::behavior make_behavior() override {
-    poll();
-    return {[this](const internal::wake&) { poll(); }};
-  }
-
-  void on_exit() override {
-    store_ = nullptr;
-  }
-
-private:
-  void poll() {
-    if (owner_->is_fresh())
-      return poll_later();
-    list_request query;
-    query.query = fleet::view_query();
-    post(this, std::move(query))
-      .request(store_, 2 * owner_->store_.timeout)
-      .then(
-        [this](const backend::listing& got) {
-          if (got.code == ec::none)
-            owner_->note(fleet::to_view(got));
-          poll_later();
-        },
-        [this](const caf::error&) { poll_later(); });
-  }
-
-  void poll_later() {
-    post(this, internal::wake{}).delay(view_interval).send(caf::actor{this});
-  }
-
-  fleet_watch* owner_;
-  backend_actor store_;
-};
-
 fleet::options fleet_watch::options_for(const live_settings_ptr& live,
                                         const pool_watch& watched) {
   auto settings = live->get();
@@ -151,7 +106,16 @@ fleet::options fleet_watch::options_for(const live_settings_ptr& live,
 
 caf::actor fleet_watch::spawn_reader(caf::actor_system& sys,
                                      const backend_actor& store) {
-  return caf::actor{sys.spawn<poller>(this, store)};
+  auto take = [this](const backend::listing& got, duration) {
+    if (got.code == ec::none)
+      note(fleet::to_view(got));
+  };
+  return spawn_poller(sys, store,
+                      {.query = fleet::view_query(),
+                       .timeout = 2 * store_.timeout,
+                       .pause = view_interval,
+                       .take = take,
+                       .is_wanted = [this] { return !is_fresh(); }});
 }
 
 void fleet_watch::note(const fleet::view& all) {

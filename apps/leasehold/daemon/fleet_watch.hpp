@@ -33,7 +33,6 @@ public:
 
 private:
   struct pool_reader;
-  class poller;
 
   /// Takes a new view of the fleet. Logs each operator's request once, however
   /// many pools see it.

@@ -38,9 +38,6 @@ namespace {
 using std::chrono::steady_clock;
 using namespace std::chrono_literals;
 
-// A second stop signal within this time is a duplicate, not a request to kill.
-constexpr auto duplicate_window = 1s;
-
 std::vector<int> pool_signals() {
   auto result = deadly_signals();
   result.insert(result.end(),
@@ -125,24 +122,21 @@ public:
   }
 
   int run() {
+    const auto* failure = "http_failed";
     try {
-      service_.emplace(monitor_, held_, pools_.system(), pools_.store(),
-                       source_, settings_, log_);
-    } catch (const std::runtime_error& x) {
-      log_.write(log_level::error, "http_failed", {{"detail", x.what()}});
-      return exit_code_of(x);
-    }
-    try {
+      service_ = start_service(monitor_, held_, pools_.system(), pools_.store(),
+                               source_, settings_, log_);
+      failure = "node_failed";
       if (!settings_.network.listen.empty())
         node_ = start_serving(pools_.system(), pools_.store(), source_,
                               settings_.network, log_, outages_,
                               monitor_.add_node());
     } catch (const std::runtime_error& x) {
-      log_.write(log_level::error, "node_failed", {{"detail", x.what()}});
+      log_.write(log_level::error, failure, {{"detail", x.what()}});
       return exit_code_of(x);
     }
     pools_.start();
-    monitor_.manager().ready();
+    monitor_.manager().send("READY=1");
     loop_.run();
     pools_.end_waits();
     node_.reset();
@@ -202,7 +196,7 @@ private:
 
   void stop(const std::string& signal) {
     auto now = steady_clock::now();
-    if (stops_ == 1 && now - first_stop_ < duplicate_window) {
+    if (stops_ == 1 && now - first_stop_ < duplicate_signal_time) {
       log_.write(log_level::debug, "stopping",
                  {{"signal", signal}, {"repeated", "yes"}});
       return;
@@ -213,7 +207,8 @@ private:
     log_.write(log_level::info, stops_ == 1 ? "stopping" : "stopping_now",
                {{"signal", signal}});
     monitor_.stopping();
-    monitor_.manager().extend_timeout(longest_stop_);
+    monitor_.manager().send(
+      fmt::format("EXTEND_TIMEOUT_USEC={}", longest_stop_.count()));
     pools_.stop(stops_ > 1);
     on_updates();
   }
@@ -221,7 +216,10 @@ private:
   void reload() {
     streams_.reopen(log_);
     children_.reopen_output_files();
-    monitor_.manager().reloading();
+    monitor_.manager().send(fmt::format(
+      "RELOADING=1\nMONOTONIC_USEC={}",
+      std::chrono::floor<duration>(steady_clock::now().time_since_epoch())
+        .count()));
     source_.reload_credentials();
     auto fresh = origin_.read();
     log_problems(fresh, origin_.name, log_);
@@ -280,7 +278,7 @@ private:
           log_.write(log_level::warning, "store_filling",
                      {{"detail", space.warning}});
       });
-  std::optional<service> service_;
+  std::shared_ptr<void> service_;
   std::unique_ptr<node> node_;
 };
 

@@ -11,10 +11,12 @@
 #include "leasehold/http/unit_page.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/metrics/monitor.hpp"
+#include "leasehold/run/poller.hpp"
 #include "leasehold/text/document.hpp"
 
 #include <algorithm>
 #include <condition_variable>
+#include <future>
 #include <mutex>
 #include <optional>
 #include <stop_token>
@@ -39,104 +41,32 @@ constexpr auto ping_timeout = 1s;
 constexpr duration fleet_read_timeout = 1s;
 constexpr duration fleet_metrics_age = 10s;
 
-/// Counts pings and their answers.
-class ping_counter {
-public:
-  /// Whether `actor` answers in time; false once it is gone.
-  bool ping(const caf::actor& actor) {
-    std::unique_lock guard{mtx_};
-    auto mine = ++asked_;
-    post_anon(actor, internal::wake{});
-    return changed_.wait_for(guard, ping_timeout,
-                             [&] { return answered_ >= mine; });
-  }
+/// Whether the scheduler runs a new actor in time.
+bool responds(caf::actor_system& sys) {
+  auto answer = std::make_shared<std::promise<void>>();
+  auto got = answer->get_future();
+  sys.spawn([answer](caf::event_based_actor*) { answer->set_value(); });
+  return got.wait_for(ping_timeout) == std::future_status::ready;
+}
 
-  void answer() {
-    std::lock_guard guard{mtx_};
-    answered_ = asked_;
-    changed_.notify_all();
-  }
-
-private:
-  std::mutex mtx_;
-  std::condition_variable changed_;
-  std::uint64_t asked_ = 0;
-  std::uint64_t answered_ = 0;
-};
-
-/// Answers pings, and probes the store by listing one row.
-class health_actor : public caf::event_based_actor {
-public:
-  health_actor(caf::actor_config& cfg, app::monitor* watch,
-               std::shared_ptr<ping_counter> pings, backend_actor store,
-               duration timeout)
-    : caf::event_based_actor(cfg), watch_(watch), pings_(std::move(pings)),
-      store_(std::move(store)), timeout_(timeout) {
-    // nop
-  }
-
-  const char* name() const override {
-    return "leasehold.health";
-  }
-
-protected:
-  caf::behavior make_behavior() override {
-    probe();
-    return {
-      [this](const internal::wake&) { pings_->answer(); },
-      [this](const internal::flush&) { probe(); },
-    };
-  }
-
-  void on_exit() override {
-    store_ = nullptr;
-  }
-
-private:
-  void probe() {
-    auto sent = steady_clock::now();
-    auto sent_wall = wall_time();
-    list_request request;
-    // Any row will do, or none.
-    request.query.work_id = "leasehold";
-    request.query.limit = 1;
-    // The store's own timeout normally ends the call; this covers a stuck one.
-    post(this, std::move(request))
-      .request(store_, 2 * timeout_ + probe_retry)
-      .then(
-        [this, sent, sent_wall](const backend::listing& got) {
-          auto took
-            = std::chrono::duration_cast<duration>(steady_clock::now() - sent);
-          store_status found;
-          found.code = got.code;
-          found.also = got.also;
-          found.detail = got.detail;
-          found.took = took;
-          found.clock_offset = duration{got.now_us} - (sent_wall + took / 2);
-          note(std::move(found));
-        },
-        [this](const caf::error& err) {
-          store_status found;
-          found.code = ec::unavailable;
-          found.detail = "it is not responding (" + render(err) + ")";
-          note(std::move(found));
-        });
-  }
-
-  void note(store_status found) {
-    found.known = true;
-    found.at = steady_clock::now();
-    auto pause = found.code == ec::none ? probe_interval : probe_retry;
-    watch_->note_store(std::move(found));
-    post(this, internal::flush{}).delay(pause).send(caf::actor{this});
-  }
-
-  // Qualified: actors have a member function of that name.
-  app::monitor* watch_;
-  std::shared_ptr<ping_counter> pings_;
-  backend_actor store_;
-  duration timeout_;
-};
+/// Probes the store by listing one row. Any row will do, or none.
+store_poll probe_for(monitor& watch, duration timeout) {
+  auto take = [&watch](const backend::listing& got, duration took) {
+    watch.note_store(
+      {.known = true,
+       .code = got.code,
+       .also = got.also,
+       .detail = got.detail,
+       .took = took,
+       .clock_offset = duration{got.now_us} - (wall_time() - took / 2),
+       .at = steady_clock::now()});
+  };
+  return {.query = {.work_id = "leasehold", .limit = 1},
+          .timeout = 2 * timeout + probe_retry,
+          .pause = probe_interval,
+          .retry = probe_retry,
+          .take = take};
+}
 
 std::string describe(const std::vector<health_check>& checks, bool verbose) {
   std::string result;
@@ -147,19 +77,22 @@ std::string describe(const std::vector<health_check>& checks, bool verbose) {
   return result.empty() ? "ready\n" : result;
 }
 
-} // namespace
-
-struct service::impl {
+struct service {
   monitor& watch;
   const holdings& held;
   config::http_options options;
   overview_reader fleet;
-  std::shared_ptr<ping_counter> pings = std::make_shared<ping_counter>();
+  caf::actor_system& sys;
   /// Only for the thread that makes pages.
   http::holder_colors colors{};
-  caf::actor health{};
+  caf::actor prober{};
   std::optional<http::server> server{};
   std::jthread reporter{};
+
+  ~service() {
+    if (prober)
+      caf::anon_send_exit(prober, caf::exit_reason::user_shutdown);
+  }
 
   http::response answer_holds(const std::string& work_id) const {
     if (work_id.empty())
@@ -176,7 +109,7 @@ struct service::impl {
     if (x.path == "/holds")
       return answer_holds(http::page_query::parse(x.query).id);
     if (x.path == "/livez") {
-      if (pings->ping(health))
+      if (responds(sys))
         return {200, http::plain_text, "alive\n"};
       return {503, http::plain_text, "the actor system is not responding\n"};
     }
@@ -221,52 +154,40 @@ struct service::impl {
     auto rest = fleet::wait_unless(stop);
     while (!stop.stop_requested()) {
       if (auto now = watch.summary(); now != last_sent)
-        manager.status(last_sent = std::move(now));
+        manager.send("STATUS=" + (last_sent = std::move(now)));
       // The watchdog must fire if the actors hang while this thread runs.
-      if (manager.watchdog() && pings->ping(health))
-        manager.alive();
+      if (manager.watchdog() && responds(sys))
+        manager.send("WATCHDOG=1");
       rest(pause);
     }
   }
 };
 
-service::service(monitor& watch, const holdings& held, caf::actor_system& sys,
-                 backend_actor store, const backend::store_source& source,
-                 const config::file& settings, logger& log)
-  : impl_(new impl{watch, held, settings.http, overview_reader{source}}) {
-  auto serves = !settings.http.listen.empty();
-  if (!serves && !watch.manager().present())
-    return;
-  impl_->health = sys.spawn<health_actor>(
-    &watch, impl_->pings, std::move(store), settings.store.timeout);
-  if (serves) {
-    try {
-      http::server_options options;
-      options.listen = settings.http.listen;
-      options.hosts = settings.http.hosts;
-      options.probes = {"/livez", "/readyz"};
-      options.instant = {"/holds"};
-      impl_->server.emplace(std::move(options), [this](auto& request) {
-        return impl_->answer(request);
-      });
-    } catch (...) {
-      caf::anon_send_exit(impl_->health, caf::exit_reason::user_shutdown);
-      throw;
-    }
-    log.write(log_level::info, "http_listening",
-              {{"address", impl_->server->address()}});
-  }
-  if (watch.manager().present())
-    impl_->reporter = std::jthread{
-      [this](const std::stop_token& stop) { impl_->report(stop); }};
-}
+} // namespace
 
-service::~service() {
-  // The threads that ping the actor end before it.
-  impl_->server.reset();
-  impl_->reporter = {};
-  if (impl_->health)
-    caf::anon_send_exit(impl_->health, caf::exit_reason::user_shutdown);
+std::shared_ptr<void> start_service(monitor& watch, const holdings& held,
+                                    caf::actor_system& sys,
+                                    const backend_actor& store,
+                                    const backend::store_source& source,
+                                    const config::file& settings, logger& log) {
+  auto& options = settings.http;
+  std::shared_ptr<service> own{
+    new service{watch, held, options, overview_reader{source}, sys}};
+  if (!options.listen.empty())
+    own->server.emplace(http::server_options{.listen = options.listen,
+                                             .hosts = options.hosts,
+                                             .probes = {"/livez", "/readyz"},
+                                             .instant = {"/holds"}},
+                        std::bind_front(&service::answer, own.get()));
+  if (own->server || watch.manager().present())
+    own->prober
+      = spawn_poller(sys, store, probe_for(watch, settings.store.timeout));
+  if (own->server)
+    log.write(log_level::info, "http_listening",
+              {{"address", own->server->address()}});
+  if (watch.manager().present())
+    own->reporter = std::jthread{std::bind_front(&service::report, own.get())};
+  return own;
 }
 
 } // namespace leasehold::app

@@ -17,22 +17,12 @@ class monitor;
 /// Publishes the status of a monitor: over HTTP, if `http.listen` is set, and
 /// to the service manager, if there is one. Probes the store periodically, so
 /// that health checks never wait for it.
-class service {
-public:
-  /// @throws std::runtime_error if it cannot listen.
-  service(monitor& watch, const holdings& held, caf::actor_system& sys,
-          backend_actor store, const backend::store_source& source,
-          const config::file& settings, logger& log);
-
-  service(const service&) = delete;
-  service& operator=(const service&) = delete;
-
-  /// @pre The actor system still exists.
-  ~service();
-
-private:
-  struct impl;
-  std::unique_ptr<impl> impl_;
-};
+/// It ends with the result, which must not outlive the actor system.
+/// @throws std::runtime_error if it cannot listen.
+std::shared_ptr<void> start_service(monitor& watch, const holdings& held,
+                                    caf::actor_system& sys,
+                                    const backend_actor& store,
+                                    const backend::store_source& source,
+                                    const config::file& settings, logger& log);
 
 } // namespace leasehold::app

@@ -87,11 +87,7 @@ private:
                      pool_.source.command.end());
     spec.label = pool_.name + " work.command";
     withhold_variables(spec, pool_.run);
-    // The command holds no lease, but it is killed when its `window` (normally
-    // the time left on a lease) ends. So a fixed window serves as its timeout.
-    auto& window_clock = internal::system_window_clock();
-    spec.window = std::make_shared<lease_window>(
-      window_clock, window_clock.now() + list_timeout);
+    spec.set_time_limit(list_timeout);
     process::child_events events;
     events.on_exit = [me = caf::actor{this}](const process::child_exit& how) {
       post_anon(me, child_ended{how});

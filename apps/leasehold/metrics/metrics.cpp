@@ -5,8 +5,8 @@
 #include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/metrics/node_metrics.hpp"
-#include "leasehold/metrics/process_stats.hpp"
 #include "leasehold/metrics/request_labels.hpp"
+#include "leasehold/process/descriptor.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
@@ -16,16 +16,24 @@
 #include <prometheus/histogram.h>
 #include <prometheus/registry.h>
 #include <prometheus/text_serializer.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <deque>
+#include <filesystem>
+#include <fstream>
 #include <initializer_list>
 #include <iterator>
 #include <map>
 #include <mutex>
 #include <optional>
 #include <set>
+#include <sstream>
+#include <string>
+#include <system_error>
 #include <utility>
 
 namespace leasehold::app {
@@ -62,18 +70,16 @@ pm::MetricFamily& family(families& to, std::string name, std::string help,
     pm::MetricFamily{std::move(name), std::move(help), type, {}});
 }
 
-void add(pm::MetricFamily& to, double value,
+void add(pm::MetricFamily& to, auto value,
          std::vector<pm::ClientMetric::Label> labels = {}) {
   pm::ClientMetric item;
   item.label = std::move(labels);
-  if (to.type == pm::MetricType::Counter)
-    item.counter.value = value;
-  else
-    item.gauge.value = value;
+  (to.type == pm::MetricType::Counter ? item.counter.value : item.gauge.value)
+    = static_cast<double>(value);
   to.metric.push_back(std::move(item));
 }
 
-void add_single(families& to, std::string name, std::string help, double value,
+void add_single(families& to, std::string name, std::string help, auto value,
                 pm::MetricType type = pm::MetricType::Gauge) {
   add(family(to, std::move(name), std::move(help), type), value);
 }
@@ -100,14 +106,12 @@ void add_pools(families& to, const process_status& now) {
     "Longest time that any running unit has gone without a checkpoint.");
   for (auto& pool : now.pools) {
     auto counts = count(pool);
-    add(
-      wanted,
-      static_cast<double>(pool.units.size() - counts.in(shown_phase::retired)),
-      {{"pool", pool.name}});
-    add(held, static_cast<double>(counts.held), {{"pool", pool.name}});
+    add(wanted, pool.units.size() - counts.in(shown_phase::retired),
+        {{"pool", pool.name}});
+    add(held, counts.held, {{"pool", pool.name}});
     for (std::size_t i = 0; i < counts.phases.size(); ++i)
       add(
-        slots, static_cast<double>(counts.phases.at(i)),
+        slots, counts.phases.at(i),
         {{"pool", pool.name}, {"state", std::string{unit_phase_names.at(i)}}});
     add(ttl, to_seconds(pool.ttl), {{"pool", pool.name}});
     add(age, oldest_checkpoint(pool, now.now), {{"pool", pool.name}});
@@ -125,10 +129,8 @@ void add_shares(families& to, const process_status& now) {
   for (auto& pool : now.pools) {
     add(members, pool.members, {{"pool", pool.name}});
     add(share, pool.share, {{"pool", pool.name}});
-    add(stops, static_cast<double>(pool.handovers),
-        {{"pool", pool.name}, {"reason", "handover"}});
-    add(stops, static_cast<double>(pool.pauses),
-        {{"pool", pool.name}, {"reason", "pause"}});
+    add(stops, pool.handovers, {{"pool", pool.name}, {"reason", "handover"}});
+    add(stops, pool.pauses, {{"pool", pool.name}, {"reason", "pause"}});
   }
 }
 
@@ -139,8 +141,8 @@ void add_wishes(families& to, const fleet::view& view) {
   using fleet::wish_kind;
   for (auto kind : {wish_kind::pause, wish_kind::handover, wish_kind::drain})
     add(counts,
-        static_cast<double>(
-          std::ranges::count(view.wishes, kind, &fleet::wish::kind)),
+
+        std::ranges::count(view.wishes, kind, &fleet::wish::kind),
         {{"kind", to_string(kind)}});
   auto& starts = family(to, "leasehold_wish_start_timestamp_seconds",
                         "When a wish was made.");
@@ -169,7 +171,7 @@ void add_shards(families& to, const fleet::overview& all) {
   auto& entities
     = family(to, "leasehold_shard_entities", "Active entities of a shard.");
   for (auto& [id, x] : shards)
-    add(entities, static_cast<double>(x.active_entities), {{"shard", id}});
+    add(entities, x.active_entities, {{"shard", id}});
   auto& rates = family(to, "leasehold_shard_requests_per_second",
                        "Recent rate of requests to the entities of a shard.");
   for (auto& [id, x] : shards)
@@ -199,7 +201,7 @@ void add_fleet(families& to, const fleet::overview& all) {
                        "Units of work in the store, by condition.");
   for (auto& [pool, found] : count_by_pool(all))
     for (std::size_t i = 0; i < found.size(); ++i)
-      add(units, static_cast<double>(found.at(i)),
+      add(units, found.at(i),
           {{"condition", to_string(static_cast<fleet::unit_condition>(i))},
            {"pool", pool}});
   add_single(to, "leasehold_fleet_complete",
@@ -232,8 +234,7 @@ void add_elections(families& to, const process_status& now) {
     for (auto [change, times] :
          {std::pair{"elected", x.elected}, std::pair{"lost", x.lost},
           std::pair{"relinquished", x.relinquished}})
-      add(changes, static_cast<double>(times),
-          {{"change", change}, {"election", x.name}});
+      add(changes, times, {{"change", change}, {"election", x.name}});
   }
 }
 
@@ -245,7 +246,7 @@ void add_store(families& to, const process_status& now) {
   auto& sessions
     = family(to, "leasehold_store_sessions", "Store sessions by state.");
   for (std::size_t i = 0; i < now.sessions.size(); ++i)
-    add(sessions, static_cast<double>(now.sessions.at(i)),
+    add(sessions, now.sessions.at(i),
         {{"state", std::string{session_state_names.at(i)}}});
   if (now.store.known && now.store.code == ec::none)
     add_single(to, "leasehold_clock_offset_seconds",
@@ -254,11 +255,10 @@ void add_store(families& to, const process_status& now) {
   if (now.store_quota_bytes == 0)
     return;
   add_single(to, "leasehold_store_used_bytes",
-             "How much of its quota the store uses.",
-             static_cast<double>(now.store_used_bytes));
+             "How much of its quota the store uses.", now.store_used_bytes);
   add_single(to, "leasehold_store_quota_bytes",
              "The size at which the store refuses writes.",
-             static_cast<double>(now.store_quota_bytes));
+             now.store_quota_bytes);
 }
 
 void add_certificates(families& to, const process_status& now) {
@@ -269,8 +269,8 @@ void add_certificates(families& to, const process_status& now) {
   for (auto& [use, term] : now.certificates) {
     std::vector<pm::ClientMetric::Label> labels{
       {"file", term.is_ca ? "ca" : "certificate"}, {"use", use}};
-    add(start, static_cast<double>(term.from), labels);
-    add(end, static_cast<double>(term.until), labels);
+    add(start, term.from, labels);
+    add(end, term.until, labels);
   }
 }
 
@@ -290,18 +290,41 @@ void add_program(families& to, const process_status& now) {
 }
 
 void add_process(families& to, const process_status& now) {
-  auto stats = read_process_stats();
-  add_single(to, "process_cpu_seconds_total",
-             "User and system time of the process.", stats.cpu_seconds,
-             pm::MetricType::Counter);
+  // proc(5) numbers the fields of /proc/self/stat from 1; the second is a name
+  // in parentheses that may contain anything.
+  enum : std::uint8_t {
+    state = 3,
+    utime = 14,
+    stime = 15,
+    threads = 20,
+    vsize = 23,
+    rss = 24
+  };
+
+  std::string text;
+  std::getline(std::ifstream{"/proc/self/stat"}, text);
+  auto words = internal::split(text.substr(text.rfind(") ") + 1), ' ');
+  words.resize(rss);
+  auto field = [&words](std::size_t number) {
+    return std::strtod(words[number - state + 1].c_str(), nullptr);
+  };
+  // One of the descriptors is that of the folder itself.
+  auto open_fds = std::ssize(process::numbered_entries("/proc/self/fd")) - 1;
+  rlimit limit{};
+  getrlimit(RLIMIT_NOFILE, &limit);
+  add_single(
+    to, "process_cpu_seconds_total", "User and system time of the process.",
+    (field(utime) + field(stime)) / static_cast<double>(sysconf(_SC_CLK_TCK)),
+    pm::MetricType::Counter);
   add_single(to, "process_resident_memory_bytes", "Resident memory.",
-             stats.resident_bytes);
+             field(rss) * static_cast<double>(sysconf(_SC_PAGESIZE)));
   add_single(to, "process_virtual_memory_bytes", "Virtual memory.",
-             stats.virtual_bytes);
-  add_single(to, "process_open_fds", "Open file descriptors.", stats.open_fds);
+             field(vsize));
+  add_single(to, "process_open_fds", "Open file descriptors.",
+             std::max(open_fds, 0L));
   add_single(to, "process_max_fds", "Limit of open file descriptors.",
-             stats.max_fds);
-  add_single(to, "process_threads", "Threads.", stats.threads);
+             limit.rlim_cur);
+  add_single(to, "process_threads", "Threads.", field(threads));
   add_single(to, "process_start_time_seconds",
              "When the process started, since the Unix epoch.",
              static_cast<double>(now.started_us) / 1e6);
@@ -329,48 +352,13 @@ void merge_families(std::vector<pm::MetricFamily>& to,
 
 // -- counters -----------------------------------------------------------------
 
-/// Each pool has its own, so that its series go with it.
-struct all_families {
-  pm::Registry registry;
+counters& counter_in(pm::Registry& to, const char* name, const char* help) {
+  return pm::BuildCounter().Name(name).Help(help).Register(to);
+}
 
-  counters& count(const char* name, const char* help) {
-    return pm::BuildCounter().Name(name).Help(help).Register(registry);
-  }
-
-  histograms& observe(const char* name, const char* help) {
-    return pm::BuildHistogram().Name(name).Help(help).Register(registry);
-  }
-
-  counters& acquisitions
-    = count("leasehold_acquisitions_total", "Attempts to acquire a lease.");
-  counters& renewals
-    = count("leasehold_renewals_total", "Attempts to renew a lease.");
-  histograms& margin
-    = observe("leasehold_renewal_margin_seconds",
-              "Time left in the lease window when a renewal was confirmed; "
-              "buckets are fractions of the pool's ttl.");
-  counters& checkpoints
-    = count("leasehold_checkpoints_total", "Attempts to store a checkpoint.");
-  histograms& checkpoint_size
-    = observe("leasehold_checkpoint_size_bytes", "Size of stored checkpoints.");
-  counters& releases = count("leasehold_releases_total", "Released leases.");
-  counters& losses
-    = count("leasehold_losses_total", "Leases that this process lost.");
-  counters& takeovers
-    = count("leasehold_takeovers_total", "Units of work that were taken over.");
-  histograms& handoff_gaps
-    = observe("leasehold_handoff_gap_seconds",
-              "Time a unit spent without a holder before a takeover.");
-  histograms& stops
-    = observe("leasehold_stop_seconds",
-              "Time from a loss or stop request until the work ended.");
-  counters& exits
-    = count("leasehold_process_exits_total", "Command processes that exited.");
-  histograms& requests
-    = observe("leasehold_store_request_duration_seconds",
-              "Store latency per lease operation; operations that share a "
-              "statement count once each.");
-};
+histograms& histogram_in(pm::Registry& to, const char* name, const char* help) {
+  return pm::BuildHistogram().Name(name).Help(help).Register(to);
+}
 
 /// The series of one pool for each value of one label; made at the start, so
 /// that counting takes no lock and nothing appears late.
@@ -412,35 +400,17 @@ private:
   std::map<std::pair<std::string_view, std::string_view>, pm::Histogram*> all_;
 };
 
-class pool_metrics_impl final : public pool_metrics {
+class pool_counters {
 public:
-  pool_metrics_impl(const std::shared_ptr<all_families>& in,
-                    const request_times& times,
-                    const std::atomic<steady_clock::rep>& stop_began,
-                    const std::string& pool, duration ttl,
-                    std::string holder_id)
-    : families_(in), times_(times), stop_began_(stop_began),
-      holder_id_(std::move(holder_id)),
-      acquisitions_(in->acquisitions, pool, "outcome",
-                    {"granted", "held", "not_due", "error"}),
-      renewals_(in->renewals, pool, "outcome",
-                {"ok", "fenced", "expired", "error"}),
-      margin_(in->margin.Add({{"pool", pool}}, margin_buckets(ttl))),
-      checkpoints_(in->checkpoints, pool, "outcome",
-                   {"ok", "fenced", "expired", "error"}),
-      checkpoint_size_(in->checkpoint_size.Add({{"pool", pool}}, size_buckets)),
-      releases_(in->releases, pool, "exit",
-                {"finished", "abandoned", "retired"}),
-      losses_(in->losses, pool, "reason", {"fenced", "expired", "window"}),
-      takeovers_(in->takeovers, pool, "handoff", {"clean", "crash"}),
-      handoff_gaps_(in->handoff_gaps, pool, "handoff", {"clean", "crash"},
-                    gap_buckets),
-      stops_(in->stops, pool, "cause", {"loss", "stop"}, stop_buckets),
-      exits_(in->exits, pool, "ending", {"ok", "error", "signal", "killed"}) {
+  pool_counters(std::shared_ptr<pm::Registry> own, const request_times& times,
+                const std::atomic<steady_clock::rep>& stop_began,
+                std::string pool, duration ttl, std::string holder_id)
+    : own_(std::move(own)), times_(times), stop_began_(stop_began),
+      pool_(std::move(pool)), ttl_(ttl), holder_id_(std::move(holder_id)) {
     // nop
   }
 
-  void note_exit(const process::child_exit& how) override {
+  void note_exit(const process::child_exit& how) {
     using kind = process::child_exit::kind;
     auto* ending = how.killed                                 ? "killed"
                    : how.how == kind::signalled               ? "signal"
@@ -449,7 +419,7 @@ public:
     exits_[ending].Increment();
   }
 
-  void read(const event_view& x) override {
+  void read(const event_view& x) {
     auto code = x.result.code;
     switch (x.kind) {
       case event_kind::acquire:
@@ -542,21 +512,74 @@ private:
         to_seconds(now.time_since_epoch() - steady_clock::duration{began}));
   }
 
-  std::shared_ptr<all_families> families_;
+  /// Each pool has its own, so that its series go with it.
+  std::shared_ptr<pm::Registry> own_;
   const request_times& times_;
   const std::atomic<steady_clock::rep>& stop_began_;
+  std::string pool_;
+  duration ttl_;
   std::string holder_id_;
-  series<pm::Counter> acquisitions_;
-  series<pm::Counter> renewals_;
-  pm::Histogram& margin_;
-  series<pm::Counter> checkpoints_;
-  pm::Histogram& checkpoint_size_;
-  series<pm::Counter> releases_;
-  series<pm::Counter> losses_;
-  series<pm::Counter> takeovers_;
-  series<pm::Histogram> handoff_gaps_;
-  series<pm::Histogram> stops_;
-  series<pm::Counter> exits_;
+  series<pm::Counter> acquisitions_{counter_in(*own_,
+                                               "leasehold_acquisitions_total",
+                                               "Attempts to acquire a lease."),
+                                    pool_,
+                                    "outcome",
+                                    {"granted", "held", "not_due", "error"}};
+  series<pm::Counter> renewals_{
+    counter_in(*own_, "leasehold_renewals_total", "Attempts to renew a lease."),
+    pool_,
+    "outcome",
+    {"ok", "fenced", "expired", "error"}};
+  pm::Histogram& margin_
+    = histogram_in(*own_, "leasehold_renewal_margin_seconds",
+                   "Time left in the lease window when a renewal was "
+                   "confirmed; buckets are fractions of the pool's ttl.")
+        .Add({{"pool", pool_}}, margin_buckets(ttl_));
+  series<pm::Counter> checkpoints_{
+    counter_in(*own_, "leasehold_checkpoints_total",
+               "Attempts to store a checkpoint."),
+    pool_,
+    "outcome",
+    {"ok", "fenced", "expired", "error"}};
+  pm::Histogram& checkpoint_size_
+    = histogram_in(*own_, "leasehold_checkpoint_size_bytes",
+                   "Size of stored checkpoints.")
+        .Add({{"pool", pool_}}, size_buckets);
+  series<pm::Counter> releases_{
+    counter_in(*own_, "leasehold_releases_total", "Released leases."),
+    pool_,
+    "exit",
+    {"finished", "abandoned", "retired"}};
+  series<pm::Counter> losses_{counter_in(*own_, "leasehold_losses_total",
+                                         "Leases that this process lost."),
+                              pool_,
+                              "reason",
+                              {"fenced", "expired", "window"}};
+  series<pm::Counter> takeovers_{
+    counter_in(*own_, "leasehold_takeovers_total",
+               "Units of work that were taken over."),
+    pool_,
+    "handoff",
+    {"clean", "crash"}};
+  series<pm::Histogram> handoff_gaps_{
+    histogram_in(*own_, "leasehold_handoff_gap_seconds",
+                 "Time a unit spent without a holder before a takeover."),
+    pool_,
+    "handoff",
+    {"clean", "crash"},
+    gap_buckets};
+  series<pm::Histogram> stops_{
+    histogram_in(*own_, "leasehold_stop_seconds",
+                 "Time from a loss or stop request until the work ended."),
+    pool_,
+    "cause",
+    {"loss", "stop"},
+    stop_buckets};
+  series<pm::Counter> exits_{counter_in(*own_, "leasehold_process_exits_total",
+                                        "Command processes that exited."),
+                             pool_,
+                             "ending",
+                             {"ok", "error", "signal", "killed"}};
   std::mutex mtx_;
   /// The runs that have not ended, each with the time of its loss, if any.
   std::map<internal::lease_key, std::optional<steady_time>> runs_;
@@ -565,28 +588,30 @@ private:
 } // namespace
 
 struct metrics::impl {
-  all_families all;
-  request_times times{all.requests};
+  pm::Registry registry;
+  request_times times{
+    histogram_in(registry, "leasehold_store_request_duration_seconds",
+                 "Store latency per lease operation; operations that share a "
+                 "statement count once each.")};
   std::atomic<steady_clock::rep> stop_began{0};
   std::mutex mtx;
-  std::map<std::string, std::shared_ptr<all_families>> pools;
+  std::map<std::string, std::shared_ptr<pm::Registry>> pools;
 };
 
-metrics::metrics() : impl_(std::make_unique<impl>()) {
+metrics::metrics() : impl_(std::make_shared<impl>()) {
   // nop
 }
 
-metrics::~metrics() = default;
-
-std::shared_ptr<pool_metrics> metrics::add_pool(const std::string& name,
-                                                duration ttl,
-                                                const std::string& holder_id) {
+pool_metrics metrics::add_pool(const std::string& name, duration ttl,
+                               const std::string& holder_id) {
   std::lock_guard guard{impl_->mtx};
   auto& own = impl_->pools[name];
   if (!own)
-    own = std::make_shared<all_families>();
-  return std::make_shared<pool_metrics_impl>(
+    own = std::make_shared<pm::Registry>();
+  auto all = std::make_shared<pool_counters>(
     own, impl_->times, impl_->stop_began, name, ttl, holder_id);
+  return {std::bind_front(&pool_counters::read, all),
+          std::bind_front(&pool_counters::note_exit, all)};
 }
 
 void metrics::remove_pool(const std::string& name) {
@@ -595,7 +620,7 @@ void metrics::remove_pool(const std::string& name) {
 }
 
 std::shared_ptr<node_observer> metrics::add_node() {
-  return count_node_in(impl_->all.registry);
+  return count_node_in(impl_->registry);
 }
 
 void metrics::begin_stop() {
@@ -606,11 +631,11 @@ void metrics::begin_stop() {
 
 std::string metrics::render(const process_status& now,
                             const fleet::overview* fleet) const {
-  auto counted = impl_->all.registry.Collect();
+  auto counted = impl_->registry.Collect();
   {
     std::lock_guard guard{impl_->mtx};
     for (auto& [name, own] : impl_->pools)
-      merge_families(counted, own->registry.Collect());
+      merge_families(counted, own->Collect());
   }
   families all;
   add_pools(all, now);

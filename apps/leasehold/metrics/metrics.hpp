@@ -13,13 +13,9 @@
 namespace leasehold::app {
 
 /// Counts what the leases and slots of one pool do. Thread-safe.
-class pool_metrics {
-public:
-  virtual ~pool_metrics() = default;
-
-  virtual void read(const event_view& x) = 0;
-
-  virtual void note_exit(const process::child_exit& how) = 0;
+struct pool_metrics {
+  event_reader read;
+  std::function<void(const process::child_exit&)> note_exit;
 };
 
 /// All metrics of the process: docs/reference/metrics.md. No label has values
@@ -28,11 +24,10 @@ public:
 class metrics {
 public:
   metrics();
-  ~metrics();
 
   /// @param holder_id Who we are; a predecessor of that name is no takeover.
-  std::shared_ptr<pool_metrics> add_pool(const std::string& name, duration ttl,
-                                         const std::string& holder_id);
+  pool_metrics add_pool(const std::string& name, duration ttl,
+                        const std::string& holder_id);
 
   /// Drops its series, which `add_pool` would continue.
   void remove_pool(const std::string& name);
@@ -49,7 +44,7 @@ public:
 
 private:
   struct impl;
-  std::unique_ptr<impl> impl_;
+  std::shared_ptr<impl> impl_;
 };
 
 } // namespace leasehold::app

@@ -45,13 +45,13 @@ pool_watch monitor::add_pool(const config::pool& pool) {
   auto counters = metrics_.add_pool(pool.name, pool.ttl, own_.holder_id);
   auto lines = std::make_shared<event_log>(log_, outages_, pool.name, pool.ttl);
   std::lock_guard guard{mtx_};
-  std::erase_if(pools_, [&](auto& each) { return each.name == pool.name; });
-  pools_.push_back({pool.name, board});
+  std::erase_if(pools_, [&](auto& each) { return each->name() == pool.name; });
+  pools_.push_back(board);
   return {stream_events_to({held_.reader(pool.name, pool.ttl, pool.margin),
-                            reader_of(board), reader_of(counters),
+                            reader_of(board), counters.read,
                             reader_of(&outages_), reader_of(lines)}),
-          std::bind_front(&event_log::note_lost_run, lines),
-          std::bind_front(&pool_metrics::note_exit, counters), board};
+          std::bind_front(&event_log::note_lost_run, lines), counters.note_exit,
+          board};
 }
 
 election_watch monitor::add_election(const config::pool& election) {
@@ -82,14 +82,14 @@ void monitor::set_work(const std::string& pool,
                        const std::vector<std::string>& work_ids) {
   std::lock_guard guard{mtx_};
   for (auto& each : pools_)
-    if (each.name == pool)
-      each.board->set_work(work_ids);
+    if (each->name() == pool)
+      each->set_work(work_ids);
 }
 
 void monitor::remove_pool(const std::string& pool) {
   metrics_.remove_pool(pool);
   std::lock_guard guard{mtx_};
-  std::erase_if(pools_, [&](auto& each) { return each.name == pool; });
+  std::erase_if(pools_, [&](auto& each) { return each->name() == pool; });
 }
 
 void monitor::note_store(store_status x) {
@@ -117,10 +117,6 @@ void monitor::note_view(fleet::view x) {
   own_.view = std::move(x);
 }
 
-backend::store_ptr monitor::watch(backend::store_ptr session) {
-  return sessions_.watch(std::move(session));
-}
-
 void monitor::reloaded(bool good) {
   {
     std::lock_guard guard{mtx_};
@@ -128,30 +124,26 @@ void monitor::reloaded(bool good) {
     if (good)
       own_.last_good_reload_us = wall_time().count();
   }
-  manager_.ready();
+  manager_.send("READY=1");
 }
 
 void monitor::stopping() {
-  draining_ = true;
   metrics_.begin_stop();
-  manager_.stopping();
+  manager_.send("STOPPING=1");
+  std::lock_guard guard{mtx_};
+  own_.draining = true;
 }
 
 process_status monitor::status() const {
-  process_status result;
-  std::vector<entry> pools;
-  std::vector<std::shared_ptr<election_board>> elections;
-  {
-    std::lock_guard guard{mtx_};
-    result = own_;
-    pools = pools_;
-    elections = elections_;
-  }
+  std::unique_lock guard{mtx_};
+  auto result = own_;
+  auto pools = pools_;
+  auto elections = elections_;
+  guard.unlock();
   for (auto& each : pools)
-    result.pools.push_back(each.board->status());
+    result.pools.push_back(each->status());
   for (auto& each : elections)
     result.elections.push_back(each->status());
-  result.draining = draining_;
   result.outage = outages_.down();
   result.sessions = sessions_.count();
   result.events = log_.recent();

@@ -81,9 +81,11 @@ public:
   void note_view(fleet::view x);
 
   /// Counts a session of the store as long as it lives.
-  backend::store_ptr watch(backend::store_ptr session);
+  backend::store_ptr watch(backend::store_ptr session) {
+    return sessions_.watch(std::move(session));
+  }
 
-  /// Ends a reload that `service_manager::reloading` has announced.
+  /// Ends a reload that was announced to the service manager.
   void reloaded(bool good);
 
   void stopping();
@@ -110,22 +112,16 @@ public:
   }
 
 private:
-  struct entry {
-    std::string name;
-    std::shared_ptr<pool_board> board;
-  };
-
   service_manager manager_;
   logger& log_;
   outage_log& outages_;
   held_leases held_;
   metrics metrics_;
   session_board sessions_;
-  std::atomic<bool> draining_{false};
   mutable std::mutex mtx_;
   /// Without the fields that `status` collects from the other members.
   process_status own_;
-  std::vector<entry> pools_;
+  std::vector<std::shared_ptr<pool_board>> pools_;
   std::vector<std::shared_ptr<election_board>> elections_;
 };
 

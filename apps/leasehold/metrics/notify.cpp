@@ -38,33 +38,6 @@ service_manager::service_manager() : address_(take_variable("NOTIFY_SOCKET")) {
     watchdog_ = duration{every};
 }
 
-void service_manager::ready() const {
-  send("READY=1");
-}
-
-void service_manager::reloading() const {
-  timespec now{};
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  send("RELOADING=1\nMONOTONIC_USEC="
-       + std::to_string(now.tv_sec * 1'000'000 + now.tv_nsec / 1000));
-}
-
-void service_manager::stopping() const {
-  send("STOPPING=1");
-}
-
-void service_manager::extend_timeout(duration time) const {
-  send("EXTEND_TIMEOUT_USEC=" + std::to_string(time.count()));
-}
-
-void service_manager::alive() const {
-  send("WATCHDOG=1");
-}
-
-void service_manager::status(std::string_view text) const {
-  send("STATUS=" + std::string{text});
-}
-
 void service_manager::send(const std::string& text) const {
   if (!fd_)
     return;

@@ -27,25 +27,10 @@ public:
     return watchdog_;
   }
 
-  void ready() const;
-
-  /// `ready` must follow.
-  void reloading() const;
-
-  void stopping() const;
-
-  /// Extends the service's stop timeout to at least `time` from now.
-  void extend_timeout(duration time) const;
-
-  /// Resets the watchdog.
-  void alive() const;
-
-  /// One line, for `systemctl status`.
-  void status(std::string_view text) const;
-
-private:
+  /// Sends assignments such as "READY=1", one in each line.
   void send(const std::string& text) const;
 
+private:
   std::string address_;
   process::descriptor fd_;
   std::optional<duration> watchdog_;

@@ -19,6 +19,10 @@ public:
   pool_board(std::string name, std::uint32_t max_held, duration ttl,
              const held_leases& held);
 
+  const std::string& name() const noexcept {
+    return pool_.name;
+  }
+
   /// Replaces the units of the pool. Those that stay keep their status.
   void set_work(const std::vector<std::string>& work_ids);
 

@@ -5,6 +5,7 @@
 
 #include "leasehold/process/descriptor.hpp"
 
+#include <chrono>
 #include <csignal>
 #include <functional>
 #include <string>
@@ -12,6 +13,9 @@
 #include <vector>
 
 namespace leasehold::app {
+
+/// A second stop signal within this time is a duplicate, not a request to kill.
+inline constexpr std::chrono::seconds duplicate_signal_time{1};
 
 /// Signals that by default would kill this process and leave its leases held.
 /// Excludes faults such as SEGV, and signals that `run` or `pool` handle.

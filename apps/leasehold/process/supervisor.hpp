@@ -97,6 +97,12 @@ struct child_spec {
   /// happens. Covers the time that the kernel needs to end processes; not less
   /// than 50ms is sensible.
   duration kill_before = std::chrono::milliseconds{100};
+
+  /// For a command that holds no lease: a fixed window serves as its timeout.
+  void set_time_limit(duration limit) {
+    auto& clock = internal::system_window_clock();
+    window = std::make_shared<lease_window>(clock, clock.now() + limit);
+  }
 };
 
 /// How a child ended.

@@ -16,9 +16,6 @@
 
 namespace leasehold::app {
 
-/// A second stop signal within this time is a duplicate, not a request to kill.
-inline constexpr std::chrono::seconds duplicate_signal_time{1};
-
 /// Divides the signals into those that we handle and those that our parent left
 /// ignored, as nohup does. The latter stay ignored, for the command too.
 struct signal_sets {

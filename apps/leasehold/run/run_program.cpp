@@ -13,6 +13,7 @@
 #include "leasehold/run/choices.hpp"
 #include "leasehold/run/command_actors.hpp"
 #include "leasehold/run/leased_command.hpp"
+#include "leasehold/run/poller.hpp"
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/quota_watch.hpp"
@@ -59,32 +60,6 @@ caf::actor spawn_caller(caf::actor_system& sys, const Handle& target, Call call,
             [=](const caf::error&) { on_reply(); });
     return {[=](stop_mode how) { post(self, Stop{0, how}).send(target); }};
   });
-}
-
-/// Updates the wait display regularly with the time that the current holder's
-/// lease has left.
-caf::behavior refresh_display(caf::event_based_actor* self,
-                              const backend_actor& store,
-                              const run_settings* settings,
-                              wait_display* display) {
-  list_request request;
-  request.query.work_id = settings->work_id;
-  auto again = [self, request] {
-    post(self, request).delay(poll_interval).send(caf::actor{self});
-  };
-  again();
-  return {[=](const list_request& x) {
-    if (!display->shows_record())
-      return again();
-    post(self, x)
-      .request(store, 2 * settings->store_timeout)
-      .then(
-        [=](const backend::listing& got) {
-          display->update(got);
-          again();
-        },
-        [=](const caf::error&) { again(); });
-  }};
 }
 
 /// Connects the command to the actors, and runs the main thread's event loop.
@@ -143,7 +118,14 @@ private:
                  settings_.every, settings_.once},
         on_reply));
     if (waits && settings_.places == 0 && isatty(STDERR_FILENO) != 0)
-      all.own(sys.spawn(refresh_display, store, &settings_, &display_));
+      // The display shows the time that the current holder's lease has left.
+      all.own(spawn_poller(
+        sys, store,
+        {.query = {.work_id = settings_.work_id},
+         .timeout = 2 * settings_.store_timeout,
+         .pause = poll_interval,
+         .take = [this](auto& got, duration) { display_.update(got); },
+         .is_wanted = [this] { return display_.shows_record(); }}));
   }
 
   runner_actor spawn_command_runner(caf::actor_system& sys,
@@ -337,11 +319,7 @@ private:
                         {"LEASEHOLD_HOLDER_ID", settings_.holder},
                         {"LEASEHOLD_TOKEN", std::to_string(lost_token)}};
     spec.removed_environment = {"LEASEHOLD_STORE"};
-    // The hook holds no lease, but it is killed when its `window` (normally the
-    // time left on a lease) ends. So a fixed window serves as its timeout.
-    auto& clock = internal::system_window_clock();
-    spec.window
-      = std::make_shared<lease_window>(clock, clock.now() + hook_timeout);
+    spec.set_time_limit(hook_timeout);
     process::child_events events;
     events.on_exit = [this](const process::child_exit&) {
       loop_.post([this] {
