@@ -7,8 +7,6 @@
 
 #include <pthread.h>
 
-#include <algorithm>
-#include <atomic>
 #include <cstdio>
 #include <cstring>
 #include <list>

@@ -300,21 +300,19 @@ int leasehold_await(leasehold_job* job, const leasehold_grant** grant) {
 int leasehold_acquire(leasehold_client* client, const char* work_id,
                       const leasehold_terms* terms, leasehold_job** job,
                       const leasehold_grant** grant) {
-  if (auto code = guarded([&] { output("job", job), output("grant", grant); }))
-    return code;
   std::shared_ptr<blocking::thread_holds> holds;
   leasehold_terms own{};
   if (auto code = guarded([&] {
+        output("job", job);
+        output("grant", grant);
         holds = blocking::open_run::holds_of(clients::get(client)->leases)
                   .shared_from_this();
         own = sized("terms", terms, offsetof(leasehold_terms, afresh));
         own.size = sizeof own;
         own.nested
           = own.nested != 0 || holds->has(text("work_id", work_id)) ? 1 : 0;
+        request(client, work_id, &own, job, own_step);
       }))
-    return code;
-  if (auto code
-      = guarded([&] { request(client, work_id, &own, job, own_step); }))
     return code;
   auto code = leasehold_await(*job, grant);
   if (code == LEASEHOLD_OK)

@@ -6,9 +6,8 @@
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/lease_system.hpp"
 
-#include <sys/resource.h>
-
 #include <algorithm>
+#include <ctime>
 #include <random>
 #include <stdexcept>
 #include <thread>
@@ -30,12 +29,7 @@ constexpr duration bench_ttl = 1min;
 constexpr std::size_t most_open_calls = 1000;
 
 double cpu_seconds() {
-  rusage use{};
-  getrusage(RUSAGE_SELF, &use);
-  auto seconds = [](const timeval& x) {
-    return static_cast<double>(x.tv_sec) + static_cast<double>(x.tv_usec) / 1e6;
-  };
-  return seconds(use.ru_utime) + seconds(use.ru_stime);
+  return static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
 }
 
 /// Measures the elapsed time and the processor time of one measurement.

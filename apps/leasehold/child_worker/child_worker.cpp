@@ -40,12 +40,13 @@ constexpr auto renewal_poll = 100ms;
 // costs a statement.
 constexpr auto progress_interval = 1s;
 
+struct child_call {
+  process::child_request request;
+  process::child_events::answer_function answer;
+};
+
 process::child_reply refusal_of(const caf::error& err) {
-  process::child_reply refusal;
-  refusal.code = code_of(err);
-  refusal.also = also_of(err);
-  refusal.detail = render(err);
-  return refusal;
+  return {code_of(err), also_of(err), render(err), {}};
 }
 
 /// Whether the child was ended by a stop signal that leasehold did not send.
@@ -109,17 +110,7 @@ protected:
                  ? event::stop_requested
                  : event::kill_requested);
       },
-      [this](child_ended& x) { on_child_end(x); },
-      [this](child_call& x) { answer(std::move(x)); },
-      [this](const final_check_due& x) {
-        if (x.is_repeat)
-          check_final_state();
-        else
-          watch_final_check();
-      },
-      [this](const window_poll_due&) { poll_window(); },
-      [this](const checkpoint_due&) { flush_delayed(); },
-      [this](const progress_due&) { store_progress(); });
+      [](actor_task& x) { x.run(); });
   }
 
   void on_exit() override {
@@ -162,7 +153,7 @@ private:
       case worker_effect::poll_window:
         return poll_window();
       case worker_effect::poll_window_later:
-        return remind(window_poll_due{}, renewal_poll);
+        return remind(&child_worker::poll_window, renewal_poll);
       case worker_effect::save:
         return save();
       case worker_effect::give_up:
@@ -172,9 +163,9 @@ private:
     }
   }
 
-  template <class Message>
-  void remind(Message message, std::chrono::nanoseconds delay) {
-    post(this, message)
+  /// Calls `what` with this actor after `delay`.
+  void remind(auto what, std::chrono::nanoseconds delay) {
+    post(this, actor_task{std::bind_front(what, this)})
       .delay(std::max(std::chrono::ceil<duration>(delay), duration{0}))
       .send(caf::actor{this});
   }
@@ -189,14 +180,15 @@ private:
   void start() {
     auto me = caf::actor{this};
     auto events = plan_.events;
-    events.on_exit = [me, tell = events.on_exit](const auto& how) {
+    events.on_exit = [this, me, tell = events.on_exit](const auto& how) {
       if (tell)
         tell(how);
-      post_anon(me, child_ended{how});
+      post_anon(me, actor_task{[this, how] { on_child_end(how, false); }});
     };
-    events.on_request = [me](process::child_request request,
-                             process::child_events::answer_function reply) {
-      post_anon(me, child_call{std::move(request), std::move(reply)});
+    events.on_request = [this, me](auto request, auto reply) {
+      auto call
+        = std::make_shared<child_call>(std::move(request), std::move(reply));
+      post_anon(me, actor_task{[this, call] { answer(std::move(*call)); }});
     };
     events.on_too_large = [job = job_, tell = plan_.on_refused] {
       internal::note_checkpoint(job.hold, ec::state_too_large);
@@ -232,12 +224,15 @@ private:
     return to_string(why == release_reason::none ? release_reason::stop : why);
   }
 
-  void on_child_end(child_ended& end) {
-    auto& how = end.how;
+  /// With `has_waited`, the signal that ended the child has had time to reach
+  /// this process too.
+  void on_child_end(process::child_exit how, bool has_waited) {
     if (plan_.is_stopping && was_stopped_by_others(how)) {
       how.stop_requested = plan_.is_stopping();
-      if (!how.stop_requested && !std::exchange(end.has_waited, true))
-        return remind(end, signal_spread);
+      if (!how.stop_requested && !has_waited)
+        return remind(
+          [how](child_worker* self) { self->on_child_end(how, true); },
+          signal_spread);
     }
     if (how.stop_requested && !how.is_cut_off && overdue_ == ec::none)
       job_.control->request_stop(release_reason::stop);
@@ -297,7 +292,7 @@ private:
     // limit nor an operator's request interrupts the wait for the store.
     job_.control->request_stop();
     is_checking_ = true;
-    remind(final_check_due{}, 1s);
+    remind(&child_worker::watch_final_check, 1s);
     check_final_state();
   }
 
@@ -315,7 +310,7 @@ private:
     }
     if (plan_.on_state_waits)
       plan_.on_state_waits();
-    remind(final_check_due{}, left);
+    remind(&child_worker::watch_final_check, left);
   }
 
   /// Renews the lease before it reads the state: unlike a read, a renewal waits
@@ -348,7 +343,7 @@ private:
       .then(
         [this](const backend::listing& got) {
           if (is_outage(got.code) && !job_.control->repeats()->is_given_up)
-            return remind(final_check_due{.is_repeat = true}, renewal_poll);
+            return remind(&child_worker::check_final_state, renewal_poll);
           if (is_outage(got.code))
             return on_final_check(leasehold::fail(got.code, got.detail));
           auto age = transaction_age(got, job_.tok.number());
@@ -485,7 +480,7 @@ private:
   void note_progress(const std::optional<run_progress>& now) {
     if (now && std::exchange(note_.progress, now) != now
         && !std::exchange(is_progress_due_, true))
-      remind(progress_due{},
+      remind(&child_worker::store_progress,
              progress_stored_ + progress_interval - steady_clock::now());
   }
 
@@ -534,7 +529,7 @@ private:
     // dropped.
     read_state([](auto&) {});
     if (delayed_.size() == 1)
-      remind(checkpoint_due{}, wait);
+      remind(&child_worker::flush_delayed, wait);
   }
 
   void flush_delayed() {

@@ -11,32 +11,11 @@
 
 namespace leasehold::app {
 
-/// Messages from the supervisor's thread to a child worker.
-struct child_ended {
-  process::child_exit how;
-  /// Whether the worker has already waited to see if the signal that ended the
-  /// child reaches this process too.
-  bool has_waited = false;
+/// A message from a timer or from the supervisor's thread. The actor that gets
+/// it runs it, so it may use that actor's members.
+struct actor_task {
+  std::function<void()> run;
 };
-
-struct child_call {
-  process::child_request request;
-  process::child_events::answer_function answer;
-};
-
-/// The timers of a child worker.
-struct checkpoint_due {};
-
-struct progress_due {};
-
-struct final_check_due {
-  /// True tells the worker to repeat the check of the command's final state,
-  /// after an outage of the store. False tells it to see whether that check is
-  /// taking too long.
-  bool is_repeat = false;
-};
-
-struct window_poll_due {};
 
 /// Maps the child's exit to the result of its run.
 work_result result_of(const process::child_exit& how,
@@ -110,18 +89,8 @@ duration time_to_stop(duration grace, bool has_stop_command);
 
 } // namespace leasehold::app
 
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::child_ended)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::child_call)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::final_check_due)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::window_poll_due)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::checkpoint_due)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::progress_due)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(leasehold::app::actor_task)
 
 CAF_BEGIN_TYPE_ID_BLOCK(leasehold_app, caf::id_block::leasehold::end)
-  CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::child_ended))
-  CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::child_call))
-  CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::final_check_due))
-  CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::window_poll_due))
-  CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::checkpoint_due))
-  CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::progress_due))
+  CAF_ADD_TYPE_ID(leasehold_app, (leasehold::app::actor_task))
 CAF_END_TYPE_ID_BLOCK(leasehold_app)

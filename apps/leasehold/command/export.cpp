@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
+#include "leasehold/process/descriptor.hpp"
 #include "leasehold/session/store_identity.hpp"
 #include "leasehold/sql/schema.hpp"
 #include "leasehold/text/output.hpp"
@@ -139,13 +140,9 @@ private:
 
   void flush() {
     bytes_ += text_.size();
-    for (std::string_view rest = text_; !rest.empty();) {
-      auto size = ::write(STDOUT_FILENO, rest.data(), rest.size());
-      if (size < 0 && errno != EINTR)
-        fail(exit_code::io_failed,
-             fmt::format("cannot write the export: {}", std::strerror(errno)));
-      rest.remove_prefix(static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
-    }
+    if (auto code = process::write_all(STDOUT_FILENO, text_))
+      fail(exit_code::io_failed,
+           fmt::format("cannot write the export: {}", std::strerror(code)));
     text_.clear();
   }
 

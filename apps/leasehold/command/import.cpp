@@ -63,7 +63,7 @@ void spool_pipe(int fd) {
   while (auto size = ::read(fd, buffer.data(), buffer.size())) {
     require(size > 0 || errno == EINTR);
     auto count = static_cast<std::size_t>(std::max<ssize_t>(size, 0));
-    errno = process::write_all(copy, {buffer.data(), count});
+    errno = process::write_all(copy.get(), {buffer.data(), count});
     require(errno == 0);
   }
   require(::lseek(copy.get(), 0, SEEK_SET) == 0

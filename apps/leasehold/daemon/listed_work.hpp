@@ -7,7 +7,6 @@
 
 #include <functional>
 #include <map>
-#include <mutex>
 #include <string>
 #include <vector>
 
@@ -16,27 +15,20 @@ namespace leasehold::app {
 /// Pools whose units of work are listed by commands. Belongs to one thread.
 class listed_work {
 public:
-  struct list {
-    /// As configured, without work IDs.
-    config::pool settings;
-    std::vector<std::string> work_ids;
-  };
+  /// Gets a pool as it is configured, and its new list.
+  using receiver
+    = std::function<void(const config::pool&, std::vector<std::string>)>;
 
-  explicit listed_work(const pool_context& context) : context_(context) {
+  listed_work(const pool_context& context, receiver on_list)
+    : context_(context), on_list_(std::move(on_list)) {
     // nop
   }
-
-  listed_work(const listed_work&) = delete;
-  listed_work& operator=(const listed_work&) = delete;
 
   /// Runs the pool's list command at once, and then at its interval.
   void follow(caf::actor_system& sys, const config::pool& x);
 
   /// Removes the pools for which `stays` is false, and ends their commands.
   void keep(const std::function<bool(const std::string& pool)>& stays);
-
-  /// The last list of each pool that has a new one.
-  std::vector<list> take();
 
   /// Whether a list may still bring work.
   bool is_awaited() const;
@@ -48,12 +40,11 @@ private:
     bool is_awaited = true;
   };
 
-  member* find(const std::string& pool);
+  void take(const std::string& pool, std::vector<std::string> work_ids);
 
   const pool_context& context_;
-  std::vector<member> members_;
-  std::mutex mtx_;
-  std::map<std::string, std::vector<std::string>> fresh_;
+  receiver on_list_;
+  std::map<std::string, member> members_;
 };
 
 } // namespace leasehold::app

@@ -52,9 +52,8 @@ std::vector<std::string> missing_in(const std::vector<std::string>& some,
                                     const std::vector<std::string>& others) {
   std::unordered_set<std::string_view> known{others.begin(), others.end()};
   std::vector<std::string> result;
-  for (auto& each : some)
-    if (known.count(each) == 0)
-      result.push_back(each);
+  std::ranges::copy_if(some, std::back_inserter(result),
+                       [&](auto& x) { return !known.contains(x); });
   return result;
 }
 
@@ -94,12 +93,10 @@ running_pools::running_pools(const config::file& settings, pool_context context)
 
 running_pools::~running_pools() {
   lists_.keep([](auto&) { return false; });
-  if (vacuum_)
-    caf::anon_send_exit(vacuum_, caf::exit_reason::user_shutdown);
-  vacuum_ = nullptr;
-  if (fleet_reader_)
-    caf::anon_send_exit(fleet_reader_, caf::exit_reason::user_shutdown);
-  fleet_reader_ = nullptr;
+  for (auto& x : {caf::actor_cast<caf::actor>(std::exchange(vacuum_, nullptr)),
+                  std::exchange(fleet_reader_, nullptr)})
+    if (x)
+      caf::anon_send_exit(x, caf::exit_reason::user_shutdown);
   stand_in_ = nullptr;
   leaving_.clear();
   pools_.clear();
@@ -234,8 +231,6 @@ void running_pools::apply_updates() {
     has_failed_ = has_failed_ || (x->is_over && x->has_failed);
     return x->is_over;
   });
-  for (auto& [settings, work_ids] : lists_.take())
-    take_list(settings, std::move(work_ids));
   if (!pools_.empty() || context_.problems.all().empty() || context_.is_stopping
       || !has_fencing_tokens(context_.source))
     dismiss(std::move(stand_in_));

@@ -17,7 +17,6 @@
 #include <map>
 #include <memory>
 #include <mutex>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -37,9 +36,6 @@ public:
   /// @param settings As they were at start; outlives the object.
   running_pools(const config::file& settings, pool_context context);
 
-  running_pools(const running_pools&) = delete;
-  running_pools& operator=(const running_pools&) = delete;
-
   ~running_pools();
 
   void start();
@@ -56,8 +52,7 @@ public:
   /// Applies a reloaded configuration.
   changes apply(const config::file& fresh);
 
-  /// Applies the work lists that commands have produced since the last call,
-  /// and starts or stops the stand-in.
+  /// Drops the parts that have left, and starts or stops the stand-in.
   void apply_updates();
 
   /// Whether anything runs or is awaited that keeps the process from ending.
@@ -138,7 +133,8 @@ private:
   pool_context context_;
   /// How many `on-failure` commands run or wait.
   std::atomic<std::size_t> alerts_{0};
-  listed_work lists_{context_};
+  listed_work lists_{context_,
+                     std::bind_front(&running_pools::take_list, this)};
   /// Units that a command lists but another pool has, by pool.
   std::map<std::string, std::vector<std::string>> foreign_;
   fleet_watch fleet_{context_, settings_.store};

@@ -67,12 +67,7 @@ protected:
         else
           start();
       },
-      [this](const internal::flush&) {
-        // The timer of an earlier run may fire during or after a later one.
-        if (!running_ && clock().now() >= next_)
-          start();
-      },
-      [this](const child_ended& x) { on_end(x.how); });
+      [](actor_task& x) { x.run(); });
   }
 
 private:
@@ -80,7 +75,7 @@ private:
     running_ = true;
     again_ = false;
     process::child_spec spec;
-    spec.capture_limit = config::max_unit_list_bytes();
+    spec.capture_limit = config::max_unit_list_bytes;
     // The command runs through a shell, so that a script without #! works.
     spec.argv = {"/bin/sh", "-c", "exec \"$@\"", "work.command"};
     spec.argv.insert(spec.argv.end(), pool_.source.command.begin(),
@@ -89,9 +84,10 @@ private:
     withhold_variables(spec, pool_.run);
     spec.set_time_limit(list_timeout);
     process::child_events events;
-    events.on_exit = [me = caf::actor{this}](const process::child_exit& how) {
-      post_anon(me, child_ended{how});
-    };
+    events.on_exit
+      = [this, me = caf::actor{this}](const process::child_exit& how) {
+          post_anon(me, actor_task{[this, how] { on_end(how); }});
+        };
     child_ = context_.children.start(std::move(spec), std::move(events));
   }
 
@@ -102,7 +98,7 @@ private:
       return;
     }
     config::unit_list got;
-    if (auto limit = config::max_unit_list_bytes();
+    if (auto limit = config::max_unit_list_bytes;
         how.output && how.output->size() > limit)
       got.problem = fmt::format("work.command printed more than {} MiB and was "
                                 "stopped; it must print one work ID a line",
@@ -136,7 +132,12 @@ private:
     if (pause <= 0s)
       return;
     next_ = clock().now() + pause;
-    post(this, internal::flush{}).delay(pause).send(caf::actor{this});
+    auto start_if_due = [this] {
+      // The timer of an earlier run may fire during or after a later one.
+      if (!running_ && clock().now() >= next_)
+        start();
+    };
+    post(this, actor_task{start_if_due}).delay(pause).send(caf::actor{this});
   }
 
   void add_prefix(config::unit_list& got) const {

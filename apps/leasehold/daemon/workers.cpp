@@ -17,19 +17,6 @@ namespace {
 
 using settings_ptr = std::shared_ptr<const config::pool>;
 
-process::output_mode to_process(config::output_mode mode) {
-  switch (mode) {
-    case config::output_mode::inherit:
-      return process::output_mode::inherit;
-    case config::output_mode::file:
-      return process::output_mode::file;
-    case config::output_mode::discard:
-      return process::output_mode::discard;
-    default:
-      return process::output_mode::prefix;
-  }
-}
-
 /// Returns the settings and callbacks for one run of a command, as far as pools
 /// and elections share them. It also notes that the process holds the run's
 /// lease. And it sets `progress_within` on `run`, anew for each run because a
@@ -106,7 +93,7 @@ process::child_spec spec_of(const config::pool& settings,
       "LEASEHOLD_WORK_NAME",
       work_id.substr(work_id.starts_with(prefix) ? prefix.size() : 0));
   withhold_variables(spec, run);
-  spec.output = to_process(run.output);
+  spec.output = static_cast<process::output_mode>(run.output);
   spec.output_file = config::output_file_of(run, work_id);
   spec.label = settings.name + "/" + work_id;
   spec.stop_signal = settings.stop.signal;

@@ -44,15 +44,11 @@ bool may_answer_to(const std::string& name, const std::string& own,
             });
 }
 
-std::string machine_name() {
-  return internal::to_lower(internal::host_name());
-}
-
 std::string full_machine_name() {
   addrinfo wish{};
   wish.ai_flags = AI_CANONNAME;
   addrinfo* found = nullptr;
-  if (getaddrinfo(machine_name().c_str(), nullptr, &wish, &found) != 0)
+  if (getaddrinfo(internal::host_name().c_str(), nullptr, &wish, &found) != 0)
     return {};
   std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner{found, freeaddrinfo};
   return found->ai_canonname != nullptr

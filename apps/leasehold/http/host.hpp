@@ -18,9 +18,6 @@ std::string name_in_host(std::string_view host);
 bool may_answer_to(const std::string& name, const std::string& own,
                    const std::vector<std::string>& more);
 
-/// The host name, in lower case.
-std::string machine_name();
-
 /// Returns the host name with its domain, or an empty string if the lookup
 /// fails. This may need a DNS query.
 std::string full_machine_name();

@@ -6,6 +6,8 @@
 #include "leasehold/process/descriptor.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/task_thread.hpp"
+#include "leasehold/support/default_holder.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/support/threads.hpp"
 #include "leasehold/support/transient_error.hpp"
 
@@ -313,9 +315,7 @@ private:
         return;
       }
     who.answer = std::make_shared<copy>(copy{who.target});
-    auto& probes = options_.probes;
-    auto is_probe
-      = std::find(probes.begin(), probes.end(), what.path) != probes.end();
+    auto is_probe = std::ranges::contains(options_.probes, what.path);
     (is_probe ? probes_ : documents_).post([this, what, answer = who.answer] {
       make(what, answer);
     });
@@ -360,7 +360,7 @@ private:
 
   const server_options options_;
   const handler answer_;
-  const std::string own_name_ = machine_name();
+  const std::string own_name_ = internal::to_lower(internal::host_name());
   const std::vector<process::descriptor> stdio_ = fill_stdio();
   MHD_Daemon* daemon_ = nullptr;
   std::string address_;

@@ -49,9 +49,6 @@ public:
   /// @throws std::runtime_error that names the address and says why.
   server(server_options options, handler answer);
 
-  server(const server&) = delete;
-  server& operator=(const server&) = delete;
-
   /// Waits for answers that are being made.
   ~server();
 

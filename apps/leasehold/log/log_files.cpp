@@ -26,9 +26,7 @@ log_files::log_files() {
                   fmt::format("/proc/self/fd/{}", fd), unknown)
                   .string();
 
-    struct stat info {};
-
-    if (!unknown && fstat(fd, &info) == 0 && S_ISREG(info.st_mode)
+    if (!unknown && S_ISREG(process::status_of(fd).st_mode)
         && file_id::of(path) == file_id::of(fd))
       files_.push_back({fd, path});
   }

@@ -74,8 +74,6 @@ child::child(child_context& context, child_id id, prepared_child prepared)
   // nop
 }
 
-child::~child() = default;
-
 void child::start() {
   if (prepared_.failure) {
     result_ = *prepared_.failure;
@@ -114,14 +112,12 @@ void child::start() {
   line_watch_
     = context_.loop.add(line_.get(), EPOLLIN, [this](auto) { read_guard(); });
   if (!line_watch_) {
-    result_.code = errno;
-    result_.detail = "cannot watch the process";
+    auto code = errno;
     // This makes the guard kill the command.
     line_.reset();
     ::waitpid(guard_, nullptr, 0);
     has_guard_ = false;
-    finish();
-    return;
+    return fail_to_start(code, "cannot watch the process");
   }
   status_watch_ = context_.loop.add(status_.get(), EPOLLIN,
                                     [this](auto) { on_status(false); });
@@ -286,10 +282,7 @@ window_time child::guard_time() const {
 void child::serve(socket_file socket) {
   server_ = std::make_shared<checkpoint_server>(
     context_.loop, context_.codec, std::move(socket),
-    context_.options.max_state_bytes,
-    [this](child_request request, child_events::answer_function reply) {
-      answer(std::move(request), std::move(reply));
-    },
+    context_.options.max_state_bytes, std::bind_front(&child::answer, this),
     events_.on_too_large);
   server_->start();
 }
@@ -330,9 +323,13 @@ void child::answer(child_request request, child_events::answer_function reply) {
 void child::on_status(bool ended) {
   launch_message message{};
   ssize_t n = 0;
-  do
+  for (;;) {
     n = ::read(status_.get(), &message, sizeof(message));
-  while ((n < 0 && errno == EINTR) || take_pid(n, message));
+    if (n == sizeof(message) && message.pid != 0)
+      pid_ = message.pid;
+    else if (n >= 0 || errno != EINTR)
+      break;
+  }
   if (n < 0 && errno == EAGAIN && !ended)
     return;
   status_watch_.reset();
@@ -349,13 +346,6 @@ void child::on_status(bool ended) {
     witness_->join(pid_);
   if (events_.on_start)
     events_.on_start(pid_);
-}
-
-bool child::take_pid(ssize_t size, const launch_message& message) noexcept {
-  if (size != sizeof(message) || message.pid == 0)
-    return false;
-  pid_ = message.pid;
-  return true;
 }
 
 void child::read_guard() {

@@ -65,9 +65,6 @@ public:
   child(child_context& context, child_id id, prepared_child prepared);
 
   child(const child&) = delete;
-  child& operator=(const child&) = delete;
-
-  ~child();
 
   /// May end the child at once, and with it this object.
   void start();
@@ -120,7 +117,6 @@ private:
   void serve(socket_file socket);
   void answer(child_request request, child_events::answer_function reply);
   void on_status(bool ended);
-  bool take_pid(ssize_t size, const launch_message& message) noexcept;
   void read_guard();
   void on_message(const guard_message& message);
   void on_end(const guard_message& message);

@@ -32,26 +32,28 @@ std::vector<descriptor> take_inherited() {
   return result;
 }
 
-std::optional<pipe_ends> make_pipe() noexcept {
-  int fds[2];
-  if (::pipe2(fds, O_CLOEXEC) != 0)
-    return std::nullopt;
-  pipe_ends result{above_stdio(descriptor{fds[0]}), {}};
-  result.write = above_stdio(descriptor{fds[1]});
+namespace {
+
+std::optional<pipe_ends> ends_of(const int (&fds)[2]) noexcept {
+  pipe_ends result{above_stdio(descriptor{fds[0]}),
+                   above_stdio(descriptor{fds[1]})};
   if (!result.read || !result.write)
     return std::nullopt;
   return result;
 }
 
-std::optional<line_ends> make_line() noexcept {
+} // namespace
+
+std::optional<pipe_ends> make_pipe() noexcept {
   int fds[2];
-  if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) != 0)
-    return std::nullopt;
-  line_ends result{above_stdio(descriptor{fds[0]}), {}};
-  result.theirs = above_stdio(descriptor{fds[1]});
-  if (!result.ours || !result.theirs)
-    return std::nullopt;
-  return result;
+  return ::pipe2(fds, O_CLOEXEC) == 0 ? ends_of(fds) : std::nullopt;
+}
+
+std::optional<pipe_ends> make_line() noexcept {
+  int fds[2];
+  return ::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) == 0
+           ? ends_of(fds)
+           : std::nullopt;
 }
 
 read_result read_all(int fd, std::size_t limit, std::string& into,
@@ -75,9 +77,9 @@ read_result read_all(int fd, std::size_t limit, std::string& into,
   return read_result::over_limit;
 }
 
-int write_all(const descriptor& fd, std::string_view bytes) noexcept {
+int write_all(int fd, std::string_view bytes) noexcept {
   while (!bytes.empty()) {
-    auto n = ::write(fd.get(), bytes.data(), bytes.size());
+    auto n = ::write(fd, bytes.data(), bytes.size());
     if (n >= 0)
       bytes.remove_prefix(static_cast<std::size_t>(n));
     else if (errno != EINTR)

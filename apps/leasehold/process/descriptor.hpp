@@ -34,14 +34,9 @@ struct pipe_ends {
 /// failure.
 std::optional<pipe_ends> make_pipe() noexcept;
 
-struct line_ends {
-  descriptor ours;
-  descriptor theirs;
-};
-
 /// A close-on-exec pair of connected sockets above the standard streams;
 /// nothing with errno set on failure.
-std::optional<line_ends> make_line() noexcept;
+std::optional<pipe_ends> make_line() noexcept;
 
 enum class read_result : std::uint8_t { complete, over_limit, failed };
 
@@ -55,7 +50,7 @@ read_result read_all(int fd, std::size_t limit, std::string& into,
                      std::optional<char> delimiter = {});
 
 /// Writes all of `bytes`, blocking if necessary. Returns an errno value, or 0.
-int write_all(const descriptor& fd, std::string_view bytes) noexcept;
+int write_all(int fd, std::string_view bytes) noexcept;
 
 /// Sets O_NONBLOCK on the open file, which all of its descriptors share.
 bool set_nonblocking(const descriptor& fd) noexcept;

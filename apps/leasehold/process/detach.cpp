@@ -7,6 +7,7 @@
 #include "leasehold/process/guard/descendants.hpp"
 #include "leasehold/process/guard/guard_loop.hpp"
 #include "leasehold/process/output/user_file.hpp"
+#include "leasehold/process/spawn.hpp"
 
 #include <fcntl.h>
 #include <fmt/format.h>
@@ -14,7 +15,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <array>
 #include <cerrno>
 #include <csignal>
 #include <cstdlib>
@@ -25,11 +25,7 @@ namespace leasehold::process {
 namespace {
 
 [[noreturn]] void execute(const std::vector<std::string>& argv) {
-  std::vector<char*> words;
-  words.reserve(argv.size() + 1);
-  for (auto& word : argv)
-    words.push_back(const_cast<char*>(word.c_str())); // execvp's old signature
-  words.push_back(nullptr);
+  auto words = pointers_to(argv);
   ::execvp(words.front(), words.data());
   auto code = errno;
   auto text

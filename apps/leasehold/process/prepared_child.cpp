@@ -96,7 +96,7 @@ std::optional<child_exit> open_streams(prepared_child& x) {
   plan.input = STDIN_FILENO;
   plan.output = STDOUT_FILENO;
   plan.error = STDERR_FILENO;
-  if (x.spec.input == input_mode::none) {
+  if (!x.spec.inherits_input) {
     x.input = open_null(O_RDONLY);
     if (!x.input)
       return failed(errno, "/dev/null");

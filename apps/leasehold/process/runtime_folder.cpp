@@ -82,18 +82,13 @@ bool is_made_by_us(std::string_view name, mode_t mode) {
          && S_ISREG(mode);
 }
 
-struct stream_closer {
-  void operator()(DIR* x) const {
-    ::closedir(x);
-  }
-};
-
 /// All names in a folder but . and ..; nothing if it cannot be read.
 std::optional<std::vector<std::string>> names_in(const descriptor& folder) {
   // A descriptor of its own, because the stream takes it and moves its offset.
   descriptor again{
     ::openat(folder.get(), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC)};
-  std::unique_ptr<DIR, stream_closer> stream{::fdopendir(again.get())};
+  std::unique_ptr<DIR, int (*)(DIR*)> stream{::fdopendir(again.get()),
+                                             ::closedir};
   if (!stream)
     return std::nullopt;
   again.release();
@@ -116,11 +111,10 @@ descriptor open_folder(const std::string& path) {
 void remove_if_stale(const std::string& path) {
   auto folder = open_folder(path);
 
-  struct stat info {};
-
+  auto info = status_of(folder.get());
   // /tmp belongs to everybody. The second mode is for commands that run as
   // somebody else.
-  if (!folder || ::fstat(folder.get(), &info) != 0 || info.st_uid != ::geteuid()
+  if (!folder || info.st_uid != ::geteuid()
       || ((info.st_mode & 0777) != 0700 && (info.st_mode & 0777) != 0711)
       || ::flock(folder.get(), LOCK_EX | LOCK_NB) != 0)
     return;
@@ -248,7 +242,7 @@ int write_private_file(const std::string& path, std::string_view bytes) {
     ::open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600)};
   if (!fd)
     return errno;
-  auto code = write_all(fd, bytes);
+  auto code = write_all(fd.get(), bytes);
   if (code != 0)
     ::unlink(path.c_str());
   return code;

@@ -29,15 +29,6 @@ std::string_view name_of(std::string_view variable) {
   return variable.substr(0, variable.find('='));
 }
 
-std::vector<char*> pointers(const std::vector<std::string>& strings) {
-  std::vector<char*> result;
-  result.reserve(strings.size() + 1);
-  for (auto& x : strings)
-    result.push_back(const_cast<char*>(x.c_str())); // execve's old signature
-  result.push_back(nullptr);
-  return result;
-}
-
 // The soft limit that we were started with, if it was changed since.
 rlim_t first_limit = 0;
 
@@ -136,7 +127,7 @@ std::vector<std::string> write_order(const launch_plan& plan, window_time until,
 /// -1 with errno set on failure.
 pid_t start_guard(const light_start& guard,
                   const std::vector<std::string>& order) {
-  auto variables = pointers(order);
+  auto variables = pointers_to(order);
   // The guard keeps them blocked.
   internal::blocked_signals scope;
   // Without the path: who looks for us by name, to kill us, must not find it.
@@ -159,10 +150,9 @@ merge_environment(const std::vector<std::string>& removed,
   std::vector<std::string> result;
   for (auto** at = environ; at && *at; ++at) {
     auto name = name_of(*at);
-    auto same = [name](auto& x) { return x == name; };
-    auto replaced = [name](auto& x) { return x.first == name; };
-    if (std::none_of(removed.begin(), removed.end(), same)
-        && std::none_of(added.begin(), added.end(), replaced))
+    if (!std::ranges::contains(removed, name)
+        && !std::ranges::contains(added, name,
+                                  &variable_list::value_type::first))
       result.emplace_back(*at);
   }
   for (auto at = added.begin(); at != added.end(); ++at) {
@@ -187,6 +177,15 @@ find_program(const std::string& name,
       path = x.substr(5);
   for (auto& folder : internal::split(path, ':'))
     result.push_back((folder.empty() ? "." : folder) + '/' + name);
+  return result;
+}
+
+std::vector<char*> pointers_to(const std::vector<std::string>& strings) {
+  std::vector<char*> result;
+  result.reserve(strings.size() + 1);
+  for (auto& x : strings)
+    result.push_back(const_cast<char*>(x.c_str())); // execve's old signature
+  result.push_back(nullptr);
   return result;
 }
 
@@ -216,13 +215,13 @@ launched launch(const launch_plan& plan, window_time until) {
   }
   light_start guard;
   auto order
-    = write_order(plan, until, status->write.get(), line->theirs.get(), guard);
+    = write_order(plan, until, status->write.get(), line->write.get(), guard);
   result.guard = start_guard(guard, order);
   if (result.guard < 0) {
     result.error = errno;
     return result;
   }
-  result.line = std::move(line->ours);
+  result.line = std::move(line->read);
   result.status = std::move(status->read);
   return result;
 }

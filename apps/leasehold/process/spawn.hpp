@@ -59,6 +59,9 @@ std::vector<std::string>
 find_program(const std::string& name,
              const std::vector<std::string>& environment);
 
+/// The list that exec takes, which points into `strings`.
+std::vector<char*> pointers_to(const std::vector<std::string>& strings);
+
 /// A started child. It leads a process group of its own below a guard (see
 /// guard_loop.hpp), which is our child and ends when nothing of it is left.
 struct launched {

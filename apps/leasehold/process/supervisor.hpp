@@ -20,13 +20,7 @@
 
 namespace leasehold::process {
 
-enum class input_mode : std::uint8_t {
-  /// /dev/null.
-  none,
-  /// Our own standard input.
-  inherit,
-};
-
+/// In the order of config::output_mode.
 enum class output_mode : std::uint8_t {
   /// Line by line to our own output, behind `label | `.
   prefix,
@@ -51,7 +45,8 @@ struct child_spec {
   variable_list environment;
   /// Not passed on, for example LEASEHOLD_STORE: it may hold a password.
   std::vector<std::string> removed_environment;
-  input_mode input = input_mode::none;
+  /// Whether it reads our own standard input, and not /dev/null.
+  bool inherits_input = false;
   output_mode output = output_mode::prefix;
   /// For `file`; created with permissions 0640 if it is not there.
   std::string output_file;
@@ -242,9 +237,6 @@ public:
   /// @throws std::system_error when there is no thread or descriptor left.
   explicit supervisor(const runtime_folder& folder,
                       supervisor_options options = {});
-
-  supervisor(const supervisor&) = delete;
-  supervisor& operator=(const supervisor&) = delete;
 
   /// Kills what is left, delivers its `on_exit`, and waits for that.
   ~supervisor();

@@ -20,10 +20,6 @@ class task_thread {
 public:
   using task = std::function<void()>;
 
-  task_thread() {
-    thread_ = internal::start_thread([this] { run(); });
-  }
-
   /// Drops what has not begun and waits for what has.
   ~task_thread() {
     stop();
@@ -86,7 +82,7 @@ private:
   std::deque<const void*> turns_;
   admission_queue admission_;
   bool stopped_ = false;
-  std::thread thread_;
+  std::thread thread_ = internal::start_thread([this] { run(); });
 };
 
 } // namespace leasehold::process

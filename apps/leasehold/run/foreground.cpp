@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/run/foreground.hpp"
 
+#include "leasehold/process/file_id.hpp"
 #include "leasehold/process/signals.hpp"
 
 #include <fcntl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -15,9 +15,7 @@ namespace leasehold::app {
 namespace {
 
 bool is_pipe(int fd) {
-  struct stat info {};
-
-  return fstat(fd, &info) == 0 && S_ISFIFO(info.st_mode);
+  return S_ISFIFO(process::status_of(fd).st_mode);
 }
 
 bool is_gone(pid_t group) {

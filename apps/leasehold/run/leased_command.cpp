@@ -74,7 +74,7 @@ process::child_spec leased_command::begin_term(const assignment& job) {
   spec.argv = settings_.argv;
   spec.label = settings_.work_id;
   spec.store = settings_.nested_store();
-  spec.input = process::input_mode::inherit;
+  spec.inherits_input = true;
   spec.output = process::output_mode::inherit;
   spec.terminal = terminal_.for_child();
   spec.notes_interrupts

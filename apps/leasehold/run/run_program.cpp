@@ -250,8 +250,8 @@ private:
       code = killed_ ? exit_code::no : exit_code::ok;
     print_outcome(x, settings_, source_);
     if (report_file_)
-      if (auto error
-          = process::write_all(report_file_, to_json_line(x, settings_, code)))
+      if (auto error = process::write_all(report_file_.get(),
+                                          to_json_line(x, settings_, code)))
         print_diagnostic(
           fmt::format("cannot write the report: {}", std::strerror(error)));
     auto repeats = should_repeat(x, settings_);

@@ -3,6 +3,7 @@
 
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/descriptor.hpp"
+#include "leasehold/process/file_id.hpp"
 
 #include <fcntl.h>
 
@@ -33,11 +34,10 @@ int write_state_in(const std::string& path, std::string_view state) {
   if (!fd)
     return errno;
   // open() leaves the mode of an existing file alone.
-  struct stat info = {};
-  if (fstat(fd.get(), &info) == 0 && S_ISREG(info.st_mode)
-      && (info.st_mode & 077) != 0 && fchmod(fd.get(), 0600) != 0)
+  auto mode = process::status_of(fd.get()).st_mode;
+  if (S_ISREG(mode) && (mode & 077) != 0 && fchmod(fd.get(), 0600) != 0)
     return errno;
-  return process::write_all(fd, state);
+  return process::write_all(fd.get(), state);
 }
 
 state_out_file::state_out_file(std::string path) : path_(std::move(path)) {

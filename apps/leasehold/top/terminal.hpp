@@ -29,9 +29,6 @@ public:
   /// @throws std::system_error
   full_screen();
 
-  full_screen(const full_screen&) = delete;
-  full_screen& operator=(const full_screen&) = delete;
-
   ~full_screen();
 
   std::size_t columns() const noexcept {

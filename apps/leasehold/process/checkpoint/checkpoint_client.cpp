@@ -37,11 +37,7 @@ constexpr auto socket_return_timeout = 3s;
 constexpr auto window_timeout = 10s;
 
 checkpoint_result failed_result(ec code, int exit_code, std::string message) {
-  checkpoint_result result;
-  result.exit_code = exit_code;
-  result.error = to_string(code);
-  result.message = std::move(message);
-  return result;
+  return {exit_code, to_string(code), std::move(message), {}};
 }
 
 checkpoint_result failed_result(ec code, std::string message) {

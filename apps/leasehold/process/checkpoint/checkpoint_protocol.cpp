@@ -26,106 +26,53 @@ using json = nlohmann::ordered_json;
 
 namespace exits = app::exit_code;
 
-// Takes a flat object of strings and nothing else. Nesting is refused at its
-// first bracket, so a hostile line costs no more memory than its own length.
-class request_reader : public nlohmann::json_sax<nlohmann::json> {
-public:
+struct request_members {
   std::optional<std::string> op;
   std::optional<std::string> state;
   std::optional<std::string> state_base64;
   std::optional<std::string> progress;
-  std::string_view problem;
-
-  bool null() override {
-    return not_a_string();
-  }
-
-  bool boolean(bool) override {
-    return not_a_string();
-  }
-
-  bool number_integer(number_integer_t) override {
-    return not_a_string();
-  }
-
-  bool number_unsigned(number_unsigned_t) override {
-    return not_a_string();
-  }
-
-  bool number_float(number_float_t, const string_t&) override {
-    return not_a_string();
-  }
-
-  bool binary(binary_t&) override {
-    return not_a_string();
-  }
-
-  bool string(string_t& value) override {
-    if (!member_)
-      return refuse("a request must be a JSON object");
-    if (member_->has_value())
-      return refuse("duplicate member");
-    *member_ = std::move(value);
-    return true;
-  }
-
-  bool key(string_t& name) override {
-    member_ = name == "op"             ? &op
-              : name == "state"        ? &state
-              : name == "state_base64" ? &state_base64
-              : name == "progress"     ? &progress
-                                       : nullptr;
-    return member_
-           || refuse("unknown member; the valid members are op, state, "
-                     "state_base64 and progress");
-  }
-
-  bool start_object(std::size_t) override {
-    if (inside_)
-      return not_a_string();
-    inside_ = true;
-    return true;
-  }
-
-  bool end_object() override {
-    return true;
-  }
-
-  bool start_array(std::size_t) override {
-    return not_a_string();
-  }
-
-  bool end_array() override {
-    return true;
-  }
-
-  bool parse_error(std::size_t, const std::string&,
-                   const nlohmann::detail::exception&) override {
-    // The parser's own text quotes what it read, which may be state.
-    return refuse("not valid JSON");
-  }
-
-private:
-  bool refuse(std::string_view why) {
-    problem = why;
-    return false;
-  }
-
-  bool not_a_string() {
-    return refuse(inside_ ? "every member must be a string"
-                          : "a request must be a JSON object");
-  }
-
-  std::optional<std::string>* member_ = nullptr;
-  bool inside_ = false;
 };
+
+/// Takes a flat object of strings and nothing else. Nesting is refused at its
+/// first bracket, so a hostile line cannot build a tree that fills the memory.
+/// @throws std::invalid_argument, or the errors of the parser.
+request_members read_members(std::string_view line) {
+  using event = json::parse_event_t;
+  request_members result;
+  std::optional<std::string>* member = nullptr;
+  auto take = [&](int depth, event what, json& x) {
+    if (what == event::object_end
+        || (what == event::object_start && depth == 0))
+      return true;
+    if (depth == 0)
+      throw std::invalid_argument{"a request must be a JSON object"};
+    if (what == event::key) {
+      member = x == "op"             ? &result.op
+               : x == "state"        ? &result.state
+               : x == "state_base64" ? &result.state_base64
+               : x == "progress"     ? &result.progress
+                                     : nullptr;
+    } else if (!x.is_string()) {
+      throw std::invalid_argument{"every member must be a string"};
+    } else if (std::exchange(*member, std::move(x.get_ref<std::string&>()))) {
+      throw std::invalid_argument{"duplicate member"};
+    }
+    if (member == nullptr)
+      throw std::invalid_argument{"unknown member; the valid members are op, "
+                                  "state, state_base64 and progress"};
+    return true;
+  };
+  std::ignore = json::parse(line, take);
+  return result;
+}
 
 parsed_request refused(int exit_code, std::string_view message,
                        ec code = ec::invalid_argument) {
   return {std::nullopt, format_error(to_string(code), exit_code, message)};
 }
 
-parsed_request parse_put(request_reader& members, std::size_t max_state_bytes) {
+parsed_request parse_put(request_members& members,
+                         std::size_t max_state_bytes) {
   if (members.state.has_value() == members.state_base64.has_value())
     return refused(exits::usage, "put needs either state or state_base64");
   auto state = std::move(members.state);
@@ -203,10 +150,8 @@ int checkpoint_exit_code(ec code, ec also) noexcept {
 }
 
 parsed_request parse_request(std::string_view line,
-                             std::size_t max_state_bytes) {
-  request_reader members;
-  if (!nlohmann::json::sax_parse(line, &members))
-    return refused(exits::usage, members.problem);
+                             std::size_t max_state_bytes) try {
+  auto members = read_members(line);
   if (!members.op)
     return refused(exits::usage, "op is missing");
   if (*members.op == "put")
@@ -220,6 +165,15 @@ parsed_request parse_request(std::string_view line,
     return refused(exits::usage, "only put takes a state or progress");
   auto op = static_cast<checkpoint_op>(name - op_names.begin());
   return {child_request{op, std::nullopt}, {}};
+
+} catch (const std::invalid_argument& x) {
+
+  return refused(exits::usage, x.what());
+
+} catch (const json::exception&) {
+
+  // The parser's own text quotes what it read, which may be state.
+  return refused(exits::usage, "not valid JSON");
 }
 
 std::string format_request(const child_request& request) {

@@ -159,13 +159,8 @@ public:
     // nop
   }
 
-  reply_slot(const reply_slot&) = delete;
-  reply_slot& operator=(const reply_slot&) = delete;
-
   ~reply_slot() {
-    child_reply unanswered;
-    unanswered.code = ec::unknown_outcome;
-    answer(unanswered);
+    answer({.code = ec::unknown_outcome, .detail = {}, .state = {}});
   }
 
   void answer(const child_reply& what) {
@@ -337,10 +332,8 @@ void checkpoint_server::proceed(connection& peer) {
         peer.received = min_progress_bytes;
         peer.watch.change(EPOLLIN);
       });
-  if (peer.ticket && !codec_.admission().is_admitted(peer.ticket))
-    peer.watch.change(0);
-  else
-    peer.watch.change(EPOLLIN);
+  auto waits = peer.ticket && !codec_.admission().is_admitted(peer.ticket);
+  peer.watch.change(waits ? 0U : EPOLLIN);
 }
 
 // The rest of the line is still read, and discarded.

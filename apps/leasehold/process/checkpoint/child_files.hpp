@@ -22,9 +22,6 @@ public:
   child_files(const runtime_folder& folder, std::uint64_t number,
               const std::optional<identity>& user);
 
-  child_files(const child_files&) = delete;
-  child_files& operator=(const child_files&) = delete;
-
   /// Removes the state file.
   ~child_files();
 

@@ -81,7 +81,8 @@ bool file_relay::copy_block(const stream_ptr& x) {
     return false;
   if (x->tail)
     x->tail->add({block.data(), static_cast<std::size_t>(n)});
-  auto code = write_all(x->file, {block.data(), static_cast<std::size_t>(n)});
+  auto code
+    = write_all(x->file.get(), {block.data(), static_cast<std::size_t>(n)});
   if (std::exchange(x->error, code) != code && code != 0)
     report(*x, code, "dropping output until it can be written again");
   return true;

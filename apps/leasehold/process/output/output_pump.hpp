@@ -47,9 +47,6 @@ public:
   output_pump(event_loop& loop, output_sink& sink, descriptor pipe,
               std::string prefix, output_tail_ptr tail = nullptr);
 
-  output_pump(const output_pump&) = delete;
-  output_pump& operator=(const output_pump&) = delete;
-
   ~output_pump();
 
   /// Copies the content of the pipe and ends, even if a writer still has it

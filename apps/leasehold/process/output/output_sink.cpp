@@ -45,13 +45,11 @@ output_sink::output_sink(event_loop& loop, int fd, std::size_t limit,
   // O_NONBLOCK belongs to the open file, which our parent shares. Reopening
   // the pipe or terminal gives a private one. If that is not allowed, the sink
   // polls before each small write.
-  auto again = above_stdio(
+  reopened_ = above_stdio(
     descriptor{::open(fmt::format("/proc/self/fd/{}", fd).c_str(),
                       O_WRONLY | O_NONBLOCK | O_CLOEXEC | O_NOCTTY)});
-  if (again) {
-    reopened_ = std::move(again);
+  if (reopened_)
     fd_ = reopened_.get();
-  }
 }
 
 bool output_sink::coloured() const {
@@ -117,9 +115,8 @@ void output_sink::write_some() {
 
 std::size_t output_sink::next_piece() const noexcept {
   auto size = pending();
-  if (kind_ != kind::pipe && reopened_)
-    return std::min(size, big_piece);
-  if (kind_ == kind::socket || kind_ == kind::blocking)
+  if ((kind_ != kind::pipe && reopened_) || kind_ == kind::socket
+      || kind_ == kind::blocking)
     return std::min(size, big_piece);
   // Whole lines, as many as the kernel takes in one piece or not at all.
   auto* begin = buffer_.data() + written_;
