@@ -16,7 +16,8 @@ struct globals {
   std::string output = "table";
   /// The value of --timeout; empty unless it was given.
   std::string timeout;
-  std::string log_format = "text";
+  /// "text" or "json"; empty unless it was given.
+  std::string log_format;
   /// "auto", "always" or "never".
   std::string color = "auto";
   bool no_headers = false;

@@ -26,24 +26,14 @@ namespace {
 constexpr const char* completion_timeout = "500ms";
 constexpr std::uint32_t most_work_ids = 200;
 
-class candidates {
-public:
-  explicit candidates(std::string_view typed) : typed_(typed) {
-    // nop
-  }
+struct candidates {
+  std::string_view typed;
+  std::string lines = {};
 
   void add(std::string_view value, std::string_view text = {}) {
-    if (value.starts_with(typed_))
-      lines_ += fmt::format("{}\t{}\n", value, text.substr(0, text.find('\n')));
+    if (value.starts_with(typed))
+      lines += fmt::format("{}\t{}\n", value, text.substr(0, text.find('\n')));
   }
-
-  std::string finish() {
-    return std::move(lines_);
-  }
-
-private:
-  std::string_view typed_;
-  std::string lines_;
 };
 
 void add_values(candidates& to, const CLI::Option& option) {
@@ -164,11 +154,11 @@ std::string complete(CLI::App& app, std::vector<std::string> words) {
     if (name == "--to" || name == "--from"
         || (name == "--holder" && at.path == "resume "))
       add_holders(result, at);
-    return result.finish();
+    return result.lines;
   }
   if (typed.starts_with('-')) {
     add_options(result, at);
-    return result.finish();
+    return result.lines;
   }
   auto commands = at.command->get_subcommands({});
   for (auto* cmd : commands)
@@ -176,7 +166,7 @@ std::string complete(CLI::App& app, std::vector<std::string> words) {
       result.add(cmd->get_name(), cmd->get_description());
   if (commands.empty())
     add_positional(result, at, typed);
-  return result.finish();
+  return result.lines;
 }
 
 } // namespace leasehold::app

@@ -76,6 +76,11 @@ void set_action(CLI::App& cmd, chosen& run, chosen action) {
   cmd.callback([&run, action = std::move(action)] { run = action; });
 }
 
+void set_action(CLI::App& cmd, const globals& flags, chosen& run,
+                int (*action)(const globals&)) {
+  set_action(cmd, run, [&flags, action] { return action(flags); });
+}
+
 void add_options(CLI::App& app, globals& flags) {
   app
     .add_option(

@@ -17,7 +17,10 @@ using chosen = std::function<int()>;
 /// Sets `run` to `action` if the command line selects `cmd`.
 void set_action(CLI::App& cmd, chosen& run, chosen action);
 
-/// Like the overload above, for a command with options. Returns the object to
+void set_action(CLI::App& cmd, const globals& flags, chosen& run,
+                int (*action)(const globals&));
+
+/// Like the overloads above, for a command with options. Returns the object to
 /// parse them into, which lives as long as `cmd`.
 template <class Options>
 Options& set_action(CLI::App& cmd, const globals& flags, chosen& run,

@@ -10,18 +10,11 @@
 
 #include <algorithm>
 #include <array>
+#include <ranges>
 
 namespace leasehold::app {
 
 namespace {
-
-std::vector<std::string> names_of(const std::vector<CLI::App*>& commands) {
-  std::vector<std::string> result;
-  result.reserve(commands.size());
-  for (auto* cmd : commands)
-    result.push_back(cmd->get_name());
-  return result;
-}
 
 std::vector<std::string> option_names(const parsed_words& at) {
   std::vector<std::string> result;
@@ -178,7 +171,9 @@ std::string explain_mistake(CLI::App& app,
                          takes_command(*at.command) ? " -- COMMAND..." : "");
     return fmt::format("unknown option \"{}\"; {}", at.unknown_option, hint);
   }
-  auto commands = names_of(at.command->get_subcommands({}));
+  auto commands = at.command->get_subcommands({})
+                  | std::views::transform(&CLI::App::get_name)
+                  | std::ranges::to<std::vector>();
   if (!at.unknown_command.empty())
     return fmt::format("unknown command \"{}{}\"; {}", at.path,
                        at.unknown_command,

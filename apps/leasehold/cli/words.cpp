@@ -16,16 +16,6 @@ namespace leasehold::app {
 
 namespace {
 
-// Advances `i` from the option to its value, if there is one.
-void take_value(parsed_words& result, CLI::Option* option,
-                const std::string& name, const std::vector<std::string>& words,
-                std::size_t& i) {
-  if (i + 1 < words.size())
-    result.values[name] = words[++i];
-  else
-    result.waiting = option;
-}
-
 /// Returns why `text` is no whole number, or an empty string if it is one.
 std::string number_problem(std::string& text) {
   std::int64_t number = 0;
@@ -64,8 +54,11 @@ parsed_words read_words(CLI::App& app, const std::vector<std::string>& words) {
         result.unknown_option = word[1] == '-' ? name : word;
         break;
       }
-      if (option->get_items_expected_max() > 0 && name == word)
-        take_value(result, option, name, words, i);
+      auto awaits_value = option->get_items_expected_max() > 0 && name == word;
+      if (awaits_value && i + 1 < words.size())
+        result.values[name] = words[++i];
+      else if (awaits_value)
+        result.waiting = option;
       else if (name.size() < word.size() && word[1] == '-')
         result.values[name] = word.substr(name.size() + 1);
       continue;

@@ -40,8 +40,7 @@ int cancel_unit(const globals& flags, const cancel_options& options) {
   request.by = operator_name();
   request.timeout
     = duration_flag("--wait", options.wait, std::chrono::seconds{1});
-  auto source = choose_store(flags);
-  require_leases(source, "cancel");
+  auto source = choose_lease_store(flags, "cancel");
   auto store = source.open();
   refuse_entity(source, *store, request.work_id, entity_verb::pause);
   catch_interrupts();

@@ -469,8 +469,7 @@ int check_units(const globals& flags, const check_options& options) {
   plugin_check result{options};
   if (!options.time_limit.empty())
     limit_check_time(options.time_limit);
-  auto source = choose_store(flags);
-  require_leases(source, "check");
+  auto source = choose_lease_store(flags, "check");
   if (options.work_ids.empty())
     check_all(source, options.prefix, result);
   else

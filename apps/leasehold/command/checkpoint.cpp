@@ -4,9 +4,8 @@
 #include "leasehold/exit_code.hpp"
 #include "leasehold/globals.hpp"
 #include "leasehold/identifier.hpp"
-#include "leasehold/process/base64.hpp"
+#include "leasehold/process/checkpoint/checkpoint_client.hpp"
 #include "leasehold/schedule/due_text.hpp"
-#include "leasehold/startup/in_run.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
@@ -18,8 +17,17 @@
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
+#include <unistd.h>
 
+#include <cerrno>
+#include <cstddef>
+#include <cstdlib>
+#include <cstring>
 #include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
 
 namespace leasehold::app {
 
@@ -28,39 +36,131 @@ namespace {
 using process::checkpoint_client;
 
 int show_state(const globals& flags, const std::optional<std::string>& state) {
-  if (!asks_for_document(flags))
-    return in_run::print_state(state);
-  auto encoded = state ? nlohmann::ordered_json(process::encode_base64(*state))
-                       : nlohmann::ordered_json(nullptr);
-  print_document(flags, {{"state_base64", std::move(encoded)}});
+  if (asks_for_document(flags)) {
+    print_document(flags, {{"state_base64", base64_or_null(state)}});
+  } else if (state) {
+    print(*state);
+    // On a terminal, end the line, so that the next prompt starts on its own.
+    if (isatty(STDOUT_FILENO) != 0 && !state->ends_with('\n'))
+      print("\n");
+  }
   return state ? exit_code::ok : exit_code::no;
 }
 
 // ---------------------------------------------------------------------------
 // Inside of a run: through its runner.
 
-int window(const globals& flags, const checkpoint_client& runner) {
-  auto got = in_run::ask_window(runner);
-  if (!asks_for_document(flags))
-    return in_run::print_window(got);
-  print_document(flags, {{"window_seconds", to_seconds(got.window_left)},
-                         {"stop_requested", got.stop_requested},
-                         {"stop_reason", text_or_null(got.stop_reason)}});
-  return got.stop_requested ? exit_code::no : exit_code::ok;
-}
-
-int show_stop_reason(const globals& flags, const checkpoint_client& runner) {
-  auto reason = in_run::ask_window(runner).stop_reason;
-  if (!asks_for_document(flags))
-    return in_run::print_stop_reason(reason);
-  print_document(flags, {{"stop_reason", text_or_null(reason)}});
-  return reason.empty() ? exit_code::no : exit_code::ok;
-}
-
 checkpoint_client runner_of(const globals& flags) {
   return checkpoint_client::from_environment(
     flags.timeout.empty() ? std::nullopt
                           : std::optional{timeout_of(flags, {})});
+}
+
+/// Returns `got` if the request has succeeded, and otherwise fails with its
+/// error. The request went to the runner: the leasehold process that holds the
+/// lease for this command.
+process::checkpoint_result require_reply(process::checkpoint_result got) {
+  if (got.ok())
+    return got;
+  auto is_outside = got.exit_code == exit_code::usage
+                    && std::getenv("LEASEHOLD_SOCKET") == nullptr;
+  fail(got.exit_code,
+       fmt::format("checkpoint: {}{}", got.message,
+                   is_outside
+                     ? "\n  if leasehold did start it, something like sudo has "
+                       "cleared the environment; keep the variable with: "
+                       "sudo --preserve-env=LEASEHOLD_SOCKET"
+                     : ""));
+}
+
+/// Reads the state to store from standard input, and fails if it exceeds
+/// `limit`. Such a state is first sent to `runner`, so that the refusal also
+/// appears in its log.
+std::string read_input(std::size_t limit, bool may_be_empty,
+                       const checkpoint_client* runner) {
+  std::string state;
+  auto end = process::read_all(STDIN_FILENO, limit, state);
+  if (end == process::read_result::failed)
+    fail(exit_code::io_failed,
+         fmt::format("checkpoint: standard input cannot be read: {}; the "
+                     "previous checkpoint is unchanged",
+                     std::strerror(errno)));
+  if (end == process::read_result::over_limit) {
+    print_diagnostic(
+      fmt::format("checkpoint: the state on standard input is larger than {} "
+                  "bytes, which is the limit; store less, or a reference to it",
+                  limit));
+    if (runner != nullptr)
+      runner->put(std::move(state));
+    throw command_failed{exit_code::bad_data};
+  }
+  // Empty input usually means that the program before us in the pipe has
+  // failed.
+  if (state.empty() && !may_be_empty)
+    fail(exit_code::bad_data,
+         "checkpoint: standard input is empty; the previous checkpoint is "
+         "unchanged (to clear it: leasehold checkpoint put --empty)");
+  return state;
+}
+
+int put(const checkpoint_client& runner, bool may_be_empty,
+        const std::string& progress_flag) {
+  auto progress = internal::parse_progress(progress_flag);
+  if (!progress && !progress_flag.empty())
+    fail(exit_code::usage,
+         fmt::format("--progress {}: expected DONE/TOTAL or DONE in whole "
+                     "numbers, such as 40/5000; nothing was stored",
+                     internal::printable(progress_flag)));
+  // Ask the runner before reading the input, so that endless input or a run
+  // that is over fails early.
+  auto limit = require_reply(runner.window()).max_state_bytes;
+  require_reply(
+    runner.put_with_retry(read_input(limit, may_be_empty, &runner), progress));
+  return exit_code::ok;
+}
+
+std::optional<int> plain_put(std::span<char* const> options) {
+  constexpr std::string_view joined = "--progress=";
+  auto may_be_empty = false;
+  std::optional<std::string> progress;
+  for (std::size_t i = 0; i < options.size(); ++i) {
+    std::string_view word = options[i];
+    if (word == "--empty")
+      may_be_empty = true;
+    else if (!progress && word == "--progress" && i + 1 < options.size())
+      progress = options[++i];
+    else if (!progress && word.starts_with(joined))
+      progress = word.substr(joined.size());
+    else
+      return {};
+  }
+  if (progress && !internal::parse_progress(*progress))
+    return {};
+  return put(runner_of({}), may_be_empty, progress.value_or(""));
+}
+
+int get_own(const globals& flags) {
+  return show_state(flags, require_reply(runner_of(flags).get()).state);
+}
+
+int show_window(const globals& flags) {
+  auto got = require_reply(runner_of(flags).window());
+  if (asks_for_document(flags))
+    print_document(flags, {{"window_seconds", to_seconds(got.window_left)},
+                           {"stop_requested", got.stop_requested},
+                           {"stop_reason", text_or_null(got.stop_reason)}});
+  else
+    print(fmt::format("{:.3f}\n", to_seconds(got.window_left)));
+  return got.stop_requested ? exit_code::no : exit_code::ok;
+}
+
+int show_stop_reason(const globals& flags) {
+  auto reason = require_reply(runner_of(flags).window()).stop_reason;
+  if (asks_for_document(flags))
+    print_document(flags, {{"stop_reason", text_or_null(reason)}});
+  else if (!reason.empty())
+    print(reason + '\n');
+  return reason.empty() ? exit_code::no : exit_code::ok;
 }
 
 // ---------------------------------------------------------------------------
@@ -125,7 +225,7 @@ int put_stored(const globals& flags, const put_options& options) {
   auto found = find_lease(flags, options.work_id);
   check_put(flags, found, options);
   auto state
-    = in_run::read_input(in_run::max_input_bytes, options.may_be_empty);
+    = read_input(config::most_state_bytes, options.may_be_empty, nullptr);
   if (found.lease().exit != exit_mode::none)
     return put_released(flags, found, options, std::move(state));
   // A time in the past: the state changes, and the expiry stays as it is.
@@ -168,8 +268,7 @@ void add_put(CLI::App& cmd, globals& flags, chosen& run) {
   set_action(*put_cmd, run, [&flags, options, work] {
     return work->count() > 0
              ? put_stored(flags, *options)
-             : in_run::put(runner_of(flags), options->may_be_empty,
-                           options->progress);
+             : put(runner_of(flags), options->may_be_empty, options->progress);
   });
 }
 
@@ -180,9 +279,7 @@ void add_get(CLI::App& cmd, globals& flags, chosen& run) {
   auto* work = get_cmd->add_option(
     "work", *work_id, "Outside a run: print the checkpoint of this work ID");
   set_action(*get_cmd, run, [&flags, work_id, work] {
-    return work->count() > 0
-             ? get_stored(flags, *work_id)
-             : show_state(flags, in_run::ask_state(runner_of(flags)));
+    return work->count() > 0 ? get_stored(flags, *work_id) : get_own(flags);
   });
 }
 
@@ -217,13 +314,32 @@ safe, write to a file first and put the file once it is complete.)");
   auto* window_cmd = cmd->add_subcommand(
     "window", "Print the seconds left in the lease window; "
               "exits 1 if the work should stop");
-  set_action(*window_cmd, run,
-             [&flags] { return window(flags, runner_of(flags)); });
+  set_action(*window_cmd, flags, run, show_window);
   auto* reason_cmd = cmd->add_subcommand(
     "stop-reason", "Print why the work should stop: handover, pause, stop, "
                    "timeout, stuck or lost; exits 1 if it may go on");
-  set_action(*reason_cmd, run,
-             [&flags] { return show_stop_reason(flags, runner_of(flags)); });
+  set_action(*reason_cmd, flags, run, show_stop_reason);
+}
+
+std::optional<int> run_plain_checkpoint(std::span<char* const> words) {
+  // If LEASEHOLD_TIMEOUT is set, leave the command line to the full parser. No
+  // other global option affects the forms of `checkpoint` that are handled
+  // here.
+  if (words.size() < 3 || std::string_view{words[1]} != "checkpoint"
+      || std::getenv("LEASEHOLD_TIMEOUT") != nullptr)
+    return {};
+  std::string_view verb = words[2];
+  if (verb == "put")
+    return plain_put(words.subspan(3));
+  if (words.size() > 3)
+    return {};
+  if (verb == "get")
+    return get_own({});
+  if (verb == "window")
+    return show_window({});
+  if (verb == "stop-reason")
+    return show_stop_reason({});
+  return {};
 }
 
 } // namespace leasehold::app

@@ -6,6 +6,8 @@
 
 #include "leasehold/cli/declaration.hpp"
 
+#include <optional>
+#include <span>
 #include <string_view>
 
 namespace leasehold::app {
@@ -26,6 +28,11 @@ command_adder add_after_restore, add_bench, add_break, add_cancel, add_check,
   add_lock, add_members, add_node, add_pause, add_pool, add_remove, add_reset,
   add_resume, add_run, add_schema, add_show, add_status, add_sweep, add_top,
   add_trigger, add_unseal, add_verify, add_version, add_watch, add_where;
+
+/// A fast path for the forms of `checkpoint` that a script repeats at every
+/// step, which skips the setup of the option parser. Returns the exit code, or
+/// nothing for any other command line, including invalid ones.
+std::optional<int> run_plain_checkpoint(std::span<char* const> words);
 
 /// Renames the -c and --timeout of `check` where their values show that they
 /// are those of a monitoring plugin, and not the global options.

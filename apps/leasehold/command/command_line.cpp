@@ -7,7 +7,6 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/network/options.hpp"
-#include "leasehold/startup/plain_checkpoint.hpp"
 #include "leasehold/startup/startup.hpp"
 #include "leasehold/text/output.hpp"
 

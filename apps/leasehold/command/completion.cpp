@@ -56,9 +56,16 @@ complete -c leasehold -f -a '(__leasehold_complete)'
 complete -c leasehold -s c -l config -r -F
 )sh";
 
+int print_script(const globals&, const std::string& shell) {
+  print(shell == "bash"  ? bash_script
+        : shell == "zsh" ? zsh_script
+                         : fish_script);
+  return exit_code::ok;
+}
+
 } // namespace
 
-void add_completion(CLI::App& app, globals&, chosen& run) {
+void add_completion(CLI::App& app, globals& flags, chosen& run) {
   auto* cmd
     = app.add_subcommand("completion", "Print a completion script for a shell");
   cmd->footer(R"(Examples:
@@ -67,16 +74,10 @@ void add_completion(CLI::App& app, globals&, chosen& run) {
 
 Work IDs are completed from the store given on the command line or in the
 environment.)");
-  auto shell = std::make_shared<std::string>();
-  cmd->add_option("shell", *shell, "The shell")
+  auto& shell = set_action(*cmd, flags, run, print_script);
+  cmd->add_option("shell", shell, "The shell")
     ->required()
     ->check(CLI::IsMember({"bash", "zsh", "fish"}));
-  set_action(*cmd, run, [shell] {
-    print(*shell == "bash"  ? bash_script
-          : *shell == "zsh" ? zsh_script
-                            : fish_script);
-    return exit_code::ok;
-  });
 }
 
 } // namespace leasehold::app

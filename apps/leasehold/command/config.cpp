@@ -15,6 +15,7 @@
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/output.hpp"
+#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/table.hpp"
 
 #include <CLI/CLI.hpp>
@@ -28,7 +29,24 @@ namespace leasehold::app {
 
 namespace {
 
-int show(const globals& flags) {
+/// Fails unless there is a file, and `--output` is a format of `command`.
+void check_config_flags(const globals& flags, std::string_view command,
+                        std::string_view also = "table") {
+  if (flags.config.empty())
+    fail(exit_code::usage,
+         "no configuration file; name one with --config FILE");
+  auto& format = flags.output;
+  if (format != "table" && format != "wide" && format != also
+      && !is_exported("LEASEHOLD_OUTPUT", format))
+    fail(
+      exit_code::usage,
+      fmt::format(
+        "--output {}: config {} does not support this format; omit the option",
+        format, command));
+}
+
+int show_config(const globals& flags) {
+  check_config_flags(flags, "show", "yaml");
   auto loaded = require_valid(flags, read_any_config(flags));
   auto& settings = loaded.value;
   settle_store(flags, settings);
@@ -84,23 +102,8 @@ std::string origin_of_store(const globals& flags,
   return giver.empty() ? in_file : fmt::format("{}, not {}", giver, in_file);
 }
 
-/// Fails unless there is a file, and `--output` is a format of `command`.
-void check_config_flags(const globals& flags, std::string_view command,
-                        std::string_view also = "table") {
-  if (flags.config.empty())
-    fail(exit_code::usage,
-         "no configuration file; name one with --config FILE");
-  auto& format = flags.output;
-  if (format == "table" || format == "wide" || format == also
-      || is_exported("LEASEHOLD_OUTPUT", format))
-    return;
-  fail(exit_code::usage,
-       fmt::format(
-         "--output {}: config {} does not support this format; omit the option",
-         format, command));
-}
-
-int check(const globals& flags, bool connect) {
+int check_config(const globals& flags, const bool& connect) {
+  check_config_flags(flags, "check");
   auto loaded = require_valid(flags, read_any_config(flags));
   auto* settings = &loaded.value;
   settle_store(flags, *settings);
@@ -112,7 +115,6 @@ int check(const globals& flags, bool connect) {
     check_store(source, *settings);
   if (flags.quiet)
     return exit_code::ok;
-  using config::internal::counted;
   std::size_t units = 0;
   std::size_t commands = 0;
   for (auto& pool : settings->pools) {
@@ -200,10 +202,7 @@ void add_config_show(CLI::App& cmd, globals& flags, chosen& run) {
   auto* show_cmd = cmd.add_subcommand(
     "show", "Print the effective configuration and the origin of each value");
   show_cmd->footer("Example:\n  leasehold config show --config leasehold.yaml");
-  set_action(*show_cmd, run, [&flags] {
-    check_config_flags(flags, "show", "yaml");
-    return show(flags);
-  });
+  set_action(*show_cmd, flags, run, show_config);
 }
 
 void add_config_explain(CLI::App& cmd, globals& flags, chosen& run) {
@@ -236,13 +235,9 @@ void add_config(CLI::App& app, globals& flags, chosen& run) {
 
 Exits 0 if the file can be used, 78 if it cannot; with --connect 69 if the
 store does not answer and 65 if its table is missing or differs.)");
-  auto connect = std::make_shared<bool>(false);
-  check_cmd->add_flag("--connect", *connect,
+  check_cmd->add_flag("--connect",
+                      set_action(*check_cmd, flags, run, check_config),
                       "Also connect to the store and check its table");
-  set_action(*check_cmd, run, [&flags, connect] {
-    check_config_flags(flags, "check");
-    return check(flags, *connect);
-  });
   add_config_show(*cmd, flags, run);
   add_config_explain(*cmd, flags, run);
 }

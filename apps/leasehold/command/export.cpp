@@ -179,7 +179,7 @@ int export_store(const globals& flags, const export_options& options) {
     try {
       if (options.moves)
         out.close_store(seal, patience);
-      auto count = count_of_records(out.write_all());
+      auto count = counted(out.write_all(), "record");
       if (!flags.quiet)
         print_stderr(fmt::format("{} exported from {}{}", count,
                                  source.display(),

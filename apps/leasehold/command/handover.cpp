@@ -147,8 +147,7 @@ fleet::handover_request checked_handover(const handover_options& options) {
 
 int hand_over_work(const globals& flags, const handover_options& options) {
   auto request = checked_handover(options);
-  auto source = choose_store(flags);
-  require_leases(source, "handover");
+  auto source = choose_lease_store(flags, "handover");
   catch_interrupts();
   auto session = source.open();
   for (auto& id : request.work_ids)

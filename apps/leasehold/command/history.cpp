@@ -120,8 +120,7 @@ int show_history(const globals& flags, const history_options& options) {
                         is_table && !is_one_unit ? default_shown_runs : 0))};
   if (is_one_unit)
     require_work_id(options.work_id);
-  auto source = choose_store(flags);
-  require_leases(source, "history");
+  auto source = choose_lease_store(flags, "history");
   auto query = fleet::overview_query(options.prefix);
   auto session = source.open();
   query.work_id = options.work_id;

@@ -80,7 +80,7 @@ void tell_imported(const globals& flags, const backend::store_source& source,
                 {"left_over", report.left_over.count},
                 {"deleted", report.deleted.count},
                 {"replaced_newer", report.newer.count}},
-               fmt::format("{} imported into {}", count_of_records(records),
+               fmt::format("{} imported into {}", counted(records, "record"),
                            source.display()));
   if (!is_move && !flags.quiet)
     print_diagnostic(fmt::format(
@@ -147,7 +147,7 @@ int import_store(const globals& flags, const import_options& options) {
           flags,
           {{"imported", 0}, {"moved", head.is_move}, {"rehearsed", records}},
           fmt::format("store {}: it has taken {}, and is empty again",
-                      source.display(), count_of_records(records)));
+                      source.display(), counted(records, "record")));
       else
         tell_imported(flags, source, head.is_move, records, target.report());
     });

@@ -9,6 +9,7 @@
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/output.hpp"
+#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 
@@ -83,9 +84,7 @@ public:
     if (awaited_ > 0)
       summary += fmt::format("; {} {} not run yet", awaited_,
                              awaited_ == 1 ? "unit has" : "units have");
-    auto leases = total_ - awaited_;
-    print_stderr(
-      fmt::format("{} lease{}{}", leases, leases == 1 ? "" : "s", summary));
+    print_stderr(counted(total_ - awaited_, "lease") + summary);
     // Paused work need not have a record.
     for (auto& wish : view_.wishes)
       print_stderr(wish_text(wish));

@@ -61,8 +61,7 @@ void print_members(const globals& flags, const fleet::view& all) {
        {internal::approximate(duration{all.now_us - x.started_us})},
        or_dash(x.version),
        or_dash(x.contact)});
-  constexpr std::array<std::size_t, 4> minor{8, 6, 7, 9};
-  print(to_table(lines, minor, {}, canvas_of(flags)));
+  print(to_table(lines, {8, 6, 7, 9}, {}, canvas_of(flags)));
   for (auto& [pool, text] : schedule_conflicts(all))
     print_diagnostic(text);
   for (auto& [pool, text] : failing_members(all))
@@ -76,8 +75,7 @@ void print_members(const globals& flags, const fleet::view& all) {
 }
 
 int list_members(const globals& flags) {
-  auto source = choose_store(flags);
-  require_leases(source, "members");
+  auto source = choose_lease_store(flags, "members");
   auto all = require_value(source, fleet::read_view(*source.open()));
   fleet::drop_spent_drains(all);
   std::ranges::stable_sort(all.members, {}, [](const fleet::member& x) {
@@ -108,7 +106,7 @@ void add_members(CLI::App& app, globals& flags, chosen& run) {
 Each pool reports its counts once a second; a slow store delays them. A process
 that has crashed is listed until its membership lapses. Single runs and
 elections are not listed.)");
-  set_action(*cmd, run, [&flags] { return list_members(flags); });
+  set_action(*cmd, flags, run, list_members);
 }
 
 } // namespace leasehold::app

@@ -144,8 +144,7 @@ int pause_work(const globals& flags, const pause_options& options) {
     request.finish = duration_flag("--finish", options.finish, 1ms);
   if (!options.period.empty())
     request.period = duration_flag("--for", options.period, 1s);
-  auto source = choose_store(flags);
-  require_leases(source, "pause");
+  auto source = choose_lease_store(flags, "pause");
   auto store = source.open();
   refuse_entity(source, *store, request.prefix, entity_verb::pause,
                 !request.is_exact);
@@ -183,8 +182,7 @@ int resume_work(const globals& flags, const resume_options& options) {
   require_text("--holder", holder);
   if (holder.empty())
     require_prefix("resume", prefix, options.all);
-  auto source = choose_store(flags);
-  require_leases(source, "resume");
+  auto source = choose_lease_store(flags, "resume");
   auto store = source.open();
   auto got = require_value(source, options.is_exact
                                      ? fleet::resume_exactly(*store, prefix)

@@ -34,22 +34,19 @@ namespace leasehold::app {
 
 namespace {
 
-backend::schema_policy policy_of(config::schema_policy x) {
-  switch (x) {
-    case config::schema_policy::apply:
-      return backend::schema_policy::apply;
-    case config::schema_policy::off:
-      return backend::schema_policy::off;
-    default:
-      return backend::schema_policy::check;
-  }
-}
+struct service_options {
+  std::string holder;
+  std::string contact;
+  std::string listen;
+  std::string http;
+};
 
-log_format format_of(const config::file& settings) {
-  if (settings.log.format == config::log_format::automatic)
-    return isatty(STDERR_FILENO) != 0 ? log_format::text : log_format::json;
-  return settings.log.format == config::log_format::json ? log_format::json
-                                                         : log_format::text;
+log_format format_of(const globals& flags, config::log_format in_file) {
+  auto is_json = !flags.log_format.empty() ? flags.log_format == "json"
+                 : in_file == config::log_format::automatic
+                   ? isatty(STDERR_FILENO) == 0
+                   : in_file == config::log_format::json;
+  return is_json ? log_format::json : log_format::text;
 }
 
 /// For a node without pools, the default.
@@ -82,8 +79,7 @@ auto run_interruptibly(F call) {
 /// The common part of `pool` and `node`. `read` is called again for each
 /// reload, so that command-line overrides still apply.
 int run_service(const globals& flags,
-                const std::function<config::load_result()>& read,
-                bool log_format_given) {
+                const std::function<config::load_result()>& read) {
   if (!flags.config.empty() && !flags.timeout.empty()
       && !is_exported("LEASEHOLD_TIMEOUT", flags.timeout))
     fail(exit_code::usage,
@@ -105,7 +101,7 @@ int run_service(const globals& flags,
     return got;
   };
   auto source = internal::passing_login_on(open_store(settings));
-  auto policy = policy_of(settings.store.schema);
+  auto policy = settings.store.schema;
   std::string clock_problem;
   auto ready = run_interruptibly([&] {
     auto result = prepare_within(
@@ -123,11 +119,8 @@ int run_service(const globals& flags,
     level = log_level::debug;
   if (flags.quiet)
     level = log_level::warning;
-  auto format = format_of(settings);
-  if (log_format_given)
-    format = flags.log_format == "json" ? log_format::json : log_format::text;
   do_without_closed_streams();
-  logger log{level, format};
+  logger log{level, format_of(flags, settings.log.format)};
   if (ready.also == ec::schema_outdated)
     log.write(log_level::warning, "schema_outdated",
               {{"store", source.display()}, {"detail", ready.detail}});
@@ -137,8 +130,9 @@ int run_service(const globals& flags,
   return run_pools(settings, origin, source, log);
 }
 
-int run_pool_command(const globals& flags, const std::string& holder,
-                     const std::string& contact, bool log_format_given) {
+int run_pool_command(const globals& flags, const service_options& options) {
+  auto& holder = options.holder;
+  auto& contact = options.contact;
   if (flags.config.empty())
     fail(exit_code::usage, "no configuration file given; use --config FILE");
   require_text("--holder", holder);
@@ -153,7 +147,7 @@ int run_pool_command(const globals& flags, const std::string& holder,
           each.contact = contact;
     return got;
   };
-  return run_service(flags, read, log_format_given);
+  return run_service(flags, read);
 }
 
 /// A port alone, or on localhost, means this machine only.
@@ -202,6 +196,11 @@ config::load_result node_settings(const globals& flags,
   return got;
 }
 
+int run_node(const globals& flags, const service_options& x) {
+  return run_service(flags,
+                     [&] { return node_settings(flags, x.listen, x.http); });
+}
+
 } // namespace
 
 void add_pool(CLI::App& app, globals& flags, chosen& run) {
@@ -216,18 +215,13 @@ at least one second later, kills the commands and exits 1.
 
 HUP reloads the file: pools and units of work are added and removed without
 disturbing the rest.)");
-  auto holder = std::make_shared<std::string>();
+  auto& options = set_action(*cmd, flags, run, run_pool_command);
   cmd
-    ->add_option("--holder", *holder,
+    ->add_option("--holder", options.holder,
                  "Holder ID to record in the store (default: host:pid:random)")
     ->envname("LEASEHOLD_HOLDER");
-  auto contact = std::make_shared<std::string>();
-  cmd->add_option("--contact", *contact,
+  cmd->add_option("--contact", options.contact,
                   "Address to publish with all leases, for `leasehold where`");
-  set_action(*cmd, run, [&app, &flags, holder, contact] {
-    return run_pool_command(flags, *holder, *contact,
-                            app.count("--log-format") > 0);
-  });
 }
 
 void add_node(CLI::App& app, globals& flags, chosen& run) {
@@ -242,19 +236,13 @@ Clients use the store URL leasehold://HOST:PORT and need no access to the
 database. To serve other machines, set up mutual TLS in the file's network
 section. Without TLS, other users than its own and root need network.users.
 Pools and elections in the file are not run; `pool` does both.)");
-  auto listen = std::make_shared<std::string>();
-  cmd->add_option("--listen", *listen,
+  auto& options = set_action(*cmd, flags, run, run_node);
+  cmd->add_option("--listen", options.listen,
                   "ADDRESS:PORT to listen on (default: network.listen, or "
                   "127.0.0.1:4800 without a file and --http)");
-  auto http = std::make_shared<std::string>();
-  cmd->add_option("--http", *http,
+  cmd->add_option("--http", options.http,
                   "ADDRESS:PORT for the status page and metrics (default: "
                   "http.listen)");
-  set_action(*cmd, run, [&app, &flags, listen, http] {
-    return run_service(
-      flags, [&] { return node_settings(flags, *listen, *http); },
-      app.count("--log-format") > 0);
-  });
 }
 
 } // namespace leasehold::app

@@ -24,8 +24,7 @@ int remove_units(const globals& flags, const fleet::removal_request& options) {
   require_text("--pool", request.pool);
   require_text("--reason", request.reason);
   request.by = operator_name();
-  auto source = choose_store(flags);
-  require_leases(source, "remove");
+  auto source = choose_lease_store(flags, "remove");
   auto done = nlohmann::ordered_json::array();
   auto refused = done;
   int result = exit_code::ok;

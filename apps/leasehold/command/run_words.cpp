@@ -7,7 +7,6 @@
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/schedule/period.hpp"
 #include "leasehold/store/choice.hpp"
-#include "leasehold/store/config_file.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
@@ -111,18 +110,6 @@ std::string explain_flock_option(const globals& flags) {
       "-s {}: not a store URL; for a shared lock write --shared instead of -s",
       internal::printable(flags.store));
   return {};
-}
-
-/// `--retired-exit 10 11` was a way to give several.
-void take_more_codes(run_words& words) {
-  auto is_code = [](const std::string& text) {
-    return text.size() <= 3 && internal::parse_number<std::uint8_t>(text);
-  };
-  if (words.settings.retired_codes.empty()
-      || !std::all_of(words.stray.begin(), words.stray.end(), is_code))
-    return;
-  for (auto& text : std::exchange(words.stray, {}))
-    words.settings.retired_codes.push_back(std::stoi(text));
 }
 
 /// Empty if there is a work ID, and a command after "--".
@@ -298,7 +285,6 @@ add_shared_options(CLI::App& cmd, globals& flags, chosen& run,
     ->envname("LEASEHOLD_HOLDER");
   cmd.callback([&cmd, &flags, &run, words, action = std::move(action)] {
     note_given_flags(cmd, words->settings);
-    take_more_codes(*words);
     run = [&flags, words, action] { return action(flags, *words); };
   });
   return *words;

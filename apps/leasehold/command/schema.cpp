@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/child_worker/child_environment.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/identifier.hpp"
@@ -19,10 +18,6 @@ namespace leasehold::app {
 namespace {
 
 using internal::dialect;
-
-struct print_options {
-  bool transaction = false;
-};
 
 struct guard_options {
   std::string table;
@@ -109,9 +104,9 @@ void print_transaction(const globals& flags,
     false);
 }
 
-int print_schema(const globals& flags, const print_options& options) {
+int print_schema(const globals& flags, const bool& wants_transaction) {
   auto source = choose_database(flags, store_use::describe);
-  if (options.transaction)
+  if (wants_transaction)
     print_transaction(flags, source);
   else
     print_statements(flags, source);
@@ -227,12 +222,11 @@ void add_schema(CLI::App& app, globals& flags, chosen& run) {
   cmd->footer("Example:\n  leasehold schema apply --store "
               "postgresql://leasehold@db.internal/leasehold");
   auto* print = cmd->add_subcommand("print", "Print the SQL and exit");
-  print->add_flag("--transaction",
-                  set_action(*print, flags, run, print_schema).transaction,
+  print->add_flag("--transaction", set_action(*print, flags, run, print_schema),
                   "Print the SQL for a checkpoint in your own transaction");
   auto* check = cmd->add_subcommand(
     "check", "List schema differences; exits 65 if there are any");
-  set_action(*check, run, [&flags] { return check_schema(flags); });
+  set_action(*check, flags, run, check_schema);
   auto* apply = cmd->add_subcommand(
     "apply", "Create what is missing; running it twice changes nothing");
   auto& options = set_action(*apply, flags, run, apply_schema);

@@ -3,7 +3,6 @@
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
-#include "leasehold/process/base64.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/fleet.hpp"
@@ -15,6 +14,7 @@
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/output.hpp"
+#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/text/runs.hpp"
 
@@ -80,8 +80,7 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
   const std::string role
     = internal::is_shared_holder(x.holder_id) ? "reader" : "holder";
   line(x.exit == exit_mode::none ? "holder" : "last holder",
-       !readers.empty() ? fmt::format("shared by {} {}{}", readers.size(), role,
-                                      readers.size() == 1 ? "" : "s")
+       !readers.empty()   ? "shared by " + counted(readers.size(), role)
        : ended != nullptr ? shown_id(ended->holder_id)
                           : shown_id(x.holder_id));
   for (const auto& holder_id : readers)
@@ -146,9 +145,7 @@ int show_lease(const globals& flags, const show_options& options) {
       document["alarm"] = {{"at", internal::rfc3339(alarm.times.front())},
                            {"failures", alarm.failures},
                            {"error", text_or_null(alarm.error)}};
-    document["state_base64"]
-      = x.state ? nlohmann::ordered_json(process::encode_base64(*x.state))
-                : nlohmann::ordered_json(nullptr);
+    document["state_base64"] = base64_or_null(x.state);
     print_document(flags, document);
   } else if (flags.output == "name") {
     print(as_name(x.work_id) + '\n');

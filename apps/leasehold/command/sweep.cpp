@@ -8,6 +8,7 @@
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
+#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 
@@ -128,8 +129,8 @@ int sweep(const globals& flags, const sweep_options& options) {
     return report(source, got.code, got.also, got.detail);
   }
   print_result(flags, {{"deleted", got.deleted}, {"dry_run", false}},
-               fmt::format("{} lease{} deleted from {}", got.deleted,
-                           got.deleted == 1 ? "" : "s", source.display()));
+               fmt::format("{} deleted from {}", counted(got.deleted, "lease"),
+                           source.display()));
   return exit_code::ok;
 }
 

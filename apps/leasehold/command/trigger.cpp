@@ -60,9 +60,7 @@ backend::store_source sign_and_open(const globals& flags, Request& request,
   require_text("--prefix", request.prefix);
   require_text("--reason", request.reason);
   request.by = operator_name();
-  auto source = choose_store(flags);
-  require_leases(source, verb);
-  return source;
+  return choose_lease_store(flags, verb);
 }
 
 nlohmann::ordered_json unit_document(const fleet::triggered_unit& x) {

@@ -52,7 +52,7 @@ void add_unseal(CLI::App& app, globals& flags, chosen& run) {
     = app.add_subcommand("unseal", "Give up a move or an unfinished import");
   cmd->footer("Example:\n  leasehold unseal -s sqlite:leases.db\n\n"
               "Once work has run on the new store, move that back instead.");
-  set_action(*cmd, run, [&flags] { return unseal_store(flags); });
+  set_action(*cmd, flags, run, unseal_store);
 }
 
 } // namespace leasehold::app

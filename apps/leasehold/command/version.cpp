@@ -32,12 +32,11 @@ void add_version(CLI::App& app, globals& flags, chosen& run) {
       document["store"] = fmt::format("format {}", internal::current_format);
     if (*built_commit != '\0')
       document["commit"] = built_commit;
-    if (wants_document(flags)) {
-      print(to_document(document, flags.output));
-      return exit_code::ok;
-    }
-    for (auto& [name, version] : document.items())
-      print(fmt::format("{:<12}{}\n", name, version.get<std::string>()));
+    if (wants_document(flags))
+      print_document(flags, document);
+    else
+      for (auto& [name, version] : document.items())
+        print(fmt::format("{:<12}{}\n", name, version.get<std::string>()));
     return exit_code::ok;
   });
 }

@@ -15,23 +15,17 @@ namespace leasehold::app {
 
 namespace {
 
-struct where_options {
-  std::string work_id;
-};
-
-int print_contact(const globals& flags, const where_options& options) {
-  require_work_id(options.work_id);
-  auto source = choose_store(flags);
-  require_leases(source, "where");
+int print_contact(const globals& flags, const std::string& work_id) {
+  require_work_id(work_id);
+  auto source = choose_lease_store(flags, "where");
   auto session = source.open();
-  auto got
-    = list_work_or_entity(*session, fleet::holder_query(options.work_id));
+  auto got = list_work_or_entity(*session, fleet::holder_query(work_id));
   require_ok(source, got);
-  auto x = fleet::to_holder(options.work_id, got);
+  auto x = fleet::to_holder(work_id, got);
   if (wants_document(flags)) {
     using nlohmann::ordered_json;
     ordered_json document;
-    document["work_id"] = options.work_id;
+    document["work_id"] = work_id;
     document["holder_id"] = text_or_null(x.holder_id);
     document["contact"] = text_or_null(x.contact);
     document["token"] = x.held() ? ordered_json(x.number) : nullptr;
@@ -41,7 +35,7 @@ int print_contact(const globals& flags, const where_options& options) {
   } else if (!x.contact.empty()) {
     print(as_name(x.contact) + '\n');
   } else if (!flags.quiet) {
-    auto work = internal::printable(options.work_id);
+    auto work = internal::printable(work_id);
     print_diagnostic(
       x.held() ? fmt::format("{} is held by {}, which has published no "
                              "address; start it with --contact",
@@ -62,8 +56,8 @@ void add_where(CLI::App& app, globals& flags, chosen& run) {
 
 Exits 1 if nobody holds the lease, or if its holder has published no address.
 The address of an earlier holder is never printed.)");
-  auto& options = set_action(*cmd, flags, run, print_contact);
-  cmd->add_option("work", options.work_id, "The work ID")->required();
+  auto& work_id = set_action(*cmd, flags, run, print_contact);
+  cmd->add_option("work", work_id, "The work ID")->required();
 }
 
 } // namespace leasehold::app

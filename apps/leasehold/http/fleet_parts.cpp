@@ -7,6 +7,7 @@
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
+#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"
 
 namespace leasehold::app::http {
@@ -52,9 +53,7 @@ html fleet_badge(const fleet_snapshot& x) {
   auto& all = *x.all;
   if (auto count = std::ranges::count_if(all.units, fleet::is_trouble,
                                          &fleet::unit_report::condition))
-    return badge(
-      fmt::format("{} unit{} in trouble", count, count == 1 ? "" : "s"),
-      tone::bad);
+    return badge(counted(count, "unit") + " in trouble", tone::bad);
   if (std::ranges::any_of(all.types,
                           [](auto& y) { return y.overdue + y.troubled != 0; }))
     return badge("entities in trouble", tone::bad);

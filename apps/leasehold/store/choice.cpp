@@ -29,24 +29,22 @@ constexpr duration default_timeout = 5s;
 // The range of timeouts that stores accept.
 constexpr duration shortest_timeout = 100ms;
 constexpr duration longest_timeout = 10min;
-constexpr std::size_t most_state_bytes = std::size_t{512} * 1024 * 1024;
-
-backend::store_source parse_store(const std::string& url,
-                                  const backend::store_options& options) {
-  auto parsed = backend::store_source::parse(url, options);
-  if (auto* bad = std::get_if<backend::failure>(&parsed))
-    fail(exit_code::bad_config, bad->detail);
-  return std::get<backend::store_source>(std::move(parsed));
-}
 
 backend::store_source parse_store(const config::store_options& store,
-                                  backend::store_options options,
-                                  store_use use) {
+                                  store_use use,
+                                  std::size_t least_state_bytes = 0) {
+  backend::store_options options{.table = store.table,
+                                 .timeout = store.timeout};
+  options.max_state_bytes
+    = std::max(options.max_state_bytes, least_state_bytes);
   auto& read = options.get_credentials;
   read = credentials_from(store);
   if (read && use == store_use::connect && !store.password_command.empty())
     read = read_ahead(std::move(read));
-  auto result = parse_store(store.url, options);
+  auto parsed = backend::store_source::parse(store.url, options);
+  if (auto* bad = std::get_if<backend::failure>(&parsed))
+    fail(exit_code::bad_config, bad->detail);
+  auto result = std::get<backend::store_source>(std::move(parsed));
   if (const auto& pin = result.parts().pin)
     pin->settle_on(store.identity);
   return result;
@@ -70,13 +68,9 @@ void require_same_store(const globals& flags, config::store_options store,
   if (store_origin(flags) != "LEASEHOLD_STORE" || store.url.empty()
       || is_same_url(flags.store, store.url))
     return;
-  auto open = [&] {
-    return parse_store(store, {.table = store.table, .timeout = store.timeout},
-                       store_use::connect);
-  };
-  auto in_file = open();
+  auto in_file = parse_store(store, store_use::connect);
   replace_url(store, flags.store);
-  auto in_variable = open();
+  auto in_variable = parse_store(store, store_use::connect);
   store_comparison found;
   auto why = prepare_within(patience, patience, flags.quiet, [&] {
     found = compare_stores(in_file, in_variable);
@@ -133,24 +127,15 @@ config::file store_settings(const globals& flags) {
 backend::store_source choose_store(const globals& flags, store_use use) {
   auto settings = store_settings(flags);
   settle_store(flags, settings);
-  backend::store_options options;
-  options.table = settings.store.table;
-  options.timeout = settings.store.timeout;
   // The file's pools were not read, so allow the largest state that any of them
   // may have.
-  if (!flags.config.empty())
-    options.max_state_bytes = most_state_bytes;
-  return parse_store(settings.store, options, use);
+  return parse_store(settings.store, use,
+                     flags.config.empty() ? 0 : config::most_state_bytes);
 }
 
 backend::store_source open_store(const config::file& settings, store_use use) {
-  backend::store_options options;
-  options.table = settings.store.table;
-  options.timeout = settings.store.timeout;
-  options.max_state_bytes = largest_state(
-    settings, std::max<std::size_t>(options.max_state_bytes,
-                                    settings.network.max_state_bytes));
-  return parse_store(settings.store, options, use);
+  return parse_store(settings.store, use,
+                     largest_state(settings, settings.network.max_state_bytes));
 }
 
 std::size_t largest_state(const config::file& settings, std::size_t at_least) {

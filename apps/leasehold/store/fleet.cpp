@@ -23,6 +23,13 @@ void require_leases(const backend::store_source& source,
                      what));
 }
 
+backend::store_source choose_lease_store(const globals& flags,
+                                         std::string_view verb) {
+  auto source = choose_store(flags);
+  require_leases(source, verb);
+  return source;
+}
+
 void require_new_table(const backend::store_source& source,
                        const backend::failure& found, std::string_view what) {
   if (found.also != ec::schema_outdated)

@@ -18,6 +18,10 @@ namespace leasehold::app {
 /// Fails if the store has plain locks only. `what` names the feature.
 void require_leases(const backend::store_source& source, std::string_view what);
 
+/// As `choose_store`, for the command `verb`, which needs leases.
+backend::store_source choose_lease_store(const globals& flags,
+                                         std::string_view verb);
+
 /// Fails if a check of the schema has `found` a table of an older version.
 void require_new_table(const backend::store_source& source,
                        const backend::failure& found, std::string_view what);

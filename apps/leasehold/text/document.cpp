@@ -2,6 +2,7 @@
 #include "leasehold/text/document.hpp"
 
 #include "leasehold/duration.hpp"
+#include "leasehold/process/base64.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 
@@ -259,6 +260,11 @@ std::string to_json_text(const nlohmann::ordered_json& what, int indent) {
 
 nlohmann::ordered_json text_or_null(const std::string& text) {
   return text.empty() ? nullptr : nlohmann::ordered_json(text);
+}
+
+nlohmann::ordered_json base64_or_null(const std::optional<std::string>& state) {
+  return state ? nlohmann::ordered_json(process::encode_base64(*state))
+               : nullptr;
 }
 
 nlohmann::ordered_json time_or_null(std::int64_t time_us) {

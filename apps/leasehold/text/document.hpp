@@ -14,6 +14,7 @@
 #include <concepts>
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -46,6 +47,8 @@ void print_result(const globals& flags, const nlohmann::ordered_json& what,
 std::string to_json_text(const nlohmann::ordered_json& what, int indent);
 
 nlohmann::ordered_json text_or_null(const std::string& text);
+
+nlohmann::ordered_json base64_or_null(const std::optional<std::string>& state);
 
 /// Returns the time in RFC 3339 format, or null for 0.
 nlohmann::ordered_json time_or_null(std::int64_t time_us);

@@ -3,6 +3,7 @@
 // Sizes and durations, as people read and type them.
 #pragma once
 
+#include "leasehold/config/internal/strings.hpp"
 #include "leasehold/duration.hpp"
 
 #include <chrono>
@@ -11,6 +12,8 @@
 #include <string_view>
 
 namespace leasehold::app {
+
+using config::internal::counted;
 
 /// A rounded size for people, such as "1 k" or "17 M".
 std::string short_size(std::uint64_t bytes);

@@ -270,17 +270,14 @@ void print_records(const globals& flags,
   }
   if (flags.no_headers || part == table_part::later)
     lines.erase(lines.begin());
-  constexpr std::array<std::size_t, 6> minor{previous_column, acquired_column,
-                                             size_column,     updated_column,
-                                             token_column,    exit_column};
-  constexpr std::array<std::size_t, 1> elastic{note_column};
-  constexpr std::array<std::size_t, 3> last{left_column, progress_column,
-                                            note_column};
+  const column_list minor{previous_column, acquired_column, size_column,
+                          updated_column,  token_column,    exit_column};
   // The holder column is shortened only as a last resort, if the table is still
   // too wide after all other measures.
-  constexpr std::array<std::size_t, 1> holder{holder_column};
-  print(to_table(lines, minor, elastic, on,
-                 {.last = last, .name = work_column, .last_elastic = holder}));
+  print(to_table(lines, minor, {note_column}, on,
+                 {.last = {left_column, progress_column, note_column},
+                  .name = work_column,
+                  .last_elastic = {holder_column}}));
 }
 
 void print_records(const globals& flags, const std::vector<backend::row>& rows,

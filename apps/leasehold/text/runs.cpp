@@ -371,12 +371,9 @@ std::string runs_table(const std::vector<unit_run>& all, std::int64_t now_us,
                             : ""},
        why.empty() ? cell{"-"} : cell{on_one_line(why), tone::quiet}});
   }
-  constexpr std::array<std::size_t, 3> minor{7, 5, 6};
-  constexpr std::array<std::size_t, 2> took{2, 9};
-  constexpr std::array<std::size_t, 1> holder{4};
   return to_table(
-    lines, minor, {}, on,
-    {.below = 10, .last = took, .name = 0, .last_elastic = holder});
+    lines, {7, 5, 6}, {}, on,
+    {.below = 10, .last = {2, 9}, .name = 0, .last_elastic = {4}});
 }
 
 void write_times(document_writer& out, const run_record* x,

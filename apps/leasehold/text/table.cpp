@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 
 namespace leasehold::app {
 
@@ -113,8 +114,7 @@ std::size_t total(const widths& of) {
   return result - std::min(result, gap);
 }
 
-void shrink(widths& all, std::span<const std::size_t> elastic,
-            std::size_t limit) {
+void shrink(widths& all, const column_list& elastic, std::size_t limit) {
   while (total(all) > limit) {
     std::size_t* widest = nullptr;
     for (auto i : elastic)
@@ -143,9 +143,8 @@ void narrow_to_fit(widths& all, std::size_t name,
 
 /// Computes the width of each column. A column that is left out gets 0.
 widths lay_out(const std::vector<std::vector<cell>>& lines,
-               std::span<const std::size_t> minor,
-               std::span<const std::size_t> elastic, std::size_t limit,
-               const table_fallback& otherwise) {
+               const column_list& minor, const column_list& elastic,
+               std::size_t limit, const table_fallback& otherwise) {
   widths all(lines.front().size());
   for (auto& line : lines)
     for (std::size_t i = 0; i < line.size(); ++i)
@@ -204,9 +203,8 @@ std::string to_text(const cell& x, const canvas& on) {
 }
 
 std::string to_table(const std::vector<std::vector<cell>>& lines,
-                     std::span<const std::size_t> minor,
-                     std::span<const std::size_t> elastic, const canvas& on,
-                     const table_fallback& otherwise) {
+                     const column_list& minor, const column_list& elastic,
+                     const canvas& on, const table_fallback& otherwise) {
   if (lines.empty())
     return {};
   auto all = lay_out(lines, minor, elastic, on.width, otherwise);

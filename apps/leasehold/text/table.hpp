@@ -8,7 +8,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -45,6 +44,8 @@ struct cell {
 /// The text, colored if colors are on.
 std::string to_text(const cell& x, const canvas& on);
 
+using column_list = std::vector<std::size_t>;
+
 /// Further ways to narrow a table that is too wide, so that no name is cut.
 struct table_fallback {
   /// A column to drop from the table, whose cells of `tone::quiet` then go on
@@ -52,23 +53,22 @@ struct table_fallback {
   std::optional<std::size_t> below = {};
 
   /// Columns to drop, in order, if shortening others is not enough.
-  std::span<const std::size_t> last = {};
+  column_list last = {};
 
   /// A column of names, which are not shortened. A name that is too long gets a
   /// line to itself, and its row continues on the next line.
   std::optional<std::size_t> name = {};
 
   /// Columns to shorten as a last resort.
-  std::span<const std::size_t> last_elastic = {};
+  column_list last_elastic = {};
 };
 
 /// Aligns columns. A table that is too wide first drops the columns in `minor`,
 /// in order, then shortens those in `elastic`, widest first, and finally
 /// truncates lines. @pre All lines have the same number of cells.
 std::string to_table(const std::vector<std::vector<cell>>& lines,
-                     std::span<const std::size_t> minor,
-                     std::span<const std::size_t> elastic, const canvas& on,
-                     const table_fallback& otherwise = {});
+                     const column_list& minor, const column_list& elastic,
+                     const canvas& on, const table_fallback& otherwise = {});
 
 /// Breaks text into lines of at most `width` columns, between words if it can.
 std::vector<std::string> wrap_text(std::string_view text, std::size_t width);

@@ -5,6 +5,7 @@
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
+#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"
 
 #include <fmt/format.h>
@@ -46,8 +47,7 @@ Conditions
 using internal::is_one_of;
 
 void add_lines(std::vector<std::string>& to, std::string_view text) {
-  for (auto& line : internal::split_list(text, '\n'))
-    to.push_back(std::move(line));
+  to.append_range(internal::split_list(text, '\n'));
 }
 
 /// Adds one line, cut to the terminal's width. `text` must already be escaped.
@@ -200,8 +200,7 @@ screen::lines screen::heading(const canvas& on) const {
                        local_time(all.fleet.now_us, "%H:%M:%S"),
                        on_one_line(store_name_)),
            tone::plain, on);
-  auto text = fmt::format("{} unit{}", all.units.size(),
-                          all.units.size() == 1 ? "" : "s");
+  auto text = counted(all.units.size(), "unit");
   auto counts = count_conditions(all);
   auto size = text.size();
   std::string_view separator = ": ";
@@ -255,8 +254,7 @@ void screen::add_members(lines& to, const canvas& on, std::size_t most) const {
        {on_one_line(load_text(x, seen_.all->fleet.now_us)),
         x.has_crashed() ? tone::bad : tone::quiet}});
   }
-  constexpr std::array<std::size_t, 1> elastic{3};
-  add_lines(to, to_table(table, {}, elastic, on));
+  add_lines(to, to_table(table, {}, {3}, on));
   if (shown < loads_.size())
     add_line(to,
              fmt::format("and {} more with {} or fewer", loads_.size() - shown,
@@ -329,9 +327,8 @@ void screen::add_units(lines& to, const canvas& on, std::size_t rows) {
     if (is_chosen)
       table.back()[1].color = tone::plain;
   }
-  constexpr std::array<std::size_t, 3> elastic{0, 2, 4};
   auto header = to.size();
-  add_lines(to, to_table(table, {}, elastic, on));
+  add_lines(to, to_table(table, {}, {0, 2, 4}, on));
   if (units_.empty())
     to.emplace_back(seen_.all->units.empty() ? "no leases yet"
                                              : "no unit matches");

@@ -40,7 +40,8 @@ void record_sample::add(const internal::named_record& x) {
 }
 
 std::string record_sample::text() const {
-  return fmt::format("{}: {}{}", count_of_records(count), internal::join(names),
+  return fmt::format("{}: {}{}", counted(count, "record"),
+                     internal::join(names),
                      count > std::ssize(names) ? ", and more" : "");
 }
 

@@ -19,6 +19,17 @@ bool is_identity_record(const backend::row& x) {
   return x.work_id == internal::identity_work_id;
 }
 
+/// Passes each record and the store's time to `take`, while that returns true.
+void for_each_record(const backend::store_source& source, auto take) {
+  auto take_page = [&take](backend::listing& page) {
+    return std::ranges::all_of(page.rows,
+                               [&](auto& x) { return take(x, page.now_us); });
+  };
+  require_ok(source,
+             list_pages(*source.open(), {.limit = backend::history_page_rows},
+                        take_page, {.with_entities = true}));
+}
+
 } // namespace
 
 int with_transfer(
@@ -65,29 +76,24 @@ backend::listing first_record(const backend::store_source& source) {
 
 std::string record_survey::text() const {
   return fmt::format(
-    "{}, of which {} was changed last, at {}", count_of_records(count),
+    "{}, of which {} was changed last, at {}", counted(count, "record"),
     internal::printable(latest_work_id), internal::rfc3339(latest_us));
 }
 
 record_survey survey_records(const backend::store_source& source) {
   record_survey result;
-  auto take = [&](backend::listing& page) {
-    for (auto& x : page.rows) {
-      if (x.number < internal::implausible_token)
-        result.highest_token = std::max(result.highest_token, x.number);
-      if (is_identity_record(x))
-        continue;
-      ++result.count;
-      if (x.updated_us >= result.latest_us) {
-        result.latest_us = x.updated_us;
-        result.latest_work_id = x.work_id;
-      }
+  for_each_record(source, [&result](const backend::row& x, std::int64_t) {
+    if (x.number < internal::implausible_token)
+      result.highest_token = std::max(result.highest_token, x.number);
+    if (is_identity_record(x))
+      return true;
+    ++result.count;
+    if (x.updated_us >= result.latest_us) {
+      result.latest_us = x.updated_us;
+      result.latest_work_id = x.work_id;
     }
     return true;
-  };
-  require_ok(source,
-             list_pages(*source.open(), {.limit = backend::history_page_rows},
-                        take, {.with_entities = true}));
+  });
   return result;
 }
 
@@ -126,30 +132,18 @@ void explain_interrupts(const char* line) {
 std::string find_held_leases(const backend::store_source& source) {
   constexpr std::size_t most_named = 3;
   std::vector<std::string> found;
-  auto take = [&](backend::listing& page) {
-    for (auto& x : page.rows) {
-      if (x.exit != exit_mode::none || x.expires_us < page.now_us)
-        continue;
-      if (found.size() == most_named) {
-        found.emplace_back("and more");
-        return false;
-      }
+  for_each_record(source, [&found](const backend::row& x, std::int64_t now_us) {
+    if (x.exit == exit_mode::none && x.expires_us >= now_us)
       found.push_back(fmt::format(
         "{} holds {} for {}", internal::printable(x.holder_id),
         fleet::is_member_record(x.work_id) ? "a place in a pool"
                                            : internal::printable(x.work_id),
-        internal::approximate(duration{x.expires_us - page.now_us})));
-    }
-    return true;
-  };
-  require_ok(source,
-             list_pages(*source.open(), {.limit = backend::history_page_rows},
-                        take, {.with_entities = true}));
+        internal::approximate(duration{x.expires_us - now_us})));
+    return found.size() <= most_named;
+  });
+  if (found.size() > most_named)
+    found.back() = "and more";
   return internal::join(found);
-}
-
-std::string count_of_records(std::int64_t count) {
-  return fmt::format("{} record{}", count, count == 1 ? "" : "s");
 }
 
 transfer_progress::transfer_progress(const globals& flags,
@@ -171,7 +165,7 @@ void transfer_progress::show(std::int64_t records) {
   // The final "\r" returns the cursor to the start of the line. In a pipeline,
   // a message of the other command then starts there, and not after this text.
   std::fputs(
-    fmt::format("\r\x1b[K{} {} so far\r", count_of_records(records), verb_)
+    fmt::format("\r\x1b[K{} {} so far\r", counted(records, "record"), verb_)
       .c_str(),
     stderr);
 }

@@ -5,6 +5,7 @@
 
 #include "leasehold/session/table_transfer.hpp"
 #include "leasehold/store/query.hpp"
+#include "leasehold/text/quantity.hpp"
 
 namespace leasehold::app {
 
@@ -53,9 +54,6 @@ void explain_interrupts(const char* line);
 
 /// Names the leases that are held; empty if there are none.
 std::string find_held_leases(const backend::store_source& source);
-
-/// "1 record", "2 records"
-std::string count_of_records(std::int64_t count);
 
 /// Shows the number of records so far in the last line of a terminal, and
 /// erases that line at the end.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/backend/open.hpp"
 #include "leasehold/duration.hpp"
 
 #include <csignal>
@@ -15,6 +16,9 @@
 /// The configuration of the program: plain structs that hold checked values,
 /// and one declaration of every option that a file may contain.
 namespace leasehold::config {
+
+/// No pool accepts a larger state.
+inline constexpr std::size_t most_state_bytes = std::size_t{512} * 1024 * 1024;
 
 struct retry_options {
   duration first = std::chrono::milliseconds{100};
@@ -143,7 +147,7 @@ struct pool {
   duration late_after{0};
 };
 
-enum class schema_policy : std::uint8_t { check, apply, off };
+using backend::schema_policy;
 
 struct store_options {
   std::string url;

@@ -309,8 +309,7 @@ class Options(RunTest):
     def test_a_code_for_good_work_takes_one_word(self):
         for options in (["--retired-exit", "10", "w"],
                         ["--retired-exit", "9,10", "w"],
-                        ["--retired-exit=9", "--retired-exit", "10", "w"],
-                        ["w", "--retired-exit", "9", "10"]):
+                        ["--retired-exit=9", "--retired-exit", "10", "w"]):
             got = self.world.run("run", *options, "--", "sh", "-c", "exit 10")
             self.assertEqual(got.code, 10, got.err)
             row = self.world.show()

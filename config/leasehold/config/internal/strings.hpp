@@ -4,6 +4,7 @@
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
+#include <concepts>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -36,7 +37,7 @@ inline std::size_t skip(std::string_view text, std::string_view characters,
 }
 
 /// Returns a number with its noun, such as "1 error" or "2 errors".
-inline std::string counted(std::size_t n, std::string_view noun) {
+std::string counted(std::integral auto n, std::string_view noun) {
   return concat(std::to_string(n), " ", noun, n == 1 ? "" : "s");
 }
 
