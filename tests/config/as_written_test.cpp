@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Text is read as it was written, or refused.
-#include "leasehold/config/load_part.hpp"
+#include "leasehold/config/load.hpp"
 #include "leasehold/support/text.hpp"
 
 #include "support/temporary_folder.hpp"

@@ -312,18 +312,13 @@ BOOST_AUTO_TEST_CASE(a_command_may_stop_what_the_work_has_started_elsewhere) {
 }
 
 BOOST_AUTO_TEST_CASE(units_are_read_as_commands_print_them) {
-  auto read = [this](const std::string& text) {
-    write("units", text);
-    return read_units(folder + "/units");
-  };
+  auto read = parse_units;
   std::vector<std::string> want{"a", "b c"};
   BOOST_TEST(read("a\n\n# comment\nb c").units == want,
              boost::test_tools::per_element());
   BOOST_TEST(read("").problem == "");
   BOOST_TEST(read("a\na\n").problem
              == "line 2: work \"a\" is listed twice; remove this line");
-  BOOST_TEST(read_units(folder + "/none").problem
-             == "\"" + folder + "/none\": No such file or directory");
 }
 
 BOOST_AUTO_TEST_CASE(files_without_end_are_given_up) {

@@ -3,7 +3,7 @@
 // What people and other programs write.
 #include "leasehold/backend/open.hpp"
 #include "leasehold/backend/rules.hpp"
-#include "leasehold/config/load_part.hpp"
+#include "leasehold/config/load.hpp"
 #include "leasehold/etcd/entry.hpp"
 #include "leasehold/etcd/member_date.hpp"
 #include "leasehold/fleet/entity_records.hpp"

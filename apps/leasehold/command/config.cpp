@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
 #include "leasehold/config/effective.hpp"
-#include "leasehold/config/internal/strings.hpp"
 #include "leasehold/config_text/config_text.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/globals.hpp"

@@ -3,7 +3,7 @@
 
 #include "leasehold/child_worker/child_environment.hpp"
 #include "leasehold/child_worker/child_worker.hpp"
-#include "leasehold/config/load_part.hpp"
+#include "leasehold/config/load.hpp"
 #include "leasehold/daemon/problem_board.hpp"
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/log/repeat_filter.hpp"

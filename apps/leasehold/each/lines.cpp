@@ -2,6 +2,7 @@
 #include "leasehold/each/lines.hpp"
 
 #include "leasehold/config/internal/plain_text.hpp"
+#include "leasehold/config/load.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -47,7 +48,7 @@ std::vector<std::string> work_ids_in(const std::string& name,
                                      internal::line_reader lines) {
   std::vector<std::string> result;
   std::unordered_set<std::string> seen;
-  while (auto line = lines.next(config::internal::max_work_file_bytes)) {
+  while (auto line = lines.next(config::max_unit_list_bytes)) {
     if (line->empty())
       continue;
     auto work_id = name + '/' + *line;

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/store/config_file.hpp"
 
-#include "leasehold/config/load_part.hpp"
+#include "leasehold/config/load.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/outer_store.hpp"

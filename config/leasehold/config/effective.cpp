@@ -2,7 +2,6 @@
 #include "leasehold/config/effective.hpp"
 
 #include "leasehold/config/internal/document.hpp"
-#include "leasehold/config/internal/fields.hpp"
 #include "leasehold/config/internal/strings.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -63,16 +62,11 @@ std::string to_yaml(const std::vector<T>& elements) {
 }
 
 std::string output_yaml(const command& run) {
-  switch (run.output) {
-    case output_mode::inherit:
-      return "inherit";
-    case output_mode::file:
-      return "{file: " + yaml_text(run.output_file) + "}";
-    case output_mode::discard:
-      return "discard";
-    default:
-      return "prefix";
-  }
+  return run.output == output_mode::file
+           ? "{file: " + yaml_text(run.output_file) + "}"
+         : run.output == output_mode::inherit ? "inherit"
+         : run.output == output_mode::discard ? "discard"
+                                              : "prefix";
 }
 
 /// Whether an optional setting has the empty or zero value that means "off".
@@ -90,16 +84,21 @@ bool is_unset(std::string_view key, const T& member) {
                               "schedule.deadline", "late-after"});
 }
 
-/// A field visitor that formats the member of one option.
-auto format_into(std::string& result, std::string_view wanted) {
-  return [&result, wanted]<class T>(std::string_view key, const T& member) {
-    if (key != wanted || is_unset(key, member))
-      return;
+/// Formats the member of the option `decl`, which may be null.
+template <class Struct>
+std::string member_yaml(const Struct& x, const option* decl) {
+  auto* field = decl ? std::get_if<member_of<Struct>>(&decl->field) : nullptr;
+  if (field == nullptr)
+    return {};
+  auto format = [decl]<class T>(const T* value) -> std::string {
+    if (is_unset(key_of(decl->path), *value))
+      return {};
     if constexpr (std::is_enum_v<T>)
-      result = internal::choices_of(key).at(static_cast<std::size_t>(member));
+      return internal::split(decl->bounds, ' ').at(std::to_underlying(*value));
     else
-      result = to_yaml(member);
+      return to_yaml(*value);
   };
+  return std::visit(format, (*field)(const_cast<Struct&>(x)));
 }
 
 } // namespace
@@ -135,9 +134,7 @@ std::string value_of(const file& x, std::string_view path) {
     return "1";
   if (path == "store.url" && !x.store.url_file.empty())
     return {};
-  std::string result;
-  internal::for_each_file_field(x, format_into(result, path));
-  return result;
+  return member_yaml(x, find_option(path));
 }
 
 std::string value_of(const pool& x, std::string_view key) {
@@ -164,9 +161,7 @@ std::string value_of(const pool& x, std::string_view key) {
       name.erase(0, x.source.prefix.size());
     return to_yaml(names);
   }
-  std::string result;
-  internal::for_each_pool_field(x, format_into(result, key));
-  return result;
+  return member_yaml(x, find_option(internal::concat("pools[].", key)));
 }
 
 } // namespace leasehold::config

@@ -4,7 +4,6 @@
 #include "leasehold/config/internal/check.hpp"
 #include "leasehold/config/internal/plain_text.hpp"
 #include "leasehold/config/internal/reader.hpp"
-#include "leasehold/config/load_part.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -51,10 +50,9 @@ load_result parse(std::string_view text, const std::string& folder,
     result.problems.push_back(
       {severity::error, 0, 0, std::string{"cannot be read: "} + x.what()});
   }
-  std::stable_sort(
-    result.problems.begin(), result.problems.end(), [](auto& a, auto& b) {
-      return std::pair{a.line, a.column} < std::pair{b.line, b.column};
-    });
+  std::ranges::stable_sort(result.problems, {}, [](auto& x) {
+    return std::pair{x.line, x.column};
+  });
   return result;
 }
 
@@ -63,12 +61,8 @@ template <class F>
 load_result with_text(const std::string& path, F then) {
   std::string text;
   if (auto why = internal::read_text(path, internal::max_file_bytes, text);
-      !why.empty()) {
-    load_result result;
-    result.problems.push_back(
-      {severity::error, 0, 0, "cannot be read: " + why});
-    return result;
-  }
+      !why.empty())
+    return {{}, {{severity::error, 0, 0, "cannot be read: " + why}}, {}};
   auto slash = path.rfind('/');
   return then(text, slash == std::string::npos ? std::string{"."}
                                                : path.substr(0, slash + 1));
@@ -85,10 +79,8 @@ std::string to_string(const problem& x, std::string_view file_name) {
 }
 
 std::string summary(const std::vector<problem>& problems) {
-  auto errors = static_cast<std::size_t>(
-    std::count_if(problems.begin(), problems.end(),
-                  [](auto& x) { return x.level == severity::error; }));
-  auto warnings = problems.size() - errors;
+  auto errors = std::ranges::count(problems, severity::error, &problem::level);
+  auto warnings = std::ssize(problems) - errors;
   auto result = errors > 0 ? counted(errors, "error") : std::string{};
   if (warnings > 0)
     result += (errors > 0 ? ", " : "") + counted(warnings, "warning");
@@ -96,17 +88,12 @@ std::string summary(const std::vector<problem>& problems) {
 }
 
 bool load_result::ok() const noexcept {
-  return std::none_of(problems.begin(), problems.end(),
-                      [](auto& x) { return x.level == severity::error; });
+  return !std::ranges::contains(problems, severity::error, &problem::level);
 }
 
 load_result load_text(std::string_view text, const std::string& folder,
                       const environment& env) {
   return parse(text, folder, env, {});
-}
-
-std::size_t max_unit_list_bytes() {
-  return internal::max_work_file_bytes;
 }
 
 std::string header_warning(std::string_view first) {
@@ -119,17 +106,6 @@ std::string header_warning(std::string_view first) {
   return leasehold::internal::printable(first)
          + " looks like a header, but is run as work; remove it, or move it "
            "down if it is work";
-}
-
-unit_list read_units(const std::string& path) {
-  unit_list result;
-  std::string text;
-  try {
-    result.problem = internal::read_text(path, max_unit_list_bytes(), text);
-  } catch (const std::exception& x) {
-    result.problem = x.what();
-  }
-  return result.problem.empty() ? parse_units(text) : result;
 }
 
 unit_list parse_units(const std::string& text) {

@@ -54,10 +54,6 @@ struct unit_list {
   bool is_blank = false;
 };
 
-/// The units of work in a file, one a line; empty lines, and those that start
-/// with #, are none, nor are blanks around a name part of it. Does not throw.
-unit_list read_units(const std::string& path);
-
 /// Looks up an environment variable.
 using environment
   = std::function<std::optional<std::string>(const std::string&)>;
@@ -75,5 +71,30 @@ load_result load_file(const std::string& path, const environment& env);
 /// As load_file for text; `folder` is what relative paths start from.
 load_result load_text(std::string_view text, const std::string& folder,
                       const environment& env);
+
+/// For those who use a file of another machine, or of somebody else: what they
+/// do not need may be wrong here.
+///
+/// Reads and checks the version of a file and what `keys` name, which are paths
+/// of options or of what they are in: "http", "store.url". All else has its
+/// default. Does not throw.
+load_result load_part(const std::string& path, const environment& env,
+                      std::vector<std::string_view> keys);
+
+/// The same for `store`. With `has_url` the caller knows the URL: then that of
+/// the file is absent if it is no good, and no problem.
+load_result load_store(const std::string& path, const environment& env,
+                       bool has_url);
+
+/// The units of work in a text, one a line; empty lines, and those that start
+/// with #, are none, nor are blanks around a name part of it. Does not throw.
+unit_list parse_units(const std::string& text);
+
+/// A warning if the first work ID of a list looks like the header of a table;
+/// otherwise empty.
+std::string header_warning(std::string_view first);
+
+/// The longest list of work: enough for a million IDs of ordinary length.
+inline constexpr std::size_t max_unit_list_bytes = std::size_t{64} << 20;
 
 } // namespace leasehold::config

@@ -20,7 +20,10 @@ constexpr std::string_view positive_duration = "1ms 36500d";
 /// For `option::restart`: a new value takes effect on HUP.
 constexpr bool reloadable = false;
 
-// Each option is: path, kind, default, bounds; description; example.
+#define OF_FILE(name) +[](file& x) -> member { return &x.name; }
+#define OF_POOL(name) +[](pool& x) -> member { return &x.name; }
+
+// Each option is: path, kind, default, bounds; description; example, member.
 // clang-format off
 
 // The options under `defaults`, which each pool and election may override.
@@ -29,350 +32,346 @@ constexpr bool reloadable = false;
   option{prefix "ttl", duration, "30s", "1ms 36500d",                          \
     "How long a lease lasts without renewal, and so how long a crash can go "  \
     "unnoticed. Below 250ms, set renew as well.",                              \
-    "20s"},                                                                    \
+    "20s", OF_POOL(ttl)},                                                      \
   option{prefix "renew", duration, "", positive_duration,                      \
     "Interval between renewals. The default is ttl / 2.",                      \
-    "5s"},                                                                     \
+    "5s", OF_POOL(renew)},                                                     \
   option{prefix "margin", duration, "", any_duration,                          \
     "Subtracted from the lease window to allow for clock drift. The default "  \
     "is the smaller of 500ms and ttl / 20.",                                   \
-    "100ms"},                                                                  \
+    "100ms", OF_POOL(margin)},                                                 \
   option{prefix "retry.first", duration, "100ms", positive_duration,           \
     "Delay before retrying an unanswered renewal; it doubles each time.",      \
-    "50ms"},                                                                   \
+    "50ms", OF_POOL(retry.first)},                                             \
   option{prefix "retry.max", duration, "5s", positive_duration,                \
     "Longest delay between renewal retries.",                                  \
-    "2s"},                                                                     \
+    "2s", OF_POOL(retry.max)},                                                 \
   option{prefix "retry.jitter", ratio, "0.2", "",                              \
     "Largest fraction added at random to a retry delay.",                      \
-    "0.1"},                                                                    \
+    "0.1", OF_POOL(retry.jitter)},                                             \
   option{prefix "idle", duration, "1s", positive_duration,                     \
     "Delay before trying again when another holder has the lease.",            \
-    "500ms"},                                                                  \
+    "500ms", OF_POOL(idle)},                                                   \
   option{prefix "rerun", duration, "1s", positive_duration,                    \
     "Delay before the work runs again after a success. In a pool it applies "  \
     "to all processes; in an election, to the last leader only.",              \
-    "1h", pauses},                                                             \
+    "1h", OF_POOL(rerun), pauses},                                             \
   option{prefix "backoff", duration, "1s", positive_duration,                  \
     "Delay before the work runs again after a failure; in a pool, on any "     \
     "member. There, {first: 10s, max: 10m} doubles it with each failure in a " \
     "row. That is the default with a schedule, up to its interval.",           \
-    "30s", pauses},                                                            \
+    "30s", OF_POOL(backoff), pauses},                                          \
   option{prefix "cleanup", duration, "1m", positive_duration,                  \
     "How long a stop waits for the release of a run while the store is away. " \
     "It never waits beyond the lease window.",                                 \
-    "3s"},                                                                     \
+    "3s", OF_POOL(cleanup)},                                                   \
   option{prefix "contact", text, "", "",                                       \
     "The address at which this process can be reached. It is published with "  \
     "each lease, and `leasehold where` prints it.",                            \
-    "http://node-a:8080"},                                                     \
+    "http://node-a:8080", OF_POOL(contact)},                                   \
   option{prefix "stop.signal", signal, "TERM", "TERM INT HUP QUIT USR1 USR2",  \
     "The signal that asks a command to stop.",                                 \
-    "INT", reloadable},                                                        \
+    "INT", OF_POOL(stop.signal), reloadable},                                  \
   option{prefix "stop.spare-children", choice, "false", "true false",          \
     "Whether stop.signal goes to the command alone, and not to its "           \
     "descendants. That suits a command that stops its own children, such as "  \
     "gunicorn or nginx. KILL still reaches all.",                              \
-    "true", reloadable},                                                       \
+    "true", OF_POOL(stop.spares_children), reloadable},                        \
   option{prefix "stop.grace", duration, "10s", any_duration,                   \
     "How long a command has to stop before it is killed. The grace period "    \
     "never outlasts the lease.",                                               \
-    "2s"},                                                                     \
+    "2s", OF_POOL(stop.grace)},                                                \
   option{prefix "stop.command", words, "", "",                                 \
     "Runs when the command is stopped, to end work outside its process tree, " \
     "such as a container or a job on another host. It must exit with 0 once "  \
     "that work is gone. {work} is replaced by the work ID.",                   \
-    "[docker, stop, \"job-{work}\"]", reloadable}
+    "[docker, stop, \"job-{work}\"]", OF_POOL(stop.command), reloadable}
 
 // The command of a pool or an election.
 #define LEASEHOLD_RUN(prefix)                                                  \
   option{prefix "run.command", words, "", "",                                  \
     "The program and its arguments. {work} is replaced by the work ID. No "    \
     "shell is involved.",                                                      \
-    "[/bin/echo, \"{work}\"]", reloadable},                                    \
+    "[/bin/echo, \"{work}\"]", OF_POOL(run.argv), reloadable},                 \
   option{prefix "run.user", text, "", "",                                      \
     "The user to run the command as, by name or number. The command gets "     \
     "that user's groups and HOME, and inherits only a few variables. Only "    \
     "root may name another user. The systemd units need a drop-in for this: "  \
-    "see docs/reference/deployment.md.",                                        \
-    "nobody", reloadable},                                                     \
+    "see docs/reference/deployment.md.",                                       \
+    "nobody", OF_POOL(run.user), reloadable},                                  \
   option{prefix "run.directory", text, "", "",                                 \
     "Working directory of the command.",                                       \
-    "/var/lib/shards", reloadable},                                            \
+    "/var/lib/shards", OF_POOL(run.directory), reloadable},                    \
   option{prefix "run.environment", variables, "", "",                          \
     "Variables to set for the command, in addition to the inherited ones. "    \
     "Names that start with LEASEHOLD_ are reserved.",                          \
-    "{MODE: batch}", reloadable},                                              \
+    "{MODE: batch}", OF_POOL(run.environment), reloadable},                    \
   option{prefix "run.pass-environment", words, "", "",                         \
     "Variables that the command inherits even if the store's settings use "    \
     "them or run.user is set. A * matches any characters. See "                \
     "docs/reference/security.md.",                                             \
-    "[PGPASSWORD, \"AWS_*\"]", reloadable},                                    \
+    "[PGPASSWORD, \"AWS_*\"]", OF_POOL(run.passed_variables), reloadable},     \
   option{prefix "run.output", output, "prefix", "prefix inherit discard",      \
     "Where the command's output goes: prefix, inherit, discard, or {file: "    \
     "PATH}. {work} in PATH is replaced by the work ID, and is required if "    \
     "there are several units of work.",                                        \
-    "discard", reloadable},                                                    \
+    "discard", {}, reloadable},                                                \
   option{prefix "run.exit-codes.retired", codes, "", "",                       \
     "Exit codes that mean the work is done for good.",                         \
-    "[10]", reloadable},                                                       \
+    "[10]", OF_POOL(run.retired_codes), reloadable},                           \
   option{prefix "run.exit-codes.permanent", codes, "", "",                     \
     "Exit codes that mean the work failed and retrying will not help.",        \
-    "[11, 12]", reloadable},                                                   \
+    "[11, 12]", OF_POOL(run.permanent_codes), reloadable},                     \
   option{prefix "run.exit-codes.completed", codes, "", "0 255",                \
     "Exit codes that mean success even after the stop signal, so that the "    \
     "run is not repeated. Name 0 only if unfinished work never exits with it.",\
-    "[0]", reloadable},                                                        \
+    "[0]", OF_POOL(run.completed_codes), reloadable},                          \
   option{prefix "run.keep-stderr", choice, "false", "true false",              \
     "Whether the history keeps the last 400 bytes or so that a failed "        \
     "command wrote to standard error. All who can read the store or the "      \
     "status page see them, secrets included.",                                 \
-    "true", reloadable},                                                       \
+    "true", OF_POOL(run.keeps_stderr), reloadable},                            \
   option{prefix "checkpoint.max-size", size, "16MiB", "1 512MiB",              \
     "Size limit for a checkpoint; larger ones are refused.",                   \
-    "1MiB"},                                                                   \
+    "1MiB", OF_POOL(max_state_bytes)},                                         \
   option{prefix "checkpoint.min-interval", duration, "0", "0 15s",             \
     "Minimum time between the checkpoints of a run. An earlier one waits; if " \
     "several are waiting, only the latest is stored.",                         \
-    "1s", reloadable},                                                         \
+    "1s", OF_POOL(min_interval), reloadable},                                  \
   option{prefix "progress.within", duration, "", positive_duration,            \
     "If a run stores no checkpoint for this long, it is stopped and its "      \
     "lease is released as after a failure. Off by default.",                   \
-    "10m", reloadable}
+    "10m", OF_POOL(progress_within), reloadable}
 
 constexpr std::array options{
   option{"version", count, "", "1 1",
     "Version of the file format.",
-    "1"},
+    "1", {}},
   option{"node.holder", text, "", "",
     "This process's holder ID in the store. The default is built from the host "
     "name, the process ID and a random suffix.",
-    "node-a"},
+    "node-a", OF_FILE(node_holder)},
   option{"store.url", secret, "", "",
     "Where leases are kept: postgresql://, mysql://, redis://, etcd://, "
     "kubernetes:, soci:, sqlite:///, memory:, or leasehold:// for a node. "
     "SQLite is for one machine and a "
     "local disk; several machines need a server or a node.",
-    "sqlite:///var/lib/leasehold/leases.db"},
+    "sqlite:///var/lib/leasehold/leases.db", OF_FILE(store.url)},
   option{"store.url-file", text, "", "",
     "A file that contains the URL. Use it if the URL has a password. Its "
     "user and password are read again after a refused login and after HUP.",
-    "/run/secrets/store-url"},
+    "/run/secrets/store-url", OF_FILE(store.url_file)},
   option{"store.password-file", text, "", "",
     "A file that contains only the password, not percent-encoded. It is read "
     "again after a refused login and after HUP.",
-    "/run/secrets/store-password"},
+    "/run/secrets/store-password", OF_FILE(store.password_file)},
   option{"store.password-command", words, "", "",
     "A command that prints the password, for tokens that expire. It runs at "
     "startup, after a refused login and after HUP, and is killed after 10s.",
-    "[gcloud, sql, generate-login-token]"},
+    "[gcloud, sql, generate-login-token]", OF_FILE(store.password_command)},
   option{"store.table", text, "leasehold_leases", "",
     "The table name, optionally qualified by a schema (PostgreSQL) or a "
     "database (MySQL).",
-    "ops.leases"},
+    "ops.leases", OF_FILE(store.table)},
   option{"store.schema", choice, "check", "check apply off",
     "What to do with the table at startup: check it, create it if needed "
     "(apply), or nothing (off).",
-    "apply"},
+    "apply", OF_FILE(store.schema)},
   option{"store.sessions", count, "2", "1 64",
     "Number of sessions for ordinary requests. Renewals have their own.",
-    "4"},
+    "4", OF_FILE(store.sessions)},
   option{"store.timeout", duration, "3s", "100ms 10m",
     "Timeout for one request to the store. The default is 12s on Kubernetes, "
     "and is lowered to fit a short ttl.",
-    "2s"},
+    "2s", OF_FILE(store.timeout)},
   LEASEHOLD_SHARED("defaults.", reloadable),
   option{"pools[].name", text, "", "",
     "The name of the pool in logs and metrics. Processes share the units of "
     "pools that have the same name.",
-    "shards", reloadable},
+    "shards", OF_POOL(name), reloadable},
   option{"pools[].work.list", words, "", "",
     "The units of work, as a list of work IDs.",
-    "[eu, us]", reloadable},
+    "[eu, us]", OF_POOL(work), reloadable},
   option{"pools[].work.range", text, "", "",
     "The units of work, as a pattern with one numeric range. Leading zeros are "
     "kept.",
-    "shard-{0..15}", reloadable},
+    "shard-{0..15}", OF_POOL(source.range), reloadable},
   option{"pools[].work.file", text, "", "",
     "A UTF-8 file with one work ID per line, read at startup and on HUP. "
     "Surrounding spaces are ignored, and lines that start with # are comments. "
     "IDs may be quoted as in CSV.",
-    "/etc/leasehold/tenants", reloadable},
+    "/etc/leasehold/tenants", OF_POOL(source.file), reloadable},
   option{"pools[].work.command", words, "", "",
     "A command that prints work IDs in the format of work.file. It runs at "
     "startup, on HUP and at the interval work.every. If it fails, the pool "
     "keeps its current units. If it prints nothing, not even a comment, it is "
     "run again 10s later before all units are stopped.",
-    "[psql, -Atc, select id from tenants]", reloadable},
+    "[psql, -Atc, select id from tenants]", OF_POOL(source.command), reloadable},
   option{"pools[].work.every", duration, "", "1s 36500d",
     "Delay between runs of work.command. By default it runs again only on HUP.",
-    "1m", reloadable},
+    "1m", OF_POOL(source.every), reloadable},
   option{"pools[].work.prefix", text, "", "",
     "Text that is put before each listed name to make its work ID. It keeps "
     "pools apart that list the same names. The command finds the name without "
     "it in LEASEHOLD_WORK_NAME.",
-    "invoices/", reloadable},
+    "invoices/", OF_POOL(source.prefix), reloadable},
   option{"pools[].max-held", count, "0", "0 1000000",
     "How many units this process works on at once; 0 means no limit.",
-    "4"},
+    "4", OF_POOL(max_held)},
   option{"pools[].share", choice, "", "greedy even move",
     "How processes divide the units. greedy: take all that are free, but leave "
     "some to processes that have none. even: take only a fair share. move: "
     "also hand running work over to restore the balance. The default is "
     "greedy, or even if weight is set.",
-    "move"},
+    "move", OF_POOL(share)},
   option{"pools[].weight", count, "", "1 1000",
     "The size of this process's share, relative to the others. A process "
     "without a weight counts as 1.",
-    "2"},
+    "2", OF_POOL(weight)},
   option{"pools[].schedule.cron", text, "", "",
     "When each unit runs, as the five fields of a crontab line, or a list of "
     "such lines. Each due time is one successful run among all processes. "
     "Replaces rerun.",
-    "\"0 2 * * *\"", reloadable},
+    "\"0 2 * * *\"", OF_POOL(schedule.cron), reloadable},
   option{"pools[].schedule.timezone", text, "", "",
     "The time zone of schedule.cron. The default is UTC.",
-    "Europe/Berlin", reloadable},
+    "Europe/Berlin", OF_POOL(schedule.timezone), reloadable},
   option{"pools[].schedule.missed", choice, "", "once skip",
     "What to do about due times at which a unit could not start: make up for "
     "them with one run (once, the default), or wait for the next (skip).",
-    "skip", reloadable},
+    "skip", OF_POOL(schedule.missed), reloadable},
   option{"pools[].schedule.jitter", duration, "", any_duration,
     "Each unit starts up to this long after its due time. Its delay follows "
     "from its work ID, and is the same each time.",
-    "5m", reloadable},
+    "5m", OF_POOL(schedule.jitter), reloadable},
   option{"pools[].schedule.deadline", duration, "", "1s 36500d",
     "So long after a due time, no run begins or is retried for it. A run that "
     "has begun goes on. Off by default.",
-    "4h", reloadable},
+    "4h", OF_POOL(schedule.deadline), reloadable},
   option{"pools[].only-triggered", choice, "false", "true false",
     "Whether a unit runs only after `leasehold trigger`. Replaces rerun. It "
     "then gets one attempt, unless attempts is set.",
-    "true", reloadable},
+    "true", OF_POOL(only_triggered), reloadable},
   option{"pools[].afresh", choice, "", "true false",
     "Whether a run starts without the checkpoint of a success, or of another "
     "due time. If this is not set, a pool with schedule, rerun or "
     "only-triggered refuses such a run, and any other pool continues.",
-    "true"},
+    "true", OF_POOL(afresh)},
   option{"pools[].late-after", duration, "", "1s 36500d",
     "A unit is late if it has not succeeded this long after it was due. By "
     "default it is late if it has not begun after a tenth of its interval, or "
     "an hour at most.",
-    "3h", reloadable},
+    "3h", OF_POOL(late_after), reloadable},
   option{"pools[].semaphore.places", count, "", "1 1000",
     "How many units run at once in all processes together. No limit by "
     "default.",
-    "3"},
+    "3", OF_POOL(places)},
   option{"pools[].semaphore.name", text, "", "",
     "Pools, and run or lock with --places, share the places of one name. The "
     "default is the name of the pool.",
-    "database"},
+    "database", OF_POOL(semaphore)},
   LEASEHOLD_SHARED("pools[].", reloadable),
   option{"pools[].stop.finish", duration, "", any_duration,
     "When the pool stops or drops a unit, how long running work may go on "
     "before it gets stop.signal. Nothing new starts meanwhile.",
-    "10m"},
+    "10m", OF_POOL(stop.finish)},
   LEASEHOLD_RUN("pools[]."),
   option{"pools[].timeout", duration, "", positive_duration,
     "A run that lasts longer is stopped, and has failed. Off by default.",
-    "2h", reloadable},
+    "2h", OF_POOL(timeout), reloadable},
   option{"pools[].attempts", count, "", "1 1000000",
     "After this many failed runs for one due time, the unit shows as failed "
     "and waits for its next. No limit by default.",
-    "4", reloadable},
+    "4", OF_POOL(attempts), reloadable},
   option{"pools[].quarantine.after", count, "0", "0 1000",
     "If a unit fails, crashes or times out this many times in a row without "
     "storing a new checkpoint, no pool runs it until `leasehold trigger` or "
     "`leasehold reset`. 0 means never.",
-    "5", reloadable},
+    "5", OF_POOL(quarantine_after), reloadable},
   option{"pools[].on-failure", words, "", "",
     "Runs on one member, for up to 30s, when a unit has used up its attempts, "
     "is quarantined or fails permanently. {work} is replaced by the work ID; "
     "docs/reference/failures.md lists its variables.",
-    "[/bin/echo, \"{work} has failed\"]", reloadable},
+    "[/bin/echo, \"{work} has failed\"]", OF_POOL(on_failure), reloadable},
   option{"elections[].name", text, "", "",
     "The name of the election, and the work ID of its lease.",
-    "scheduler", reloadable},
+    "scheduler", OF_POOL(name), reloadable},
   LEASEHOLD_SHARED("elections[].", !reloadable),
   LEASEHOLD_RUN("elections[]."),
   option{"sweep.older", duration, "", "1s 36500d",
     "Delete records of retired work that have not changed for this long. A "
     "deleted unit that comes back starts from scratch. Off by default.",
-    "30d"},
+    "30d", OF_FILE(sweep.older)},
   option{"sweep.every", duration, "1h", "1s 36500d",
     "Delay between sweeps.",
-    "10m"},
+    "10m", OF_FILE(sweep.every)},
   option{"sweep.include-expired", choice, "false", "true false",
     "Whether to also delete expired leases that nobody took over, along with "
     "their checkpoints.",
-    "true"},
+    "true", OF_FILE(sweep.include_expired)},
   option{"sweep.all-under", words, "", "",
     "Prefixes of work IDs under which old records are deleted with their "
     "checkpoints, whatever their exit. A unit of a pool stays until its "
     "removal is recorded. Off by default.",
-    "[upload-, lock-]"},
+    "[upload-, lock-]", OF_FILE(sweep.all_under)},
   option{"sweep.dry-run", choice, "false", "true false",
     "Whether to delete nothing, and only log how many records would go.",
-    "true"},
+    "true", OF_FILE(sweep.dry_run)},
   option{"network.listen", text, "", "",
     "The ADDRESS:PORT on which to serve the store to processes with a "
     "leasehold:// URL; port 0 picks a free port. Any address other than "
     "loopback needs TLS. Off by default.",
-    "127.0.0.1:4800"},
+    "127.0.0.1:4800", OF_FILE(network.listen)},
   option{"network.tls.ca", text, "", "",
     "The PEM file of the authority that signs the certificates of clients.",
-    "/etc/leasehold/ca.pem"},
+    "/etc/leasehold/ca.pem", OF_FILE(network.ca)},
   option{"network.tls.certificate", text, "", "",
     "The node's certificate in PEM format, for the names that clients use.",
-    "/etc/leasehold/node.pem"},
+    "/etc/leasehold/node.pem", OF_FILE(network.certificate)},
   option{"network.tls.key", text, "", "",
     "The node's private key in PEM format, without a passphrase.",
-    "/etc/leasehold/node.key"},
+    "/etc/leasehold/node.key", OF_FILE(network.key)},
   option{"network.users", words, "", "",
     "Without TLS, the node serves only its own user, root, and these users of "
     "the machine. Each is a name or an ID, and \"*\" stands for all.",
-    "[nobody, 1000]"},
+    "[nobody, 1000]", OF_FILE(network.users)},
   option{"network.holder-prefix", text, "", "",
     "Clients can act only as holders whose ID starts with this.",
-    "billing-"},
+    "billing-", OF_FILE(network.holder_prefix)},
   option{"network.work-prefixes", words, "", "",
     "Clients can see and change only work whose ID starts with one of these.",
-    "[billing/]"},
+    "[billing/]", OF_FILE(network.work_prefixes)},
   option{"network.max-connections", count, "4096", "8 1000000",
     "How many connections the node serves. A client uses up to five.",
-    "500"},
+    "500", OF_FILE(network.max_connections)},
   option{"network.max-checkpoint-size", size, "16MiB", "1 512MiB",
     "Size limit for the checkpoints of clients.",
-    "1MiB"},
+    "1MiB", OF_FILE(network.max_state_bytes)},
   option{"http.listen", text, "", "",
     "The ADDRESS:PORT for metrics, health checks and the status page; port 0 "
     "picks a free port. There is no authentication. Off by default.",
-    "127.0.0.1:9470"},
+    "127.0.0.1:9470", OF_FILE(http.listen)},
   option{"http.hosts", words, "", "",
     "Extra names to accept in the Host header. IP addresses, names without a "
     "dot and this machine's name are always accepted. Other names are refused "
     "to prevent DNS rebinding.",
-    "[leases.example.com]"},
+    "[leases.example.com]", OF_FILE(http.hosts)},
   option{"http.page", choice, "true", "true false",
     "Whether to serve the status page as well as metrics and health checks.",
-    "false"},
+    "false", OF_FILE(http.page)},
   option{"log.level", choice, "info", "error warning info debug",
     "How much to log.",
-    "debug"},
+    "debug", OF_FILE(log.level)},
   option{"log.format", choice, "auto", "auto text json",
     "The log format; auto is text on a terminal and json otherwise.",
-    "json"},
+    "json", OF_FILE(log.format)},
 };
 // clang-format on
 
 #undef LEASEHOLD_SHARED
 #undef LEASEHOLD_RUN
-
-constexpr std::array<std::string_view, 10> unavailable_keys{
-  "http.show-state", "http.work-labels",   "node.labels",
-  "log.events",      "pools[].spread",     "pools[].prefer",
-  "pools[].require", "pools[].work.query", "pools[].run.shell",
-  "store.partitions"};
+#undef OF_FILE
+#undef OF_POOL
 
 } // namespace
 
@@ -397,10 +396,6 @@ const option* find_option(std::string_view path) {
   auto pos = std::find_if(options.begin(), options.end(),
                           [&](auto& x) { return x.path == path; });
   return pos == options.end() ? nullptr : &*pos;
-}
-
-std::span<const std::string_view> keys_of_other_versions() {
-  return unavailable_keys;
 }
 
 std::string_view work_id_problem(std::string_view id) {

@@ -11,6 +11,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 #include <vector>
 
 /// The configuration of the program: plain structs that hold checked values,
@@ -250,6 +251,19 @@ enum class option_kind : std::uint8_t {
   output,
 };
 
+/// Where a struct keeps an option. The enumerators of a choice are in the order
+/// of its words.
+using member
+  = std::variant<std::string*, duration*, std::uint32_t*, std::uint64_t*, int*,
+                 double*, bool*, std::optional<bool>*,
+                 std::vector<std::string>*, std::vector<int>*,
+                 decltype(command::environment)*, share_mode*, missed_mode*,
+                 schema_policy*, log_level*, log_format*>;
+
+/// Finds the member of an option in a `file` or a `pool`.
+template <class Struct>
+using member_of = member (*)(Struct&);
+
 /// One option, declared once: validation, defaults, suggestions and help all
 /// come from here.
 struct option {
@@ -265,6 +279,9 @@ struct option {
   std::string_view help;
   /// A value that is valid.
   std::string_view example;
+
+  /// Empty unless exactly one member holds the value.
+  std::variant<std::monostate, member_of<file>, member_of<pool>> field;
   /// Whether a running process goes on with the old value until it is started
   /// anew.
   bool restart = true;
@@ -277,9 +294,6 @@ std::span<const option> all_options();
 
 /// The declaration of a path, or null.
 const option* find_option(std::string_view path);
-
-/// Keys that other versions of the program may have and this one has not.
-std::span<const std::string_view> keys_of_other_versions();
 
 /// What is wrong with the ID of a unit of work; empty if it may be run.
 std::string_view work_id_problem(std::string_view id);

@@ -2,7 +2,7 @@
 #include "leasehold/config/internal/check.hpp"
 
 #include "leasehold/backend/catalogue.hpp"
-#include "leasehold/config/internal/fields.hpp"
+#include "leasehold/config/effective.hpp"
 #include "leasehold/identifier.hpp"
 
 #include <unistd.h>
@@ -17,25 +17,32 @@ namespace leasehold::config::internal {
 
 namespace {
 
-/// A field visitor that copies the options that are set into their members.
-auto assign_from(const scope& options) {
-  return [&options]<class T>(std::string_view key, T& member) {
-    auto* found = options.find(key);
-    if (found == nullptr)
-      return;
-    if constexpr (std::is_same_v<
-                    T, bool> || std::is_same_v<T, std::optional<bool>>) {
-      member = std::get<std::string>(found->what) == "true";
-    } else if constexpr (std::is_enum_v<T>) {
-      auto words = choices_of(key);
-      auto word = std::ranges::find(words, std::get<std::string>(found->what));
-      member = static_cast<T>(word - words.begin());
-    } else if constexpr (std::is_integral_v<T>) {
-      member = static_cast<T>(std::get<std::uint64_t>(found->what));
-    } else {
-      member = std::get<T>(found->what);
-    }
-  };
+/// Copies the options that are set into the members of a `file` or a `pool`.
+template <class Struct>
+void assign_from(const scope& options, Struct& x) {
+  for (auto& decl : all_options()) {
+    auto* field = std::get_if<member_of<Struct>>(&decl.field);
+    auto* found = field != nullptr ? options.find(key_of(decl.path)) : nullptr;
+    // The options under `defaults` are found through the keys of a pool.
+    if (found == nullptr || decl.path.starts_with("defaults."))
+      continue;
+    auto assign = [&]<class T>(T* to) {
+      if constexpr (std::is_same_v<
+                      T, bool> || std::is_same_v<T, std::optional<bool>>) {
+        *to = std::get<std::string>(found->what) == "true";
+      } else if constexpr (std::is_enum_v<T>) {
+        auto words = split(decl.bounds, ' ');
+        auto word
+          = std::ranges::find(words, std::get<std::string>(found->what));
+        *to = static_cast<T>(word - words.begin());
+      } else if constexpr (std::is_integral_v<T>) {
+        *to = static_cast<T>(std::get<std::uint64_t>(found->what));
+      } else {
+        *to = std::get<T>(found->what);
+      }
+    };
+    std::visit(assign, (*field)(x));
+  }
 }
 
 /// `kind` is "pool" or "election"; they differ in how they get their work.
@@ -44,9 +51,9 @@ pool check_section(scope options, std::string_view kind,
                    void (*find_work)(const scope&, pool&)) {
   pool x;
   x.name = "?";
-  for_each_pool_field(x, assign_from(options));
+  assign_from(options, x);
   x.has_rerun = options.has("rerun");
-  options.title = concat(kind, " ", leasehold::internal::printable(x.name));
+  options.title = concat(kind, " ", printable(x.name));
   if (options.is_missing("name"))
     options.error("name", "this ", kind, " needs a name");
   find_work(options, x);
@@ -66,11 +73,10 @@ void check_sweep(const scope& root, const sweep_options& x) {
       " needs sweep.older, which is missing; set it to an age such as 30d");
   for (auto& prefix : x.all_under)
     if (auto why = fleet::sweep_prefix_problem(prefix); !why.empty())
-      root.error(key, "the prefix ", leasehold::internal::printable(prefix),
-                 " in ", key, " ", why);
+      root.error(key, "the prefix ", printable(prefix), " in ", key, " ", why);
     else if (prefix.ends_with('*'))
-      root.warning(key, "the * in ", leasehold::internal::printable(prefix),
-                   " of ", key, " is no wildcard; remove it");
+      root.warning(key, "the * in ", printable(prefix), " of ", key,
+                   " is no wildcard; remove it");
 }
 
 } // namespace
@@ -119,7 +125,7 @@ file check(check_context context) {
   scope root{context, doc.root};
   file result;
   result.store.timeout = default_store_timeout(context);
-  for_each_file_field(result, assign_from(root));
+  assign_from(root, result);
   if (auto reason = leasehold::internal::identifier_problem(result.node_holder);
       root.has("node.holder") && !reason.empty())
     root.error("node.holder", "node.holder ", reason);
@@ -136,11 +142,9 @@ file check(check_context context) {
     scope options{context, each};
     auto x = check_section(options, "pool", result.store, check_work);
     if (options.has("name") && !names.insert(x.name).second)
-      options.error("name", "two pools are named ",
-                    leasehold::internal::printable(x.name));
+      options.error("name", "two pools are named ", printable(x.name));
     if (x.name.size() > leasehold::internal::max_identifier_bytes)
-      options.warning("name", "the name ",
-                      leasehold::internal::printable(x.name),
+      options.warning("name", "the name ", printable(x.name),
                       " is longer than 512 bytes, and is cut in metrics and "
                       "histories; shorten it");
     result.pools.push_back(std::move(x));

@@ -29,16 +29,15 @@ void check_schedule(const scope& options, const schedule_options& x) {
       options.error(other, other, " requires schedule.cron, which ",
                     options.title, " does not have");
   if (x.deadline > duration::zero() && x.deadline <= x.jitter)
-    options.error("schedule.deadline", "schedule.deadline (",
-                  leasehold::internal::format_duration(x.deadline),
+    options.error("schedule.deadline", "schedule.deadline (", x.deadline,
                   ") would pass before some units of ", options.title,
-                  " start; make it longer than schedule.jitter (",
-                  leasehold::internal::format_duration(x.jitter), ")");
+                  " start; make it longer than schedule.jitter (", x.jitter,
+                  ")");
   if (contains(x.cron, "TZ=") && options.has("schedule.timezone")
       && !contains(x.cron, x.timezone))
     options.error("schedule.timezone", "schedule.cron of ", options.title,
                   " names another zone than its timezone ",
-                  leasehold::internal::printable(x.timezone), "; keep one");
+                  printable(x.timezone), "; keep one");
   if (options.has(key) && options.own.values.contains("rerun"))
     options.warning("rerun", "rerun has no effect, because ", options.title,
                     " has a schedule; remove it");
@@ -69,10 +68,8 @@ void check_failures(const scope& options, pool& x) {
   if (own.contains("backoff.max") || !own.contains("backoff"))
     x.max_backoff = options.get("backoff.max", duration{0});
   if (x.max_backoff > 0s && x.max_backoff < x.backoff && options.has("backoff"))
-    options.error("backoff", "the first backoff (",
-                  leasehold::internal::format_duration(x.backoff),
-                  ") must not be longer than its max (",
-                  leasehold::internal::format_duration(x.max_backoff),
+    options.error("backoff", "the first backoff (", x.backoff,
+                  ") must not be longer than its max (", x.max_backoff,
                   "); swap them");
   auto interval = interval_of(x.schedule);
   if (interval && options.is_missing("backoff")) {
@@ -80,11 +77,9 @@ void check_failures(const scope& options, pool& x) {
     x.max_backoff = std::min<duration>(10min, *interval);
   }
   if (interval && x.schedule.jitter > *interval)
-    options.error("schedule.jitter", "schedule.jitter (",
-                  leasehold::internal::format_duration(x.schedule.jitter),
+    options.error("schedule.jitter", "schedule.jitter (", x.schedule.jitter,
                   ") is longer than the time between two runs of ",
-                  options.title, "; use at most ",
-                  leasehold::internal::format_duration(*interval));
+                  options.title, "; use at most ", *interval);
   if (x.only_triggered)
     return;
   if (x.attempts != 0 && x.schedule.cron.empty() && options.is_missing("rerun"))
@@ -120,24 +115,20 @@ void check_semaphore(const scope& options, const pool& x) {
   auto why = name.size() > longest_name ? "is longer than 464 bytes; shorten it"
                                         : work_id_problem(name);
   if (x.places != 0 && !why.empty())
-    options.error("semaphore.places", "the name ",
-                  leasehold::internal::printable(name), " of a semaphore ",
-                  why);
+    options.error("semaphore.places", "the name ", printable(name),
+                  " of a semaphore ", why);
   if (x.places == 0)
     return;
   if (std::ranges::find(x.work, name) != x.work.end())
-    options.error("semaphore.places", "work ",
-                  leasehold::internal::printable(name),
+    options.error("semaphore.places", "work ", printable(name),
                   " has the name of its pool's semaphore, so it would wait for "
                   "its own place; set semaphore.name to another name");
   fleet::semaphore_sizes own{{name, x.places}};
   auto unit = std::ranges::find_if(
     x.work, [&own](auto& id) { return fleet::is_place_of(own, id); });
   if (unit != x.work.end())
-    options.warning("semaphore.places", "work ",
-                    leasehold::internal::printable(*unit),
-                    " is also a place of the semaphore ",
-                    leasehold::internal::printable(name),
+    options.warning("semaphore.places", "work ", printable(*unit),
+                    " is also a place of the semaphore ", printable(name),
                     ", and may never run; set semaphore.name to another name");
 }
 

@@ -48,8 +48,7 @@ bool check_listen(const scope& root, std::string_view key, std::string& listen,
                   std::string_view usual_port) {
   if (!root.has(key))
     return false;
-  auto typed = leasehold::internal::printable(
-    std::exchange(listen, plain_address(listen)));
+  auto typed = printable(std::exchange(listen, plain_address(listen)));
   // Programs disagree on what a bare port means, so do not guess.
   if (auto port = listen.substr(skip(listen, "*:"));
       parse_number<std::uint16_t>(port))
@@ -77,8 +76,7 @@ void check_tls_file(const scope& root, std::string_view key,
   path = root.context.resolve(path);
   if (access(path.c_str(), R_OK) != 0) {
     auto why = std::generic_category().message(errno);
-    root.error(key, key, " ", leasehold::internal::printable(path),
-               " cannot be read: ", why);
+    root.error(key, key, " ", printable(path), " cannot be read: ", why);
   }
 }
 
@@ -88,10 +86,10 @@ void check_tls_file(const scope& root, std::string_view key,
 void check_prefix(const scope& root, std::string_view key,
                   const std::string& prefix) {
   if (auto why = leasehold::internal::identifier_problem(prefix); !why.empty())
-    root.error(key, key, " ", leasehold::internal::printable(prefix), " ", why,
+    root.error(key, key, " ", printable(prefix), " ", why,
                "; to allow everything, remove the option");
   else if (prefix.ends_with('*'))
-    root.error(key, key, " ", leasehold::internal::printable(prefix),
+    root.error(key, key, " ", printable(prefix),
                " is a prefix, not a pattern; remove the *");
 }
 
@@ -100,7 +98,7 @@ void check_prefix(const scope& root, std::string_view key,
 void check_http(const scope& root, http_options& http) {
   constexpr std::string_view key = "http.listen";
   if (check_listen(root, key, http.listen, "9470"))
-    root.warning(key, key, " ", leasehold::internal::printable(http.listen),
+    root.warning(key, key, " ", printable(http.listen),
                  ": anyone who can reach this address can read metrics and "
                  "work IDs without a password");
 }
@@ -119,7 +117,7 @@ void check_network(const scope& root, network_options& network) {
                                   "network.tls, where certificates decide who "
                                   "is served; keep one");
   } else if (is_public) {
-    root.error(key, key, " ", leasehold::internal::printable(network.listen),
+    root.error(key, key, " ", printable(network.listen),
                ": without TLS, anyone who can reach this address could take "
                "and change leases; set ca, certificate and key under "
                "network.tls, or listen on 127.0.0.1");
@@ -128,7 +126,7 @@ void check_network(const scope& root, network_options& network) {
     if (user != "*" && !leasehold::internal::is_digits(user)
         && ::getpwnam(user.c_str()) == nullptr)
       root.warning("network.users", "network.users: this machine has no user ",
-                   leasehold::internal::printable(user),
+                   printable(user),
                    "; correct the name, unless it is a dynamic user");
   if (root.has("network.holder-prefix"))
     check_prefix(root, "network.holder-prefix", network.holder_prefix);

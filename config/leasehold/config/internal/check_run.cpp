@@ -51,23 +51,22 @@ std::string program_problem(const std::string& program,
     for (auto& each : leasehold::internal::split_list(path, ':'))
       if (access((std::filesystem::path{each} / program).c_str(), X_OK) == 0)
         return {};
-    return leasehold::internal::printable(program) + " is not in the PATH";
+    return printable(program) + " is not in the PATH";
   }
   auto path = (std::filesystem::path{directory} / program).string();
   if (access(path.c_str(), F_OK) != 0) {
     auto why = errno == ENOENT ? " does not exist"
                                : ": " + std::generic_category().message(errno);
-    return leasehold::internal::printable(path) + why;
+    return printable(path) + why;
   }
   if (is_directory(path))
-    return leasehold::internal::printable(path) + " is a directory";
+    return printable(path) + " is a directory";
   if (struct statvfs disk{};
       statvfs(path.c_str(), &disk) == 0 && (disk.f_flag & ST_NOEXEC) != 0)
-    return leasehold::internal::printable(path)
+    return printable(path)
            + " is on a file system mounted with noexec; move it to another";
   if (access(path.c_str(), X_OK) != 0)
-    return leasehold::internal::printable(path)
-           + " is not executable; chmod +x fixes that";
+    return printable(path) + " is not executable; chmod +x fixes that";
   return {};
 }
 
@@ -79,11 +78,10 @@ void check_user(const scope& options, const std::string& name) {
                                  : parse_number<uid_t>(name).value_or(no_user);
   if (user == no_user)
     options.error(
-      "run.user", "run.user: there is no user ",
-      leasehold::internal::printable(name),
+      "run.user", "run.user: there is no user ", printable(name),
       contains(name, ':') ? "; omit the group, the user's own is used" : "");
   else if (geteuid() != 0 && user != geteuid())
-    options.error("run.user", "run.user ", leasehold::internal::printable(name),
+    options.error("run.user", "run.user ", printable(name),
                   ": only root may run commands as another user");
 }
 
@@ -94,7 +92,7 @@ void check_output_files(const scope& options, const pool& x) {
     options.error("run.output", "run.output: ", parts...);
   };
   auto reject_shared = [&](const std::string& who, const std::string& path) {
-    reject(who, " would share the file ", leasehold::internal::printable(path),
+    reject(who, " would share the file ", printable(path),
            "; put {work} in its name");
   };
   if (!x.source.command.empty() && !contains(x.run.output_file, "{work}"))
@@ -104,26 +102,23 @@ void check_output_files(const scope& options, const pool& x) {
     auto name_size = file_name(path).size();
     auto directory = path.substr(0, path.size() - name_size);
     if (name_size > max_file_name_bytes)
-      return reject(
-        "the file name for work ", leasehold::internal::printable(id), " is ",
-        counted(name_size, "byte"), " long; file systems allow at most ",
-        std::to_string(max_file_name_bytes));
+      return reject("the file name for work ", printable(id), " is ",
+                    counted(name_size, "byte"),
+                    " long; file systems allow at most ", max_file_name_bytes);
     if (!is_directory(directory))
-      return reject("directory ", leasehold::internal::printable(directory),
+      return reject("directory ", printable(directory),
                     " does not exist; create it first");
     if (is_directory(path))
-      return reject(leasehold::internal::printable(path),
-                    " is a directory; name a file, such as ",
-                    leasehold::internal::printable(path + "/{work}.log"));
+      return reject(printable(path), " is a directory; name a file, such as ",
+                    printable(path + "/{work}.log"));
     if (std::error_code ignored; std::filesystem::is_other(path, ignored))
       // Several units may share a device or a FIFO.
       continue;
     auto [owner, is_new] = options.context.output_owners.emplace(path, id);
     if (!is_new)
-      return reject_shared(concat("work ",
-                                  leasehold::internal::printable(owner->second),
-                                  " and ", leasehold::internal::printable(id)),
-                           path);
+      return reject_shared(
+        concat("work ", printable(owner->second), " and ", printable(id)),
+        path);
   }
 }
 
@@ -159,7 +154,7 @@ void check_command(const scope& options, std::string_view key,
                     : "");
   else if (auto word = stray_shell_syntax(argv); !word.empty())
     options.warning(
-      key, key, ": ", leasehold::internal::printable(word),
+      key, key, ": ", printable(word),
       " is passed literally because no shell is involved; write {work} for the "
       "work ID, or [sh, -c, \"...\"] to use a shell");
 }
@@ -173,22 +168,19 @@ void check_run(const scope& options, pool& x) {
   if (options.has("run.directory")) {
     run.directory = options.context.resolve(run.directory);
     if (!is_directory(run.directory))
-      options.error("run.directory", "run.directory ",
-                    leasehold::internal::printable(run.directory),
+      options.error("run.directory", "run.directory ", printable(run.directory),
                     " is not a directory");
   }
   check_output(options, x);
   for (auto code : std::set(run.retired_codes.begin(), run.retired_codes.end()))
     if (is_one_of(code, run.permanent_codes))
-      options.error("run.exit-codes.permanent", "exit code ",
-                    std::to_string(code),
+      options.error("run.exit-codes.permanent", "exit code ", code,
                     " cannot be both retired and permanent");
   for (auto code :
        std::set(run.completed_codes.begin(), run.completed_codes.end()))
     if (is_one_of(code, run.permanent_codes)
         || is_one_of(code, run.retired_codes))
-      options.error("run.exit-codes.completed", "exit code ",
-                    std::to_string(code),
+      options.error("run.exit-codes.completed", "exit code ", code,
                     " has another meaning already; keep one");
   if (!x.on_failure.empty())
     check_command(options, "on-failure", x.on_failure, run.directory);

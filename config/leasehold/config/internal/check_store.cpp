@@ -54,8 +54,7 @@ void check_url_and_table(const scope& root, const store_options& store) {
     return root.error("store.table", "store.", bad->detail);
   auto& used = std::get<backend::store_source>(with_table).table();
   if (!used.empty() && used != store.table)
-    root.error("store.table", "store.table ",
-               leasehold::internal::printable(store.table),
+    root.error("store.table", "store.table ", printable(store.table),
                " conflicts with ?table=", used, " in the URL; keep one");
 }
 

@@ -27,12 +27,11 @@ duration default_margin(duration ttl) {
 
 /// Names a duration for a message, as in "ttl (30s, default)".
 std::string setting(const scope& options, std::string_view key, duration x) {
-  return concat(key, " (", leasehold::internal::format_duration(x),
-                options.has(key) ? ")" : ", default)");
+  return concat(key, " (", x, options.has(key) ? ")" : ", default)");
 }
 
 std::string remedy(std::string_view key, duration x) {
-  return concat("; use ", key, ": ", leasehold::internal::format_duration(x));
+  return concat("; use ", key, ": ", x);
 }
 
 void check_store_timeout(const scope& options, const pool& x,
@@ -48,7 +47,7 @@ void check_store_timeout(const scope& options, const pool& x,
   // Suggest half of the slack, which leaves time for a second attempt.
   options.context.report.error(
     where, setting(root, key, timeout), " must be shorter than ttl - renew (",
-    leasehold::internal::format_duration(slack), " in ", options.title, ")",
+    slack, " in ", options.title, ")",
     slack / 2 >= min_store_timeout ? remedy(key, slack / 2)
                                    : remedy("ttl", x.renew + 2 * timeout));
 }
@@ -106,8 +105,7 @@ void check_timing(const scope& options, const store_options& store, pool& x) {
   compare_durations(options, x, store.timeout);
   for (auto* scheme : {"postgres", "mysql", "mariadb"})
     if (store.url.starts_with(scheme) && x.ttl < std::chrono::seconds{2})
-      options.warning("ttl", "a ttl of ",
-                      leasehold::internal::format_duration(x.ttl),
+      options.warning("ttl", "a ttl of ", x.ttl,
                       " leaves little time for network delays");
   if (options.has("progress.within") && x.progress_within <= x.min_interval)
     options.error("progress.within",

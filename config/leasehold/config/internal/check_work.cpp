@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/config/internal/check.hpp"
 #include "leasehold/config/internal/plain_text.hpp"
-#include "leasehold/config/load_part.hpp"
+#include "leasehold/config/load.hpp"
 #include "leasehold/identifier.hpp"
 
 #include <algorithm>
@@ -40,8 +40,7 @@ std::vector<std::string> expand_range(std::string_view text) {
 /// How a message about a line of the work file starts; empty for line 0.
 std::string line_prefix(const pool& x, std::size_t line) {
   return line == 0 ? ""
-                   : concat(leasehold::internal::printable(x.source.file),
-                            " line ", std::to_string(line), ": ");
+                   : concat(printable(x.source.file), " line ", line, ": ");
 }
 
 /// Adds a work ID to the pool, with the pool's prefix. Reports an error instead
@@ -52,8 +51,7 @@ void add_unit(const scope& options, pool& x, std::string id, position where,
     id.insert(0, x.source.prefix);
   auto reject = [&](const auto&... parts) {
     options.context.report.error(where, line_prefix(x, line), "work ",
-                                 leasehold::internal::printable(id), " ",
-                                 parts...);
+                                 printable(id), " ", parts...);
   };
   if (auto reason = work_id_problem(id); !reason.empty())
     return reject(reason);
@@ -77,8 +75,7 @@ void add_list(const scope& options, pool& x, std::vector<std::string> ids) {
 void add_range(const scope& options, pool& x) {
   auto ids = expand_range(x.source.range);
   if (ids.empty())
-    options.error("work.range", "work.range ",
-                  leasehold::internal::printable(x.source.range),
+    options.error("work.range", "work.range ", printable(x.source.range),
                   ": expected one range such as shard-{0..15}, with at most a "
                   "million units");
   auto where = options.where("work.range");
@@ -96,9 +93,8 @@ void warn_about_format(const scope& options, const pool& x,
     units, [](auto& unit) { return !unit.untrimmed.empty(); });
   if (padded != units.end())
     options.warning("work.file", line_prefix(x, padded->number), "work ",
-                    leasehold::internal::printable(padded->untrimmed),
-                    " is read as ",
-                    leasehold::internal::printable(padded->work_id),
+                    printable(padded->untrimmed), " is read as ",
+                    printable(padded->work_id),
                     " because surrounding spaces are ignored; remove them");
   // A work ID may contain a comma, but one on every line suggests a table.
   auto is_on_every_line = [&](char c) {
@@ -108,8 +104,7 @@ void warn_about_format(const scope& options, const pool& x,
   if (units.size() > 1
       && std::ranges::any_of(std::string_view{",;\t"}, is_on_every_line))
     options.warning("work.file", line_prefix(x, units[0].number),
-                    "the whole line ",
-                    leasehold::internal::printable(units[0].work_id),
+                    "the whole line ", printable(units[0].work_id),
                     " is the work ID; if these are columns, keep only the one "
                     "with the work IDs");
 }
@@ -119,14 +114,13 @@ void add_file(const scope& options, pool& x) {
   auto& path = x.source.file;
   path = options.context.resolve(path);
   std::string text;
-  if (auto why = read_text(path, max_work_file_bytes, text); !why.empty())
+  if (auto why = read_text(path, max_unit_list_bytes, text); !why.empty())
     return options.error(key, key, " cannot be read: ", why);
   std::vector<unit_line> units;
   try {
     units = units_in(std::move(text));
   } catch (const bad_text& bad) {
-    return options.error(key, leasehold::internal::printable(path), " ",
-                         bad.sentence());
+    return options.error(key, printable(path), " ", bad.sentence());
   }
   if (units.empty())
     return options.error(key, options.title, " has no units of work");
@@ -144,10 +138,8 @@ void check_work(const scope& options, pool& x) {
                   options.title, " does not have");
   if (auto why = work_id_problem(x.source.prefix);
       !x.source.prefix.empty() && !why.empty())
-    options.error(
-      "work.prefix", "work.prefix ",
-      leasehold::internal::printable(std::exchange(x.source.prefix, {})), " ",
-      why);
+    options.error("work.prefix", "work.prefix ",
+                  printable(std::exchange(x.source.prefix, {})), " ", why);
   std::vector<std::string_view> sources;
   auto is_missing = true;
   for (auto* key : {"work.list", "work.range", "work.file", "work.command"}) {
@@ -172,9 +164,9 @@ void check_work(const scope& options, pool& x) {
   else if (options.has("work.command"))
     check_command(options, "work.command", x.source.command, "");
   if (x.max_held > x.work.size() && !x.work.empty())
-    options.warning("max-held", "max-held is ", std::to_string(x.max_held),
-                    ", but ", options.title, " has only ",
-                    counted(x.work.size(), "unit"), " of work");
+    options.warning("max-held", "max-held is ", x.max_held, ", but ",
+                    options.title, " has only ", counted(x.work.size(), "unit"),
+                    " of work");
 }
 
 void check_election_work(const scope& options, pool& x) {

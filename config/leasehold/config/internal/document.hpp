@@ -32,13 +32,11 @@ struct position {
 struct diagnostics {
   std::vector<problem>& problems;
 
-  template <class... Parts>
-  void error(position at, const Parts&... parts) {
+  void error(position at, const auto&... parts) {
     problems.push_back({severity::error, at.line, at.column, concat(parts...)});
   }
 
-  template <class... Parts>
-  void warning(position at, const Parts&... parts) {
+  void warning(position at, const auto&... parts) {
     problems.push_back(
       {severity::warning, at.line, at.column, concat(parts...)});
   }

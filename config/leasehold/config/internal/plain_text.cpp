@@ -41,8 +41,7 @@ std::vector<unit_line> units_in(std::string text) {
     if (name.starts_with("```"))
       refuse("is a Markdown fence; remove it");
     if (name.back() == ',' || name.back() == ';')
-      refuse("ends with "
-             + leasehold::internal::printable(name.substr(name.size() - 1))
+      refuse("ends with " + printable(name.substr(name.size() - 1))
              + "; remove that, or put the whole work ID in double quotes");
     if (result.size() == max_units)
       refuse("exceeds the limit of a million units of work; split the list");

@@ -7,9 +7,7 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 namespace leasehold::config::internal {
@@ -23,10 +21,6 @@ using leasehold::internal::trimmed;
 /// The most units that a range or a list may have. More than that are taken for
 /// a mistake.
 inline constexpr std::uint64_t max_units = 1'000'000;
-
-/// Enough for `max_units` work IDs of ordinary length.
-inline constexpr std::size_t max_work_file_bytes
-  = std::size_t{64} * 1024 * 1024;
 
 struct unit_line {
   std::size_t number = 0;

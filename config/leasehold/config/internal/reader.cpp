@@ -25,6 +25,13 @@ constexpr std::pair<std::string_view, std::string_view> shorthands[]
      {"quarantine", "after"}, {"work", "list"},     {"run", "command"},
      {"network", "listen"},   {"schedule", "cron"}, {"semaphore", "places"}};
 
+/// Keys that other versions of the program may have and this one has not.
+constexpr std::array<std::string_view, 10> unavailable_keys{
+  "http.show-state", "http.work-labels",   "node.labels",
+  "log.events",      "pools[].spread",     "pools[].prefer",
+  "pools[].require", "pools[].work.query", "pools[].run.shell",
+  "store.partitions"};
+
 /// Null if `node` cannot stand in for the group.
 const option* shorthand_option(const std::string& group,
                                const YAML::Node& node) {
@@ -105,12 +112,10 @@ struct tree_reader {
       if (auto [first, is_new] = seen.emplace(is_known ? key : typed, where);
           !is_new) {
         report_duplicate(where,
-                         concat(leasehold::internal::printable(typed), " in ",
-                                group_name(group)),
+                         concat(printable(typed), " in ", group_name(group)),
                          first->second);
       } else if (!is_known && node.IsNull() && !open_list.empty()) {
-        report.error(where, leasehold::internal::printable(typed),
-                     " is not a key of ", group,
+        report.error(where, printable(typed), " is not a key of ", group,
                      "; a list needs brackets: ", open_list, ", ", typed, "]");
       } else if (!is_known) {
         report_unknown(where, group, typed, into);
@@ -134,21 +139,20 @@ struct tree_reader {
 private:
   void report_duplicate(position where, std::string_view key, position first) {
     report.error(where, "duplicate key ", key, ", first set on line ",
-                 std::to_string(first.line), "; keep one");
+                 first.line, "; keep one");
   }
 
   void report_unknown(position where, const std::string& group,
                       const std::string& typed, section& into) {
-    if (is_one_of(path_of(group, typed), keys_of_other_versions())) {
-      report.error(where, "key ", leasehold::internal::printable(typed),
+    if (is_one_of(path_of(group, typed), unavailable_keys)) {
+      report.error(where, "key ", printable(typed),
                    " is not available in this version; remove it");
       return;
     }
     auto advice = advise_on_key(group, typed);
     // A key that lacks the space after its colon includes its value.
     auto end = redacted(typed) == typed ? npos : typed.find_first_of(": =");
-    report.error(where, "unknown key ",
-                 leasehold::internal::printable(typed.substr(0, end)), " in ",
+    report.error(where, "unknown key ", printable(typed.substr(0, end)), " in ",
                  group_name(group), "; ", advice.text);
     if (!advice.intended.empty())
       mark_invalid(into, advice.intended, where);
@@ -172,8 +176,7 @@ private:
       reject(node, group, into, group, " must be a map, not ", describe(node),
              "; ", advise_on_group(group, text));
     else if (decl->path.ends_with("work.list") && looks_like_file(text))
-      reject(node, group, into, group, " ",
-             leasehold::internal::printable(text),
+      reject(node, group, into, group, " ", printable(text),
              " could be a work ID or a file; write {list: [", text,
              "]} or {file: ", text, "}");
     else
@@ -242,8 +245,7 @@ private:
       auto key = folded(pair.first.Scalar());
       if (!is_one_of(key, {"first", "max"}) || given.contains(key))
         return reject(pair.first, decl.path, into, decl.path,
-                      " cannot have the key ",
-                      leasehold::internal::printable(pair.first.Scalar()),
+                      " cannot have the key ", printable(pair.first.Scalar()),
                       " here; write: backoff: {first: 10s, max: 10m}");
       given[key]
         = read_value(pair.second, decl, env, report, doc.store_variables);

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/duration.hpp"
+#include "leasehold/identifier.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
@@ -14,20 +16,28 @@ namespace leasehold::config::internal {
 using leasehold::internal::is_one_of;
 using leasehold::internal::join;
 using leasehold::internal::parse_number;
+using leasehold::internal::printable;
 using leasehold::internal::split;
 
 inline constexpr auto npos = std::string_view::npos;
 
-template <class... Parts>
-std::string concat(const Parts&... parts) {
+/// Joins texts, and numbers and durations as they would stand in a file.
+std::string concat(const auto&... parts) {
   std::string result;
-  ((result += parts), ...);
+  auto add = [&result]<class T>(const T& part) {
+    if constexpr (std::is_same_v<T, duration>)
+      result += leasehold::internal::format_duration(part);
+    else if constexpr (std::is_integral_v<T> && sizeof(T) > 1)
+      result += std::to_string(part);
+    else
+      result += part;
+  };
+  (add(parts), ...);
   return result;
 }
 
-template <class Part>
-bool contains(std::string_view text, const Part& part) {
-  return text.find(part) != npos;
+bool contains(std::string_view text, const auto& part) {
+  return text.contains(part);
 }
 
 /// The first position from `at` that has none of `characters`, or the end.

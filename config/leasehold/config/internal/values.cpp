@@ -127,9 +127,7 @@ private:
     auto is_secret = decl.kind == option_kind::secret;
     const auto& typed = node.Scalar();
     // Messages show the text before expansion: a variable may hold a secret.
-    auto subject
-      = concat(decl.path, " ",
-               is_secret ? "***" : leasehold::internal::printable(typed));
+    auto subject = concat(decl.path, " ", is_secret ? "***" : printable(typed));
     auto result = parse_scalar(decl, std::move(*text));
     if (auto* bad = std::get_if<invalid>(&result))
       fail(node, subject, ": ", bad->reason);
@@ -186,8 +184,7 @@ private:
       result.emplace_back(text);
       elements.push_back(position_of(item));
       if (decl.path.ends_with("work.list") && trimmed(text) != text)
-        report.warning(position_of(item), "work ",
-                       leasehold::internal::printable(text),
+        report.warning(position_of(item), "work ", printable(text),
                        " has surrounding spaces, which become part of the work "
                        "ID; remove them");
     });
@@ -202,9 +199,9 @@ private:
       if ((code >= 1 || (code == 0 && takes_zero)) && code <= 255)
         result.push_back(static_cast<int>(code));
       else
-        fail(
-          item, decl.path, " ", leasehold::internal::printable(string_of(item)),
-          ": expected an exit code from ", takes_zero ? "0" : "1", " to 255");
+        fail(item, decl.path, " ", printable(string_of(item)),
+             ": expected an exit code from ", takes_zero ? "0" : "1",
+             " to 255");
     });
     return result;
   }
@@ -213,7 +210,7 @@ private:
     variable_list result;
     auto add = [&](const YAML::Node& at, const std::string& name,
                    const YAML::Node& given) {
-      auto subject = "variable " + leasehold::internal::printable(name);
+      auto subject = "variable " + printable(name);
       if (auto why = lookalike_problem(name, true); !why.empty())
         fail(at, "this variable ", why);
       else if (name.empty() || contains(name, '='))
@@ -303,8 +300,8 @@ private:
     if (separator != npos && (!found || found->empty()))
       return std::string{reference.substr(separator + 2)};
     if (!found)
-      fail(node, "variable ", leasehold::internal::printable(name),
-           " is not set; ", advise_on_unset(name));
+      fail(node, "variable ", printable(name), " is not set; ",
+           advise_on_unset(name));
     return found;
   }
 
