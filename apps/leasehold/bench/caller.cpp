@@ -120,14 +120,11 @@ private:
 };
 
 void add_report(load_report& sum, const load_report& part) {
-  if (sum.code == ec::none)
-    std::tie(sum.code, sum.also, sum.detail)
-      = std::tie(part.code, part.also, part.detail);
+  if (sum.why.ok())
+    sum.why = part.why;
   for (std::size_t i = 0; i < sum.figures.size(); ++i) {
-    auto& took = part.figures[i].took;
-    auto& to = sum.figures[i];
-    to.took.insert(to.took.end(), took.begin(), took.end());
-    to.failed += part.figures[i].failed;
+    sum.figures[i].took.append_range(part.figures[i].took);
+    sum.figures[i].failed += part.figures[i].failed;
   }
 }
 
@@ -144,11 +141,8 @@ std::vector<load_figures> no_figures(const caller_plan& plan) {
 }
 
 void take_failure(load_report& to, const caf::error& err) {
-  if (to.code != ec::none && (is_outage(to.code) || !is_outage(code_of(err))))
-    return;
-  to.code = code_of(err);
-  to.also = also_of(err);
-  to.detail = detail_of(err);
+  if (to.why.ok() || (!is_outage(to.why.code) && is_outage(code_of(err))))
+    to.why = {code_of(err), also_of(err), detail_of(err)};
 }
 
 load_report run_callers(caf::actor_system& sys, const caller_plan& plan,

@@ -28,36 +28,21 @@ constexpr duration bench_ttl = 1min;
 // is divided among several actors.
 constexpr std::size_t most_open_calls = 1000;
 
-double cpu_seconds() {
-  return static_cast<double>(std::clock()) / CLOCKS_PER_SEC;
-}
-
 /// Measures the elapsed time and the processor time of one measurement.
-class stopwatch {
-public:
-  void start() {
-    began_ = steady_clock::now();
-    cpu_ = cpu_seconds();
-  }
-
-  steady_clock::time_point began() const {
-    return began_;
-  }
+struct stopwatch {
+  steady_clock::time_point began = steady_clock::now();
+  std::clock_t cpu_began = std::clock();
 
   void finish(std::vector<load_figures>& all) const {
     auto seconds
-      = std::chrono::duration<double>(steady_clock::now() - began_).count();
-    auto cpu = cpu_seconds() - cpu_;
+      = std::chrono::duration<double>(steady_clock::now() - began).count();
+    auto cpu = static_cast<double>(std::clock() - cpu_began) / CLOCKS_PER_SEC;
     for (auto& x : all) {
       x.seconds = seconds;
       x.cpu_seconds = cpu;
       std::sort(x.took.begin(), x.took.end());
     }
   }
-
-private:
-  steady_clock::time_point began_;
-  double cpu_ = 0;
 };
 
 std::string made_up_state(std::size_t size, bool is_json) {
@@ -115,7 +100,7 @@ std::size_t delete_records(caf::actor_system& sys, const lease_actor& lease,
   auto is_gone = [](const bench_unit& x) { return x.tok.empty(); };
   // Give up after an outage, since each further round would only wait for the
   // store again.
-  auto answers = [](const load_report& x) { return !is_outage(x.code); };
+  auto answers = [](const load_report& x) { return !is_outage(x.why.code); };
   std::erase_if(units, is_gone);
   run_callers(sys, {lease, {bench_call::forget}, most_open_calls, {}, answers},
               units, 1);
@@ -134,7 +119,7 @@ load_report run_calls(caf::actor_system& sys,
   std::atomic<bool> has_failed{false};
   auto end = steady_clock::time_point::max();
   auto goes_on = [&](const load_report& x) {
-    if (x.code != ec::none)
+    if (!x.why.ok())
       has_failed = true;
     return !has_failed && !stop && steady_clock::now() < end;
   };
@@ -165,8 +150,7 @@ load_report run_calls(caf::actor_system& sys,
     x.took.clear();
   if (!has_failed && !stop) {
     stopwatch watch;
-    watch.start();
-    end = watch.began() + options.span;
+    end = watch.began + options.span;
     report = run_callers(sys, plan, units, actors);
     watch.finish(report.figures);
   }
@@ -188,10 +172,8 @@ load_report run_handoffs(caf::actor_system& sys,
   auto fail = [&](const caf::error& err) { take_failure(report, err); };
   token held;
   auto take = [&](grant& got) { held = std::move(got.tok); };
-  acquire_request request;
-  request.work_id = options.prefix + "handoff";
-  request.wait = true;
-  request.poll = 1s;
+  acquire_request request{
+    .work_id = options.prefix + "handoff", .wait = true, .poll = 1s};
   post(self, request)
     .request(bench_holders[0].lease(), caf::infinite)
     .receive(take, fail);
@@ -199,10 +181,10 @@ load_report run_handoffs(caf::actor_system& sys,
   std::size_t holder = 0;
   // The first handover is not measured, because the waiting side only then
   // begins to listen for releases.
-  for (auto counts = false; report.code == ec::none && !stop; counts = true) {
+  for (auto counts = false; report.why.ok() && !stop; counts = true) {
     if (took.empty())
-      watch.start();
-    else if (steady_clock::now() >= watch.began() + options.span)
+      watch = {};
+    else if (steady_clock::now() >= watch.began + options.span)
       break;
     auto next = post(self, request)
                   .request(bench_holders[1 - holder].lease(), caf::infinite);

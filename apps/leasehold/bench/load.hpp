@@ -69,9 +69,7 @@ struct load_report {
   std::vector<load_figures> figures;
 
   /// The first failure, if there was one.
-  ec code = ec::none;
-  ec also = ec::none;
-  std::string detail;
+  backend::failure why;
 
   /// Rows that could not be deleted again.
   std::size_t left_behind = 0;

@@ -139,8 +139,8 @@ int bench(const globals& flags, const bench_options& options) {
       break;
     auto got = run_load(source, kind, load, interrupted);
     std::move(got.figures.begin(), got.figures.end(), std::back_inserter(all));
-    if (got.code != ec::none)
-      code = report(source, got.code, got.also, got.detail);
+    if (!got.why.ok())
+      code = report(source, got.why.code, got.why.also, got.why.detail);
     if (got.left_behind > 0)
       print_diagnostic(fmt::format(
         "{} leases could not be deleted and will lapse; to "

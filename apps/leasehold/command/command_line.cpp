@@ -179,9 +179,10 @@ int run_program(int argc, char** argv) {
 } // namespace
 
 void run_command_line(int argc, char** argv) {
-  prepare_process();
-  enable_node_urls();
-  run_and_exit([=] { return run_program(argc, argv); });
+  run_and_exit([=] {
+    enable_node_urls();
+    return run_program(argc, argv);
+  });
 }
 
 } // namespace leasehold::app

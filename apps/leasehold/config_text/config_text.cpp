@@ -12,35 +12,6 @@ namespace {
 
 using config::option_kind;
 
-std::string_view name_of(option_kind kind) {
-  switch (kind) {
-    case option_kind::text:
-      return "string";
-    case option_kind::secret:
-      return "string, never shown";
-    case option_kind::duration:
-      return "duration";
-    case option_kind::count:
-      return "whole number";
-    case option_kind::ratio:
-      return "number from 0 to 1";
-    case option_kind::size:
-      return "size";
-    case option_kind::choice:
-      return "choice";
-    case option_kind::signal:
-      return "signal";
-    case option_kind::words:
-      return "list of strings";
-    case option_kind::codes:
-      return "list of exit codes";
-    case option_kind::variables:
-      return "map of strings";
-    default:
-      return "choice or {file: PATH}";
-  }
-}
-
 std::string bounds_of(const config::option& decl) {
   auto words = internal::split(decl.bounds, ' ');
   switch (decl.kind) {
@@ -131,7 +102,7 @@ std::string reference_table(std::string_view group) {
                   && config::key_of(decl.path) != "name"))
       continue;
     result += fmt::format("| {} | {} | {} | {} | {} Example: {} | {} |\n",
-                          code(decl.path), name_of(decl.kind),
+                          code(decl.path), words_for(decl.kind).name,
                           code(decl.standard), bounds_of(decl), decl.help,
                           code(decl.example), decl.restart ? "yes" : "no");
   }
@@ -175,7 +146,7 @@ std::string explain(const config::option& decl) {
     if (!text.empty())
       result += fmt::format("  {:<9}{}\n", what, text);
   };
-  add("type", name_of(decl.kind));
+  add("type", words_for(decl.kind).name);
   add("default", decl.standard.empty() ? "none" : decl.standard);
   add("allowed", bounds_of(decl));
   add("example",
@@ -191,7 +162,7 @@ std::string explain(const config::option& decl) {
 }
 
 std::string facts_of(const config::option& decl) {
-  auto result = std::string{name_of(decl.kind)};
+  auto result = std::string{words_for(decl.kind).name};
   if (auto bounds = bounds_of(decl); !bounds.empty())
     result += ", " + bounds;
   if (!decl.standard.empty())

@@ -93,10 +93,9 @@ public:
 
 private:
   std::size_t shared_with(const std::vector<std::string>& parts) const {
-    std::size_t n = 0;
-    while (n < open_.size() && n + 1 < parts.size() && open_[n] == parts[n])
-      ++n;
-    return n;
+    auto end = std::mismatch(open_.begin(), open_.end(), parts.begin(),
+                             parts.end() - 1);
+    return static_cast<std::size_t>(end.first - open_.begin());
   }
 
   void open(const std::vector<std::string>& parts) {
@@ -188,22 +187,23 @@ std::string_view sample_of(std::string_view path) {
     {"elections[].name", "scheduler"},
     {"elections[].run.command", "[/bin/echo, \"leading as {work}\"]"},
   }};
-  auto pos = std::find_if(all.begin(), all.end(),
-                          [&](auto& x) { return x.first == path; });
-  return pos == all.end() ? std::string_view{} : pos->second;
+  for (auto [key, value] : all)
+    if (key == path)
+      return value;
+  return {};
 }
 
 /// Whether the sample sets any option in the group that contains `path`.
 bool sample_has_group(std::string_view path) {
   auto group = path.substr(0, path.rfind('.') + 1);
-  auto all = config::all_options();
-  return path.find('.') != std::string_view::npos
-         && std::any_of(all.begin(), all.end(), [&](const config::option& x) {
-              return x.path.starts_with(group)
-                     && x.path.find('.', group.size()) == std::string_view::npos
-                     && !overrides_default(x.path)
-                     && (!x.standard.empty() || !sample_of(x.path).empty());
-            });
+  return path.contains('.')
+         && std::ranges::any_of(
+           config::all_options(), [&](const config::option& x) {
+             return x.path.starts_with(group)
+                    && x.path.find('.', group.size()) == std::string_view::npos
+                    && !overrides_default(x.path)
+                    && (!x.standard.empty() || !sample_of(x.path).empty());
+           });
 }
 
 } // namespace

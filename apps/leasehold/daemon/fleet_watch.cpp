@@ -87,10 +87,7 @@ fleet::options fleet_watch::options_for(const live_settings_ptr& live,
   result.current_problems
     = [&board = context_.problems] { return board.all(); };
   result.semaphore = x.semaphore;
-  if (x.share != config::share_mode::greedy)
-    result.share = x.share == config::share_mode::move
-                     ? fleet::share_mode::move
-                     : fleet::share_mode::even;
+  result.share = static_cast<fleet::share_mode>(x.share);
   // Coordination with other processes needs fencing tokens, which a table of
   // plain locks lacks. Enable it even there if the pool has a schedule, a
   // semaphore or `only-triggered`. A pool that a reload adds with such an

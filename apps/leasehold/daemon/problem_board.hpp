@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <mutex>
+#include <ranges>
 #include <string>
 #include <utility>
 #include <vector>
@@ -50,11 +51,7 @@ public:
 
   std::vector<fleet::member_problem> all() const {
     std::lock_guard guard{mtx_};
-    std::vector<fleet::member_problem> result;
-    result.reserve(all_.size());
-    for (const auto& x : all_)
-      result.push_back(x.second);
-    return result;
+    return all_ | std::views::values | std::ranges::to<std::vector>();
   }
 
 private:

@@ -2,6 +2,7 @@
 #include "leasehold/daemon/status_log.hpp"
 
 #include "leasehold/log/log.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 
@@ -14,16 +15,9 @@ std::string number_or_dash(std::int64_t x) {
 }
 
 bool runs_or_has_problem(const unit_status& x) {
-  switch (x.phase) {
-    case shown_phase::running:
-    case shown_phase::backoff:
-    case shown_phase::stopping:
-    case shown_phase::dead:
-    case shown_phase::quarantined:
-      return true;
-    default:
-      return false;
-  }
+  using enum shown_phase;
+  return internal::is_one_of(
+    x.phase, std::array{running, backoff, stopping, dead, quarantined});
 }
 
 void write_unit(const pool_status& pool, const unit_status& x, steady_time now,

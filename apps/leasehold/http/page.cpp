@@ -64,16 +64,6 @@ html window_cell(const unit_status& x, const pool_status& pool,
                 low ? markup(" <span class=warn>▲ low</span>") : "");
 }
 
-html checkpoint_cell(const unit_status& x, steady_time now) {
-  if (x.stored_at)
-    return span_of(now - *x.stored_at) + " ago";
-  return no_value();
-}
-
-html size_cell(const unit_status& x) {
-  return x.state_bytes ? short_size(*x.state_bytes) : no_value();
-}
-
 html remark_cell(const unit_status& x, steady_time now) {
   switch (x.phase) {
     case shown_phase::running:
@@ -112,8 +102,9 @@ void add_unit(html& to, const unit_status& x, const pool_status& pool,
     "<td>{}</td><td>{}</td></tr>\n",
     x.work_id, style.css_class, style.mark, name_of(x.phase),
     x.number != 0 ? std::to_string(x.number) : "–", window_cell(x, pool, now),
-    checkpoint_cell(x, now), size_cell(x), span_of(now - x.since),
-    remark_cell(x, now));
+    x.stored_at ? span_of(now - *x.stored_at) + " ago" : no_value(),
+    x.state_bytes ? short_size(*x.state_bytes) : no_value(),
+    span_of(now - x.since), remark_cell(x, now));
 }
 
 std::vector<const unit_status*> sorted(const pool_status& pool) {

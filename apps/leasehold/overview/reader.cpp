@@ -20,7 +20,6 @@
 #include <iterator>
 #include <mutex>
 #include <optional>
-#include <thread>
 #include <utility>
 
 namespace leasehold::app {
@@ -99,7 +98,8 @@ public:
   void add(backend::listing& page) {
     all_.fleet.now_us = page.now_us;
     for (auto& x : page.rows) {
-      absent_.before(x.work_id, [this](auto& id) { add_absent(id); });
+      absent_.before(x.work_id,
+                     [this](auto& id) { add(judge_.judge_absent(id)); });
       if (judge_.is_work(x))
         add(judge_.judge(std::move(x), page.now_us, true));
     }
@@ -107,7 +107,7 @@ public:
   }
 
   void finish() {
-    absent_.rest([this](auto& id) { add_absent(id); });
+    absent_.rest([this](auto& id) { add(judge_.judge_absent(id)); });
     all_.is_complete = left_out + never_run == 0;
   }
 
@@ -117,10 +117,6 @@ public:
   run_holders holders;
 
 private:
-  void add_absent(const std::string& work_id) {
-    add(judge_.judge_absent(work_id));
-  }
-
   bool has_room_for(const fleet::unit_report& x) {
     if (!is_past_first_rows)
       return true;

@@ -130,7 +130,10 @@ void child::start() {
       context_.loop, context_.sink, std::move(pipe),
       line_prefix(spec_.label, context_.sink.coloured()),
       &pipe == &prepared_.pipes.back() ? spec_.error_tail : nullptr));
-  serve(std::move(prepared_.socket));
+  server_ = std::make_shared<checkpoint_server>(
+    context_.loop, context_.codec, std::move(prepared_.socket),
+    context_.options.max_state_bytes, std::bind_front(&child::answer, this),
+    events_.on_too_large);
   check();
 }
 
@@ -277,14 +280,6 @@ void child::check() {
 window_time child::guard_time() const {
   return context_.loop.now() + spec_.window->until_end()
          - spec_.kill_before / 2;
-}
-
-void child::serve(socket_file socket) {
-  server_ = std::make_shared<checkpoint_server>(
-    context_.loop, context_.codec, std::move(socket),
-    context_.options.max_state_bytes, std::bind_front(&child::answer, this),
-    events_.on_too_large);
-  server_->start();
 }
 
 void child::answer(child_request request, child_events::answer_function reply) {

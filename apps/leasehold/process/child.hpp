@@ -114,7 +114,6 @@ private:
   void cut_off();
   void capture(descriptor pipe);
   bool read_captured();
-  void serve(socket_file socket);
   void answer(child_request request, child_events::answer_function reply);
   void on_status(bool ended);
   void read_guard();

@@ -25,14 +25,13 @@ using namespace std::chrono_literals;
 namespace leasehold::process {
 
 class supervisor::impl {
+  friend supervisor;
+
 public:
   impl(const runtime_folder& folder, supervisor_options options)
     : options_(std::move(options)), folder_(folder),
       sink_(loop_, options_.output_fd, options_.output_buffer_bytes,
-            [this](int code) {
-              if (options_.on_output_lost)
-                options_.on_output_lost(code);
-            }),
+            options_.on_output_lost),
       context_{loop_,
                sink_,
                codec_,
@@ -58,31 +57,12 @@ public:
     inbox().close();
   }
 
-  child_id start(child_spec spec, child_events events) {
-    auto id = child_id{++last_id_};
-    auto prepared = std::make_shared<prepared_child>(
-      prepare_child(id, std::move(spec), std::move(events), folder_));
-    inbox().post([this, id, prepared] {
-      queued_.emplace(id, std::move(*prepared));
-      if (!is_starting_)
-        start_next();
-    });
-    return id;
-  }
-
   /// A child that is still queued starts now, or never if `what` `ends` it.
   void post(child_id id, std::function<void(child&)> what, bool ends = false) {
     inbox().post([this, id, ends, what = std::move(what)] {
       dequeue(id, ends);
       if (auto at = children_.find(id); at != children_.end())
         what(*at->second);
-    });
-  }
-
-  void reopen_output_files() {
-    inbox().post([this] {
-      if (relay_)
-        relay_->reopen();
     });
   }
 
@@ -197,10 +177,7 @@ private:
 
   void keep(std::unique_ptr<output_pump> pump) {
     auto* key = pump.get();
-    auto& kept = pumps_[key];
-    kept.pump = std::move(pump);
-    auto since = loop_.now();
-    watch_pump(kept, key, since);
+    watch_pump(pumps_[key] = {std::move(pump), {}}, key, loop_.now());
   }
 
   struct kept_pump {
@@ -273,7 +250,15 @@ supervisor::supervisor(const runtime_folder& folder, supervisor_options options)
 supervisor::~supervisor() = default;
 
 child_id supervisor::start(child_spec spec, child_events events) {
-  return impl_->start(std::move(spec), std::move(events));
+  auto id = child_id{++impl_->last_id_};
+  auto prepared = std::make_shared<prepared_child>(
+    prepare_child(id, std::move(spec), std::move(events), impl_->folder_));
+  impl_->inbox().post([self = impl_.get(), id, prepared] {
+    self->queued_.emplace(id, std::move(*prepared));
+    if (!self->is_starting_)
+      self->start_next();
+  });
+  return id;
 }
 
 void supervisor::stop(child_id id, std::string reason, int number) {
@@ -299,7 +284,10 @@ void supervisor::check_now(child_id id) {
 }
 
 void supervisor::reopen_output_files() {
-  impl_->reopen_output_files();
+  impl_->inbox().post([&relay = impl_->relay_] {
+    if (relay)
+      relay->reopen();
+  });
 }
 
 } // namespace leasehold::process

@@ -177,17 +177,16 @@ std::string to_json_line(const term_report& x, const run_settings& settings,
   nlohmann::ordered_json line;
   line["work_id"] = settings.work_id;
   line["holder_id"] = settings.holder;
-  line["token"] = nullptr;
-  if (x.number != 0)
-    line["token"] = x.number;
+  line["token"] = x.number != 0 ? nlohmann::ordered_json(x.number) : nullptr;
   line["cause"] = cause_of(x);
   line["exit_code"] = exit_code;
-  line["child_exit_code"] = nullptr;
-  line["child_signal"] = nullptr;
-  if (x.child && x.child->how == exit_kind::exited)
-    line["child_exit_code"] = x.child->code;
-  if (x.child && x.child->how == exit_kind::signalled)
-    line["child_signal"] = x.child->code;
+  auto code_if = [&x](exit_kind how) {
+    return x.child && x.child->how == how
+             ? nlohmann::ordered_json(x.child->code)
+             : nullptr;
+  };
+  line["child_exit_code"] = code_if(exit_kind::exited);
+  line["child_signal"] = code_if(exit_kind::signalled);
   line["prior_exit"] = to_string(x.prior);
   line["prior_holder"] = x.prior_holder;
   line["recorded_exit"] = to_string(x.recorded);

@@ -59,7 +59,7 @@ void end_for_exception() {
 
 } // namespace
 
-void prepare_process() {
+void run_and_exit(const std::function<int()>& command) {
   obey_signals_as_init();
   open_standard_streams();
   // If the reader of our output goes away, as with `| head`, end silently.
@@ -68,9 +68,6 @@ void prepare_process() {
   // process.
   std::signal(SIGXFSZ, SIG_IGN);
   default_terminate = std::set_terminate(end_for_exception);
-}
-
-void run_and_exit(const std::function<int()>& command) {
   // The exit handlers are skipped. They would clean up libraries that a thread
   // may still be using to connect to an unresponsive server.
   try {

@@ -8,9 +8,7 @@
 namespace leasehold::app {
 
 /// Sets up signals, standard streams and the report of uncaught exceptions.
-void prepare_process();
-
-/// Exits with the code that `command` returns or fails with.
+/// Then it exits with the code that `command` returns or fails with.
 [[noreturn]] void run_and_exit(const std::function<int()>& command);
 
 } // namespace leasehold::app

@@ -5,6 +5,7 @@
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/tls/tls.hpp"
+#include "leasehold/url/url_login.hpp"
 
 #include <string>
 
@@ -24,13 +25,10 @@ void require_usable(const internal::certificate_dates& dates) {
 } // namespace
 
 tls_files certificates_of(const backend::store_source& source) {
-  const auto& url = source.display();
   tls_files result;
-  for (auto& item : internal::split_list(url.substr(url.find('?') + 1), '&')) {
-    if (item == "sslmode=disable")
+  for (auto& [key, value] : internal::parts_of(source.display()).query) {
+    if (key == "sslmode" && value == "disable")
       return {};
-    auto key = item.substr(0, item.find('='));
-    auto value = internal::percent_decode(item.substr(item.find('=') + 1));
     if (key == "ssl-ca" || key == "sslrootcert")
       result.ca = value;
     else if (key == "ssl-cert" || key == "sslcert")

@@ -19,13 +19,9 @@ namespace leasehold::app {
 
 namespace {
 
-class health_reader {
-public:
-  explicit health_reader(backend::store& from) : from_(from) {
-    // nop
-  }
-
-  health_reading result;
+struct health_reader {
+  backend::store& from;
+  health_reading result = {};
 
   /// Returns the entity types that have auxiliary records, such as alarms or
   /// trouble reports. It reads only the first record of each type and kind.
@@ -99,7 +95,7 @@ private:
   backend::listing list(const backend::list_query& query) {
     if (result.failure.code != ec::none)
       return {};
-    auto got = from_.list(query);
+    auto got = from.list(query);
     if (got.code != ec::none)
       result.failure = std::exchange(got, {});
     return got;
@@ -132,8 +128,6 @@ private:
     }
     return found;
   }
-
-  backend::store& from_;
 };
 
 } // namespace

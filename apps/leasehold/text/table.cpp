@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <span>
+#include <utility>
 
 namespace leasehold::app {
 
@@ -45,11 +45,18 @@ std::size_t columns() {
   return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 ? size.ws_col : 0;
 }
 
-std::string_view color_of(tone x) {
-  constexpr std::array<std::string_view, 5> codes{"", "\x1b[32m", "\x1b[2m",
-                                                  "\x1b[33m", "\x1b[31m"};
-  return codes.at(static_cast<std::size_t>(x));
-}
+struct tone_style {
+  std::string_view color;
+  std::string_view symbol;
+  std::string_view ascii_symbol;
+};
+
+/// In the order of `tone`.
+constexpr tone_style tone_styles[] = {{},
+                                      {"\x1b[32m", "●", "*"},
+                                      {"\x1b[2m", "○", "o"},
+                                      {"\x1b[33m", "▲", "!"},
+                                      {"\x1b[31m", "✗", "x"}};
 
 // Returns the first character of `text`. A malformed byte counts as one
 // character.
@@ -172,18 +179,8 @@ widths lay_out(const std::vector<std::vector<cell>>& lines,
 } // namespace
 
 std::string_view canvas::symbol(tone x) const noexcept {
-  switch (x) {
-    case tone::good:
-      return utf8 ? "●" : "*";
-    case tone::quiet:
-      return utf8 ? "○" : "o";
-    case tone::attention:
-      return utf8 ? "▲" : "!";
-    case tone::bad:
-      return utf8 ? "✗" : "x";
-    default:
-      return "";
-  }
+  auto& style = tone_styles[std::to_underlying(x)];
+  return utf8 ? style.symbol : style.ascii_symbol;
 }
 
 canvas canvas_of(const globals& flags) {
@@ -199,7 +196,8 @@ canvas canvas_of(const globals& flags) {
 std::string to_text(const cell& x, const canvas& on) {
   if (!on.colors || x.color == tone::plain)
     return x.text;
-  return fmt::format("{}{}\x1b[0m", color_of(x.color), x.text);
+  return fmt::format("{}{}\x1b[0m",
+                     tone_styles[std::to_underlying(x.color)].color, x.text);
 }
 
 std::string to_table(const std::vector<std::vector<cell>>& lines,

@@ -89,18 +89,16 @@ void check_record(const exported_record& named) {
 
 /// Writes the fields of a line. It leaves out empty ones, except for the first
 /// field, which names the kind of line.
-class field_writer {
-public:
-  explicit field_writer(std::string& to) : to_(to) {
-    // nop
-  }
+struct field_writer {
+  std::string& to;
+  bool is_first = true;
 
   template <class T>
   bool operator()(std::string_view name, const T& x) {
     if constexpr (std::is_same_v<T, wide_number>) {
       (*this)(name, x.value != 0 ? std::to_string(x.value) : "");
-    } else if (x != T{} || is_first_) {
-      to_.append(std::exchange(is_first_, false) ? "{\"" : ",\"")
+    } else if (x != T{} || is_first) {
+      to.append(std::exchange(is_first, false) ? "{\"" : ",\"")
         .append(name)
         .append("\":");
       if constexpr (std::is_enum_v<T>)
@@ -113,15 +111,15 @@ public:
 
 private:
   void add(bool x) {
-    to_ += x ? "true" : "false";
+    to += x ? "true" : "false";
   }
 
   void add(std::int64_t x) {
-    to_ += fmt::format_int{x}.c_str();
+    to += fmt::format_int{x}.c_str();
   }
 
   void add(const std::optional<std::string>& state) {
-    to_.append("\"")
+    to.append("\"")
       .append(state ? process::encode_base64(*state) : "")
       .append("\"");
   }
@@ -130,13 +128,10 @@ private:
     auto is_plain
       = [](unsigned char c) { return c >= ' ' && c != '"' && c != '\\'; };
     if (std::ranges::all_of(text, is_plain))
-      to_.append("\"").append(text).append("\"");
+      to.append("\"").append(text).append("\"");
     else
-      to_ += nlohmann::json(text).dump();
+      to += nlohmann::json(text).dump();
   }
-
-  std::string& to_;
-  bool is_first_ = true;
 };
 
 /// A SAX handler that reads one JSON object without nested values.

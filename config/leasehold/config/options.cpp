@@ -388,6 +388,24 @@ std::string output_file_of(const command& run, std::string_view work_id) {
   return leasehold::internal::replace_all(run.output_file, "{work}", name);
 }
 
+kind_words words_for(option_kind kind) {
+  // In the order of option_kind.
+  constexpr kind_words all[]
+    = {{"string"},
+       {"string, never shown"},
+       {"duration", leasehold::internal::duration_hint},
+       {"whole number", "a whole number"},
+       {"number from 0 to 1", "a number from 0 to 1, such as 0.2"},
+       {"size", "a size such as 4096, 64KiB or 16MiB"},
+       {"choice"},
+       {"signal"},
+       {"list of strings", "a list such as [one, two]"},
+       {"list of exit codes", "a list of exit codes such as [10, 11]"},
+       {"map of strings", "a map such as {MODE: batch}"},
+       {"choice or {file: PATH}"}};
+  return all[static_cast<std::size_t>(kind)];
+}
+
 std::span<const option> all_options() {
   return options;
 }

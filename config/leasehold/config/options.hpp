@@ -83,6 +83,7 @@ struct work_source {
   bool operator==(const work_source&) const = default;
 };
 
+/// In the order of fleet::share_mode.
 enum class share_mode : std::uint8_t { greedy, even, move };
 
 enum class missed_mode : std::uint8_t { once, skip };
@@ -250,6 +251,15 @@ enum class option_kind : std::uint8_t {
   /// One of a choice, or `file: PATH`.
   output,
 };
+
+struct kind_words {
+  /// For the reference, as in "whole number".
+  std::string_view name;
+  /// For a message about a wrong value, as in "a whole number".
+  std::string_view expected = "a string";
+};
+
+kind_words words_for(option_kind kind);
 
 /// Where a struct keeps an option. The enumerators of a choice are in the order
 /// of its words.

@@ -192,15 +192,11 @@ checkpoint_server::checkpoint_server(event_loop& loop, task_thread& codec,
   : loop_(loop), codec_(codec), socket_(std::move(socket)),
     max_state_bytes_(max_state_bytes), on_request_(std::move(on_request)),
     on_too_large_(std::move(on_too_large)) {
-  // nop
-}
-
-checkpoint_server::~checkpoint_server() = default;
-
-void checkpoint_server::start() {
   listen();
   schedule_check();
 }
+
+checkpoint_server::~checkpoint_server() = default;
 
 void checkpoint_server::listen() {
   watch_ = loop_.add(socket_.fd(), EPOLLIN,

@@ -11,7 +11,6 @@
 #include <map>
 #include <memory>
 #include <string>
-#include <string_view>
 
 namespace leasehold::process {
 
@@ -79,8 +78,6 @@ public:
                     std::function<void()> on_too_large);
 
   ~checkpoint_server();
-
-  void start();
 
 private:
   struct connection;

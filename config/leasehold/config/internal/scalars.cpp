@@ -64,7 +64,8 @@ value to_bounded(const option& decl, std::string_view text, auto parse) {
                                       : concat("from ", join(bounds, " to "));
   auto number = parse(text);
   if (!number)
-    return invalid{concat("expected ", describe(decl.kind), ", ", range)};
+    return invalid{
+      concat("expected ", words_for(decl.kind).expected, ", ", range)};
   if (number < parse(bounds[0]) || number > parse(bounds[1]))
     return invalid{"must be " + range};
   return *number;
@@ -100,7 +101,7 @@ std::string plain_ratio(std::string text) {
 value to_ratio(const std::string& text) {
   if (text.empty() || text == "." || skip(text, "0123456789.") < text.size()
       || std::ranges::count(text, '.') > 1)
-    return invalid{concat("expected ", describe(option_kind::ratio))};
+    return invalid{concat("expected ", words_for(option_kind::ratio).expected)};
   auto ratio = parse_number<double>(text);
   if (!ratio || *ratio > 1 || text.size() > 20)
     return invalid{"must be from 0 to 1, with at most 20 digits"};

@@ -94,7 +94,7 @@ struct value_reader {
       if (folded(pair.first.Scalar()) == "file" && is_string(pair.second))
         return "file:" + expand(pair.second).value_or("");
     }
-    fail(node, decl.path, " must be ", describe(decl.kind), ", not ",
+    fail(node, decl.path, " must be ", words_for(decl.kind).expected, ", not ",
          describe(node));
     return invalid{};
   }
@@ -329,27 +329,6 @@ std::string_view describe(const YAML::Node& node) {
       return "a map";
     default:
       return "empty";
-  }
-}
-
-std::string_view describe(option_kind kind) {
-  switch (kind) {
-    case option_kind::duration:
-      return leasehold::internal::duration_hint;
-    case option_kind::count:
-      return "a whole number";
-    case option_kind::ratio:
-      return "a number from 0 to 1, such as 0.2";
-    case option_kind::size:
-      return "a size such as 4096, 64KiB or 16MiB";
-    case option_kind::words:
-      return "a list such as [one, two]";
-    case option_kind::codes:
-      return "a list of exit codes such as [10, 11]";
-    case option_kind::variables:
-      return "a map such as {MODE: batch}";
-    default:
-      return "a string";
   }
 }
 

@@ -15,9 +15,6 @@
 
 namespace leasehold::config::internal {
 
-/// Names a kind of option for a message, such as "a whole number".
-std::string_view describe(option_kind kind);
-
 /// Names the kind of a YAML node for a message, such as "a list".
 std::string_view describe(const YAML::Node& node);
 
