@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/catalogue.hpp"
-#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/fleet/line_records.hpp"
 #include "leasehold/fleet/standing.hpp"
+#include "leasehold/globals.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/process/at_work.hpp"
 #include "leasehold/store/fleet.hpp"

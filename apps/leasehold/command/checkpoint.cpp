@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/globals.hpp"

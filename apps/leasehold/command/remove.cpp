@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
+#include "leasehold/globals.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/text/document.hpp"
 

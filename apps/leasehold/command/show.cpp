@@ -7,7 +7,6 @@
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
-#include "leasehold/store/readers.hpp"
 #include "leasehold/support/shared_holder.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/document.hpp"

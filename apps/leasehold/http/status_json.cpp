@@ -1,6 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/http/status_json.hpp"
-
+#include "leasehold/http/page.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"

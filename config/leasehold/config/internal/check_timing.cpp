@@ -3,6 +3,7 @@
 // Durations that depend on each other. Defaults adapt to the values that are
 // set; an error shows both sides and a value that would work.
 #include "leasehold/config/internal/check.hpp"
+#include "leasehold/url/default_timeout.hpp"
 #include "leasehold/url/url.hpp"
 
 #include <algorithm>
@@ -104,8 +105,9 @@ void check_timing(const scope& options, const store_options& store, pool& x) {
   retry.max = options.get("retry.max", std::max(retry.max, retry.first));
   retry.first = options.get("retry.first", std::min(retry.first, retry.max));
   compare_durations(options, x, store.timeout);
-  if (is_one_of(leasehold::internal::url_scheme(store.url),
-                {"postgresql", "mysql"})
+  const auto* driver = leasehold::internal::find_driver(
+    leasehold::internal::url_scheme(store.url));
+  if (driver != nullptr && is_one_of(driver->scheme, {"postgresql", "mysql"})
       && x.ttl < std::chrono::seconds{2})
     options.warning("ttl", "a ttl of ", x.ttl,
                     " leaves little time for network delays");
