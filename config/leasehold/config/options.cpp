@@ -37,8 +37,8 @@ constexpr bool reloadable = false;
     "Interval between renewals. The default is ttl / 2.",                      \
     "5s", OF_POOL(renew)},                                                     \
   option{prefix "margin", duration, "", any_duration,                          \
-    "Subtracted from the lease window to allow for clock drift. The default "  \
-    "is the smaller of 500ms and ttl / 20.",                                   \
+    "Taken off the lease window for clock drift. The default is the smaller "  \
+    "of 500ms and ttl / 20.",                                                  \
     "100ms", OF_POOL(margin)},                                                 \
   option{prefix "retry.first", duration, "100ms", positive_duration,           \
     "Delay before retrying an unanswered renewal; it doubles each time.",      \
@@ -53,58 +53,53 @@ constexpr bool reloadable = false;
     "Delay before trying again when another holder has the lease.",            \
     "500ms", OF_POOL(idle)},                                                   \
   option{prefix "rerun", duration, "1s", positive_duration,                    \
-    "Delay before the work runs again after a success. In a pool it applies "  \
-    "to all processes; in an election, to the last leader only.",              \
+    "Delay after a success. In a pool it applies to all processes; in an "     \
+    "election, to the last leader.",                                           \
     "1h", OF_POOL(rerun), pauses},                                             \
   option{prefix "backoff", duration, "1s", positive_duration,                  \
-    "Delay before the work runs again after a failure; in a pool, on any "     \
-    "member. There, {first: 10s, max: 10m} doubles it with each failure in a " \
-    "row. That is the default with a schedule, up to its interval.",           \
+    "Delay after a failure; in a pool it applies to all members. A pool also " \
+    "takes {first: 10s, max: 10m}, which doubles with each failure. With a "   \
+    "schedule, that is the default, up to its interval.",                      \
     "30s", OF_POOL(backoff), pauses},                                          \
   option{prefix "cleanup", duration, "1m", positive_duration,                  \
-    "How long a stop waits for the release of a run while the store is away. " \
-    "It never waits beyond the lease window.",                                 \
+    "How long a stop waits for an unavailable store to take a release, "       \
+    "within the lease window.",                                                \
     "3s", OF_POOL(cleanup)},                                                   \
   option{prefix "contact", text, "", "",                                       \
-    "The address at which this process can be reached. It is published with "  \
-    "each lease, and `leasehold where` prints it.",                            \
+    "This process's address, which `leasehold where` prints for its leases.",  \
     "http://node-a:8080", OF_POOL(contact)},                                   \
   option{prefix "stop.signal", signal, "TERM", "TERM INT HUP QUIT USR1 USR2",  \
     "The signal that asks a command to stop.",                                 \
     "INT", OF_POOL(stop.signal), reloadable},                                  \
   option{prefix "stop.spare-children", choice, "false", "true false",          \
-    "Whether stop.signal goes to the command alone, and not to its "           \
-    "descendants. That suits a command that stops its own children, such as "  \
-    "gunicorn or nginx. KILL still reaches all.",                              \
+    "Whether stop.signal goes to the command alone, which then stops its own " \
+    "children, as nginx does. KILL still reaches all.",                        \
     "true", OF_POOL(stop.spares_children), reloadable},                        \
   option{prefix "stop.grace", duration, "10s", any_duration,                   \
-    "How long a command has to stop before it is killed. The grace period "    \
-    "never outlasts the lease.",                                               \
+    "How long a command has to stop before it is killed, within its lease.",   \
     "2s", OF_POOL(stop.grace)},                                                \
   option{prefix "stop.command", words, "", "",                                 \
-    "Runs when the command is stopped, to end work outside its process tree, " \
-    "such as a container or a job on another host. It must exit with 0 once "  \
-    "that work is gone. {work} is replaced by the work ID.",                   \
+    "Ends work outside the process tree of a stopped command, such as a "      \
+    "container. It must exit with 0 once that work is gone. {work} is the "    \
+    "work ID.",                                                                \
     "[docker, stop, \"job-{work}\"]", OF_POOL(stop.command), reloadable}
 
 // The command of a pool or an election.
 #define LEASEHOLD_RUN(prefix)                                                  \
   option{prefix "run.command", words, "", "",                                  \
-    "The program and its arguments. {work} is replaced by the work ID. No "    \
-    "shell is involved.",                                                      \
+    "The program and its arguments, without a shell. {work} is the work ID.",  \
     "[/bin/echo, \"{work}\"]", OF_POOL(run.argv), reloadable},                 \
   option{prefix "run.user", text, "", "",                                      \
-    "The user to run the command as, by name or number. The command gets "     \
-    "that user's groups and HOME, and inherits only a few variables. Only "    \
-    "root may name another user. The systemd units need a drop-in for this: "  \
+    "The command's user, by name or number. It gets that user's groups and "   \
+    "HOME, and inherits only a few variables. This needs root; for systemd, "  \
     "see docs/reference/deployment.md.",                                       \
     "nobody", OF_POOL(run.user), reloadable},                                  \
   option{prefix "run.directory", text, "", "",                                 \
     "Working directory of the command.",                                       \
     "/var/lib/shards", OF_POOL(run.directory), reloadable},                    \
   option{prefix "run.environment", variables, "", "",                          \
-    "Variables to set for the command, in addition to the inherited ones. "    \
-    "Names that start with LEASEHOLD_ are reserved.",                          \
+    "Variables to set for the command. Names that start with LEASEHOLD_ are "  \
+    "reserved.",                                                               \
     "{MODE: batch}", OF_POOL(run.environment), reloadable},                    \
   option{prefix "run.pass-environment", words, "", "",                         \
     "Variables that the command inherits even if the store's settings use "    \
@@ -112,9 +107,8 @@ constexpr bool reloadable = false;
     "docs/reference/security.md.",                                             \
     "[PGPASSWORD, \"AWS_*\"]", OF_POOL(run.passed_variables), reloadable},     \
   option{prefix "run.output", output, "prefix", "prefix inherit discard",      \
-    "Where the command's output goes: prefix, inherit, discard, or {file: "    \
-    "PATH}. {work} in PATH is replaced by the work ID, and is required if "    \
-    "there are several units of work.",                                        \
+    "Where the command's output goes. In {file: PATH}, {work} is the work "    \
+    "ID; several units need it.",                                              \
     "discard", {}, reloadable},                                                \
   option{prefix "run.exit-codes.retired", codes, "", "",                       \
     "Exit codes that mean the work is done for good.",                         \
@@ -123,13 +117,13 @@ constexpr bool reloadable = false;
     "Exit codes that mean the work failed and retrying will not help.",        \
     "[11, 12]", OF_POOL(run.permanent_codes), reloadable},                     \
   option{prefix "run.exit-codes.completed", codes, "", "0 255",                \
-    "Exit codes that mean success even after the stop signal, so that the "    \
-    "run is not repeated. Name 0 only if unfinished work never exits with it.",\
+    "Exit codes that mean success even after the stop signal. Name 0 only if " \
+    "unfinished work never exits with it.",                                    \
     "[0]", OF_POOL(run.completed_codes), reloadable},                          \
   option{prefix "run.keep-stderr", choice, "false", "true false",              \
-    "Whether the history keeps the last 400 bytes or so that a failed "        \
-    "command wrote to standard error. All who can read the store or the "      \
-    "status page see them, secrets included.",                                 \
+    "Whether the history keeps the last 400 bytes or so of a failed "          \
+    "command's standard error. All readers of the store or the status page "   \
+    "see them, secrets included.",                                             \
     "true", OF_POOL(run.keeps_stderr), reloadable},                            \
   option{prefix "checkpoint.max-size", size, "16MiB", "1 512MiB",              \
     "Size limit for a checkpoint; larger ones are refused.",                   \
@@ -139,8 +133,8 @@ constexpr bool reloadable = false;
     "several are waiting, only the latest is stored.",                         \
     "1s", OF_POOL(min_interval), reloadable},                                  \
   option{prefix "progress.within", duration, "", positive_duration,            \
-    "If a run stores no checkpoint for this long, it is stopped and its "      \
-    "lease is released as after a failure. Off by default.",                   \
+    "A run that stores no checkpoint for this long is stopped, and has "       \
+    "failed. Off by default.",                                                 \
     "10m", OF_POOL(progress_within), reloadable}
 
 constexpr std::array options{
@@ -148,18 +142,16 @@ constexpr std::array options{
     "Version of the file format.",
     "1", {}},
   option{"node.holder", text, "", "",
-    "This process's holder ID in the store. The default is built from the host "
-    "name, the process ID and a random suffix.",
+    "This process's holder ID. The default is host:pid:random.",
     "node-a", OF_FILE(node_holder)},
   option{"store.url", secret, "", "",
     "Where leases are kept: postgresql://, mysql://, redis://, etcd://, "
-    "kubernetes:, soci:, sqlite:///, memory:, or leasehold:// for a node. "
-    "SQLite is for one machine and a "
-    "local disk; several machines need a server or a node.",
+    "kubernetes:, soci:, sqlite:/// (one machine, local disk), memory:, or "
+    "leasehold:// for a node.",
     "sqlite:///var/lib/leasehold/leases.db", OF_FILE(store.url)},
   option{"store.url-file", text, "", "",
-    "A file that contains the URL. Use it if the URL has a password. Its "
-    "user and password are read again after a refused login and after HUP.",
+    "A file with the URL, for one that has a password. Its login is read again "
+    "after a refused login and after HUP.",
     "/run/secrets/store-url", OF_FILE(store.url_file)},
   option{"store.password-file", text, "", "",
     "A file that contains only the password, not percent-encoded. It is read "
@@ -174,8 +166,8 @@ constexpr std::array options{
     "database (MySQL).",
     "ops.leases", OF_FILE(store.table)},
   option{"store.schema", choice, "check", "check apply off",
-    "What to do with the table at startup: check it, create it if needed "
-    "(apply), or nothing (off).",
+    "Whether a start checks the table, also creates it (apply), or does "
+    "neither (off).",
     "apply", OF_FILE(store.schema)},
   option{"store.sessions", count, "2", "1 64",
     "Number of sessions for ordinary requests. Renewals have their own.",
@@ -186,8 +178,7 @@ constexpr std::array options{
     "2s", OF_FILE(store.timeout)},
   LEASEHOLD_SHARED("defaults.", reloadable),
   option{"pools[].name", text, "", "",
-    "The name of the pool in logs and metrics. Processes share the units of "
-    "pools that have the same name.",
+    "The pool's name. Processes share the units of pools with the same name.",
     "shards", OF_POOL(name), reloadable},
   option{"pools[].work.list", words, "", "",
     "The units of work, as a list of work IDs.",
@@ -202,18 +193,16 @@ constexpr std::array options{
     "IDs may be quoted as in CSV.",
     "/etc/leasehold/tenants", OF_POOL(source.file), reloadable},
   option{"pools[].work.command", words, "", "",
-    "A command that prints work IDs in the format of work.file. It runs at "
-    "startup, on HUP and at the interval work.every. If it fails, the pool "
-    "keeps its current units. If it prints nothing, not even a comment, it is "
-    "run again 10s later before all units are stopped.",
+    "A command that prints work IDs as in work.file. It runs at startup, on "
+    "HUP and after work.every. If it fails, the pool keeps its units. If it "
+    "prints nothing twice, 10s apart, all units stop.",
     "[psql, -Atc, select id from tenants]", OF_POOL(source.command), reloadable},
   option{"pools[].work.every", duration, "", "1s 36500d",
     "Delay between runs of work.command. By default it runs again only on HUP.",
     "1m", OF_POOL(source.every), reloadable},
   option{"pools[].work.prefix", text, "", "",
-    "Text that is put before each listed name to make its work ID. It keeps "
-    "pools apart that list the same names. The command finds the name without "
-    "it in LEASEHOLD_WORK_NAME.",
+    "Put before each listed name to make its work ID, so that pools can list "
+    "the same names. LEASEHOLD_WORK_NAME has the plain name.",
     "invoices/", OF_POOL(source.prefix), reloadable},
   option{"pools[].max-held", count, "0", "0 1000000",
     "How many units this process works on at once; 0 means no limit.",
@@ -225,68 +214,65 @@ constexpr std::array options{
     "greedy, or even if weight is set.",
     "move", OF_POOL(share)},
   option{"pools[].weight", count, "", "1 1000",
-    "The size of this process's share, relative to the others. A process "
-    "without a weight counts as 1.",
+    "This process's share, relative to the others. The default is 1.",
     "2", OF_POOL(weight)},
   option{"pools[].schedule.cron", text, "", "",
     "When each unit runs, as the five fields of a crontab line, or a list of "
-    "such lines. Each due time is one successful run among all processes. "
-    "Replaces rerun.",
+    "such lines. A unit succeeds once for each due time. Replaces rerun.",
     "\"0 2 * * *\"", OF_POOL(schedule.cron), reloadable},
   option{"pools[].schedule.timezone", text, "", "",
     "The time zone of schedule.cron. The default is UTC.",
     "Europe/Berlin", OF_POOL(schedule.timezone), reloadable},
   option{"pools[].schedule.missed", choice, "", "once skip",
-    "What to do about due times at which a unit could not start: make up for "
-    "them with one run (once, the default), or wait for the next (skip).",
+    "Whether one run makes up for missed due times (once, the default), or the "
+    "unit waits for the next (skip).",
     "skip", OF_POOL(schedule.missed), reloadable},
   option{"pools[].schedule.jitter", duration, "", any_duration,
-    "Each unit starts up to this long after its due time. Its delay follows "
-    "from its work ID, and is the same each time.",
+    "Each unit starts up to this long after its due time, always with the same "
+    "delay.",
     "5m", OF_POOL(schedule.jitter), reloadable},
   option{"pools[].schedule.deadline", duration, "", "1s 36500d",
-    "So long after a due time, no run begins or is retried for it. A run that "
-    "has begun goes on. Off by default.",
+    "How long after its due time a run may still begin or be retried. Off by "
+    "default.",
     "4h", OF_POOL(schedule.deadline), reloadable},
   option{"pools[].only-triggered", choice, "false", "true false",
     "Whether a unit runs only after `leasehold trigger`. Replaces rerun. It "
     "then gets one attempt, unless attempts is set.",
     "true", OF_POOL(only_triggered), reloadable},
   option{"pools[].afresh", choice, "", "true false",
-    "Whether a run starts without the checkpoint of a success, or of another "
-    "due time. If this is not set, a pool with schedule, rerun or "
-    "only-triggered refuses such a run, and any other pool continues.",
+    "Whether a run drops the checkpoint of a success or of another due time. "
+    "By default, a pool with schedule, rerun or only-triggered refuses such a "
+    "run, and any other continues.",
     "true", OF_POOL(afresh)},
   option{"pools[].late-after", duration, "", "1s 36500d",
-    "A unit is late if it has not succeeded this long after it was due. By "
-    "default it is late if it has not begun after a tenth of its interval, or "
-    "an hour at most.",
+    "How long after its due time a unit without a success is late. By default, "
+    "it must begin within a tenth of its interval, at most an hour.",
     "3h", OF_POOL(late_after), reloadable},
   option{"pools[].semaphore.places", count, "", "1 1000",
     "How many units run at once in all processes together. No limit by "
     "default.",
     "3", OF_POOL(places)},
   option{"pools[].semaphore.name", text, "", "",
-    "Pools, and run or lock with --places, share the places of one name. The "
-    "default is the name of the pool.",
+    "Pools, run and lock share the places of one name. The default is the "
+    "pool's name.",
     "database", OF_POOL(semaphore)},
   LEASEHOLD_SHARED("pools[].", reloadable),
   option{"pools[].stop.finish", duration, "", any_duration,
-    "When the pool stops or drops a unit, how long running work may go on "
-    "before it gets stop.signal. Nothing new starts meanwhile.",
+    "How long running work may go on before stop.signal, when the pool stops "
+    "or drops its unit. Nothing new starts meanwhile.",
     "10m", OF_POOL(stop.finish)},
   LEASEHOLD_RUN("pools[]."),
   option{"pools[].timeout", duration, "", positive_duration,
     "A run that lasts longer is stopped, and has failed. Off by default.",
     "2h", OF_POOL(timeout), reloadable},
   option{"pools[].attempts", count, "", "1 1000000",
-    "After this many failed runs for one due time, the unit shows as failed "
-    "and waits for its next. No limit by default.",
+    "How many runs may fail for one due time. The unit then shows as failed "
+    "until its next. No limit by default.",
     "4", OF_POOL(attempts), reloadable},
   option{"pools[].quarantine.after", count, "0", "0 1000",
-    "If a unit fails, crashes or times out this many times in a row without "
-    "storing a new checkpoint, no pool runs it until `leasehold trigger` or "
-    "`leasehold reset`. 0 means never.",
+    "After this many failures, crashes or timeouts in a row without a new "
+    "checkpoint, a unit waits for `leasehold trigger` or `leasehold reset`. 0 "
+    "means never.",
     "5", OF_POOL(quarantine_after), reloadable},
   option{"pools[].on-failure", words, "", "",
     "Runs on one member, for up to 30s, when a unit has used up its attempts, "
@@ -310,9 +296,8 @@ constexpr std::array options{
     "their checkpoints.",
     "true", OF_FILE(sweep.include_expired)},
   option{"sweep.all-under", words, "", "",
-    "Prefixes of work IDs under which old records are deleted with their "
-    "checkpoints, whatever their exit. A unit of a pool stays until its "
-    "removal is recorded. Off by default.",
+    "Under these prefixes, old records and their checkpoints are deleted "
+    "whatever their exit. A pool's unit stays until it is removed.",
     "[upload-, lock-]", OF_FILE(sweep.all_under)},
   option{"sweep.dry-run", choice, "false", "true false",
     "Whether to delete nothing, and only log how many records would go.",
@@ -332,8 +317,8 @@ constexpr std::array options{
     "The node's private key in PEM format, without a passphrase.",
     "/etc/leasehold/node.key", OF_FILE(network.key)},
   option{"network.users", words, "", "",
-    "Without TLS, the node serves only its own user, root, and these users of "
-    "the machine. Each is a name or an ID, and \"*\" stands for all.",
+    "Without TLS, the local users to serve besides the node's own and root: "
+    "names, IDs, or \"*\" for all.",
     "[nobody, 1000]", OF_FILE(network.users)},
   option{"network.holder-prefix", text, "", "",
     "Clients can act only as holders whose ID starts with this.",
@@ -352,9 +337,8 @@ constexpr std::array options{
     "picks a free port. There is no authentication. Off by default.",
     "127.0.0.1:9470", OF_FILE(http.listen)},
   option{"http.hosts", words, "", "",
-    "Extra names to accept in the Host header. IP addresses, names without a "
-    "dot and this machine's name are always accepted. Other names are refused "
-    "to prevent DNS rebinding.",
+    "Names to accept in the Host header, besides IP addresses, names without a "
+    "dot and this machine's name. That prevents DNS rebinding.",
     "[leases.example.com]", OF_FILE(http.hosts)},
   option{"http.page", choice, "true", "true false",
     "Whether to serve the status page as well as metrics and health checks.",
