@@ -8,6 +8,7 @@
 #include "leasehold/exit_code.hpp"
 #include "leasehold/network/options.hpp"
 #include "leasehold/startup/startup.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <CLI/CLI.hpp>
@@ -61,10 +62,13 @@ void hide_credentials(int argc, char** argv) {
       cover_login(word.substr(at, end - at));
       at = word.find("://", end);
     }
-    constexpr std::string_view key = "password=";
-    for (auto at = word.find(key); at != word.npos; at = word.find(key, at)) {
-      at += key.size();
-      cover(word.substr(at, std::min(word.find('&', at), word.size()) - at));
+    // The name of a parameter may be percent-encoded, as in pass%77ord=.
+    for (auto at = word.find('='); at != word.npos; at = word.find('=', at)) {
+      auto name = word.substr(0, at++);
+      // No spelling is longer than three bytes for each letter.
+      name.remove_prefix(name.size() - std::min<std::size_t>(name.size(), 24));
+      if (internal::percent_decode(name).ends_with("password"))
+        cover(word.substr(at, word.find('&', at) - at));
     }
   }
 }

@@ -253,8 +253,9 @@ std::string sample_file() {
                               : std::string{decl.help});
     if (!sample.empty())
       out.put(key, sample);
-    else if (key.ends_with("rerun"))
-      // Even the default has an effect: see `afresh`.
+    else if (key.ends_with("rerun") || key == "store.timeout")
+      // Even the default has an effect once it is written: see `afresh`, and
+      // the timeout on Kubernetes.
       out.suggest(key, decl.standard);
     else if (!decl.standard.empty())
       out.put(key, decl.standard);

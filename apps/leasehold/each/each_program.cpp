@@ -24,6 +24,7 @@
 #include <atomic>
 #include <cstdint>
 #include <deque>
+#include <future>
 #include <string>
 #include <unordered_set>
 #include <utility>
@@ -144,7 +145,7 @@ private:
     process::child_spec spec;
     spec.label = job.tok.work_id();
     spec.argv = command_for(settings_.argv, spec.label.substr(prefix_.size()));
-    spec.store = settings_.nested_store();
+    spec.store = nested_store_.get();
     spec.output = process::output_mode::inherit;
     spec.ignored_signals = signals_.ignored;
     spec.passed = passed_;
@@ -266,6 +267,9 @@ private:
 
   const run_settings settings_;
   const std::string prefix_;
+  /// The same for all lines, and known once the first has its lease.
+  const std::shared_future<std::string> nested_store_
+    = std::async(std::launch::deferred, settings_.nested_store);
   const backend::store_source& source_;
   const std::size_t jobs_;
   /// 0 with --once.

@@ -15,13 +15,13 @@ interrupt_witness::interrupt_witness() noexcept {
   auto ends = make_line();
   if (!ends)
     return;
-  line_ = std::move(ends->ours);
+  line_ = std::move(ends->read);
   pid_ = ::_Fork();
   if (pid_ != 0)
     return;
   // The supervisor's thread blocks all signals, so an INT stays pending here.
   ::prctl(PR_SET_NAME, "lease-ctrl-c");
-  ::dup2(ends->theirs.get(), STDIN_FILENO);
+  ::dup2(ends->write.get(), STDIN_FILENO);
   close_from(STDIN_FILENO + 1);
   char byte = 0;
   ::recv(STDIN_FILENO, &byte, 1, 0);

@@ -177,7 +177,9 @@ private:
 
   void keep(std::unique_ptr<output_pump> pump) {
     auto* key = pump.get();
-    watch_pump(pumps_[key] = {std::move(pump), {}}, key, loop_.now());
+    auto& kept = pumps_[key];
+kept.pump = std::move(pump);
+watch_pump(kept, key, loop_.now());
   }
 
   struct kept_pump {

@@ -135,6 +135,26 @@ std::string ending_reason(const run_record& x) {
   }
 }
 
+std::string last_run_remark(const fleet::unit_report& x) {
+  if (x.runs.empty())
+    return {};
+  auto& last = x.runs.front();
+  if (last.ending == run_ending::cancelled)
+    return "; its last run was cancelled " + why_text(last);
+  return last.note.skipped == 0 ? "" : "; its last run " + why_text(last);
+}
+
+/// Whether nothing says when the unit is due, so that its `due_us` is only the
+/// end of its `--late-after`.
+bool has_only_a_limit(const fleet::unit_report& x) {
+  auto run = std::ranges::find_if(x.runs, [](auto& each) {
+    return (each.note.late_after + each.note.period).count() != 0;
+  });
+  return x.pool.empty() && x.standing.owed_us == 0 && run != x.runs.end()
+         && run->note.next_us == 0
+         && (run->note.period + run->note.rerun).count() == 0;
+}
+
 std::string text_by_condition(const fleet::unit_report& x,
                               const fleet::view& all) {
   auto now_us = all.now_us;
@@ -155,16 +175,10 @@ std::string text_by_condition(const fleet::unit_report& x,
     case unit_condition::idle:
       if (x.awaits_place)
         return "waits for a place in its semaphore";
-      if (x.due_us > now_us && !x.runs.empty()
-          && x.runs.front().ending == run_ending::cancelled)
-        return "due in " + time_span(now_us, x.due_us)
-               + "; its last run was cancelled " + why_text(x.runs.front());
-      if (x.due_us > now_us)
-        return "due in " + time_span(now_us, x.due_us)
-               + (x.runs.empty() || x.runs.front().note.skipped == 0
-                    ? ""
-                    : "; its last run " + why_text(x.runs.front()));
-      return x.runs.empty() ? "has not run yet" : "";
+      if (x.due_us <= now_us)
+        return x.runs.empty() ? "has not run yet" : "";
+      return (has_only_a_limit(x) ? "must succeed again within " : "due in ")
+             + time_span(now_us, x.due_us) + last_run_remark(x);
     case unit_condition::retired:
       return {};
     default:

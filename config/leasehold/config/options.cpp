@@ -196,7 +196,8 @@ constexpr std::array options{
     "A command that prints work IDs as in work.file. It runs at startup, on "
     "HUP and after work.every. If it fails, the pool keeps its units. If it "
     "prints nothing twice, 10s apart, all units stop.",
-    "[psql, -Atc, select id from tenants]", OF_POOL(source.command), reloadable},
+    "[psql, -Atc, select id from tenants]", OF_POOL(source.command),
+    reloadable},
   option{"pools[].work.every", duration, "", "1s 36500d",
     "Delay between runs of work.command. By default it runs again only on HUP.",
     "1m", OF_POOL(source.every), reloadable},

@@ -3,11 +3,11 @@
 // Durations that depend on each other. Defaults adapt to the values that are
 // set; an error shows both sides and a value that would work.
 #include "leasehold/config/internal/check.hpp"
-#include "leasehold/url/default_timeout.hpp"
 #include "leasehold/url/url.hpp"
 
 #include <algorithm>
 #include <chrono>
+#include "leasehold/url/drivers.hpp"
 
 namespace leasehold::config::internal {
 
