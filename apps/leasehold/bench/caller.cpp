@@ -5,7 +5,6 @@
 #include <array>
 #include <cstring>
 #include <future>
-#include <tuple>
 #include <utility>
 
 namespace leasehold::app {

@@ -6,7 +6,6 @@
 
 #include "leasehold/backend/open.hpp"
 #include "leasehold/duration.hpp"
-#include "leasehold/error.hpp"
 
 #include <atomic>
 #include <cstddef>

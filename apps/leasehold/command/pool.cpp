@@ -25,7 +25,6 @@
 #include <csignal>
 #include <cstdlib>
 #include <future>
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>

@@ -6,7 +6,6 @@
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/messages.hpp"
 
-#include <memory>
 #include <mutex>
 #include <vector>
 

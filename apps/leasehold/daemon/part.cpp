@@ -3,6 +3,7 @@
 
 #include "leasehold/log/repeat_filter.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
+#include "leasehold/run/command_actors.hpp"
 
 #include <utility>
 
@@ -124,23 +125,6 @@ run_policy election_policy(duration rerun, duration backoff, logger& log,
   return policy;
 }
 
-/// Passes messages on to `leader` in their order, and gives the result of each
-/// `elect` to `on_end`.
-caf::behavior candidate(caf::event_based_actor* self,
-                        const leader_actor& leader,
-                        const std::function<void(const caf::error&)>& on_end) {
-  return {
-    [=](const elect& x) {
-      // No timeout: a term may last for days.
-      post(self, x)
-        .request(leader, caf::infinite)
-        .then([on_end](const run_result&) { on_end({}); },
-              [on_end](const caf::error& why) { on_end(why); });
-    },
-    [=](const resign& x) { post(self, x).send(leader); },
-  };
-}
-
 class election_part : public part {
 public:
   election_part(logger& log, elect request)
@@ -165,7 +149,7 @@ public:
   }
 
   void stop(stop_mode how) override {
-    post_anon(actor, resign{0, how});
+    post_anon(actor, how);
   }
 
   void on_end(const caf::error& why) {
@@ -213,9 +197,8 @@ part_ptr start_election(caf::actor_system& sys, const pool_context& context,
     context.log, elect{settings.name, true, settings.idle});
   own->leader = checked(spawn_leader(sys, options), settings.name);
   end_lease_with(own->leader, options.lease);
-  std::function<void(const caf::error&)> on_end
-    = in_main_thread(context, own, &election_part::on_end);
-  own->actor = sys.spawn(candidate, own->leader, std::move(on_end));
+  own->actor = spawn_caller<elect, resign>(
+    sys, own->leader, in_main_thread(context, own, &election_part::on_end));
   own->begin();
   return own;
 }

@@ -27,7 +27,6 @@
 #include <csignal>
 #include <cstring>
 #include <functional>
-#include <optional>
 #include <stdexcept>
 #include <thread>
 

@@ -11,9 +11,7 @@
 #include "leasehold/text/document.hpp"
 
 #include <algorithm>
-#include <condition_variable>
 #include <future>
-#include <mutex>
 #include <optional>
 #include <stop_token>
 #include <thread>

@@ -7,8 +7,6 @@
 #include "leasehold/store/choice.hpp"
 #include "leasehold/support/text.hpp"
 
-#include <fmt/format.h>
-
 #include <utility>
 
 namespace leasehold::app {

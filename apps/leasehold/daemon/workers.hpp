@@ -7,8 +7,6 @@
 #include "leasehold/daemon/live_settings.hpp"
 #include "leasehold/work.hpp"
 
-#include <memory>
-
 namespace leasehold::app {
 
 /// Runs the command of a pool or an election. An election has no `watched`.

@@ -2,7 +2,6 @@
 #include "leasehold/log/event_log.hpp"
 
 #include "leasehold/text/escape.hpp"
-#include "leasehold/text/quantity.hpp"
 
 #include <fmt/format.h>
 

@@ -12,7 +12,6 @@
 #include "leasehold/metrics/status.hpp"
 #include "leasehold/process/supervisor.hpp"
 
-#include <atomic>
 #include <functional>
 #include <memory>
 #include <mutex>

@@ -10,7 +10,6 @@
 #include <chrono>
 #include <cstring>
 #include <latch>
-#include <stdexcept>
 #include <system_error>
 #include <thread>
 #include <vector>

@@ -5,6 +5,7 @@
 #pragma once
 
 #include "leasehold/backend/open.hpp"
+#include "leasehold/caf.hpp"
 #include "leasehold/child_worker/child_worker.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/log/log.hpp"
@@ -30,6 +31,26 @@ process::supervisor_options supervisor_options_for(const run_settings& settings,
                                                    logger& log);
 
 lease_options lease_options_for(const run_settings& settings);
+
+/// Spawns an actor that passes each `Call` on to `target`, a RUNNER or LEADER,
+/// and gives its result to `on_end`. It turns a `stop_mode` into a `Stop`, so
+/// that a stop cannot overtake the call.
+template <class Call, class Stop>
+caf::actor spawn_caller(caf::actor_system& sys, const auto& target,
+                        const std::function<void(const caf::error&)>& on_end) {
+  return sys.spawn([=](caf::event_based_actor* self) -> caf::behavior {
+    return {[=](const Call& x) {
+              // No timeout: work may take days.
+              post(self, x)
+                .request(target, caf::infinite)
+                .then([on_end](const run_result&) { on_end({}); },
+                      [on_end](const caf::error& why) { on_end(why); });
+            },
+            [=](stop_mode how) {
+              post(self, Stop{0, how}).send(target);
+            }};
+  });
+}
 
 /// An actor system with a BACKEND and a LEASE. Destroy it only when every
 /// release has had time to complete, since it kills its actors.

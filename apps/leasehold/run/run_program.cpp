@@ -18,7 +18,6 @@
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/store/choice.hpp"
-#include "leasehold/store/query.hpp"
 #include "leasehold/store/quota_watch.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
@@ -33,7 +32,6 @@
 #include <chrono>
 #include <csignal>
 #include <cstring>
-#include <memory>
 #include <optional>
 #include <utility>
 
@@ -77,22 +75,6 @@ std::string command_with(const run_settings& settings,
   return line;
 }
 
-/// Spawns an actor that sends the request `call` to `target`, the runner or
-/// leader actor that acquires the lease and runs the work. Stop requests pass
-/// through the new actor too, so that they cannot overtake `call`.
-template <class Stop, class Handle, class Call>
-caf::actor spawn_caller(caf::actor_system& sys, const Handle& target, Call call,
-                        const std::function<void()>& on_reply) {
-  return sys.spawn([=](caf::event_based_actor* self) -> caf::behavior {
-    // No timeout: work may take days.
-    post(self, call)
-      .request(target, caf::infinite)
-      .then([=](const run_result&) { on_reply(); },
-            [=](const caf::error&) { on_reply(); });
-    return {[=](stop_mode how) { post(self, Stop{0, how}).send(target); }};
-  });
-}
-
 /// Connects the command to the actors, and runs the main thread's event loop.
 class run_program {
 public:
@@ -129,7 +111,7 @@ private:
     if (waits && settings_.wait)
       timeout = std::max(*settings_.wait - settings_.waited, duration{1});
     auto end = [this] { loop_.post([this] { on_end(); }); };
-    auto on_reply = [this, end] {
+    auto on_reply = [this, end](const caf::error&) {
       if (was_granted_
           && (settings_.places == 0 || exit_code_ != exit_code::lost))
         return end();
@@ -137,17 +119,20 @@ private:
       // back the name of a place that was revoked.
       actors_->after_releases(end);
     };
-    if (settings_.is_election)
-      caller_ = all.own(spawn_caller<resign>(
+    if (settings_.is_election) {
+      caller_ = all.own(spawn_caller<elect, resign>(
         sys, all.own(*spawn_leader(sys, setup<leader_options>(store))),
-        elect{settings_.work_id, waits, poll_interval, timeout}, on_reply));
-    else
-      caller_ = all.own(spawn_caller<stop_runs>(
-        sys, all.own(spawn_command_runner(sys, store)),
-        run_work{settings_.work_id, waits, 0s, timeout, 0,
-                 settings_.at_most_every, settings_.places, settings_.due_us,
-                 settings_.every, settings_.once},
         on_reply));
+      post_anon(caller_,
+                elect{settings_.work_id, waits, poll_interval, timeout});
+    } else {
+      caller_ = all.own(spawn_caller<run_work, stop_runs>(
+        sys, all.own(spawn_command_runner(sys, store)), on_reply));
+      post_anon(caller_,
+                run_work{settings_.work_id, waits, 0s, timeout, 0,
+                         settings_.at_most_every, settings_.places,
+                         settings_.due_us, settings_.every, settings_.once});
+    }
     if (waits && settings_.places == 0 && isatty(STDERR_FILENO) != 0)
       // The display shows the time that the current holder's lease has left.
       all.own(spawn_poller(

@@ -2,12 +2,9 @@
 #include "leasehold/store/certificates.hpp"
 
 #include "leasehold/exit_code.hpp"
-#include "leasehold/support/text.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/tls/tls.hpp"
 #include "leasehold/url/url_login.hpp"
-
-#include <string>
 
 namespace leasehold::app {
 

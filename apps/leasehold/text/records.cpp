@@ -5,7 +5,6 @@
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/duration.hpp"
 #include "leasehold/fleet/unit_judge.hpp"
-#include "leasehold/identifier.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/output.hpp"

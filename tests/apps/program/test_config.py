@@ -167,6 +167,11 @@ class ConfigExplainTest(worlds.ProgramTest):
                     f.read(), self.explain(flag),
                     f"write it anew: leasehold config explain {flag} >{path}")
 
+    def test_the_sample_leaves_the_timeout_to_the_store(self):
+        text = self.explain("--sample")
+        self.assertIn("\n  # timeout: 3s\n", text)
+        self.assertNotRegex(text, r"(?m)^ *timeout:")
+
     def test_the_sample_runs(self):
         text = self.explain("--sample").replace(
             "sqlite:///var/lib/leasehold/leases.db", self.world.url)

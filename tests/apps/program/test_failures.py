@@ -200,7 +200,8 @@ wait
         self.call("run", "u", "--completed-exit", "1", "--", "false")
         runs = self.document("history")["runs"]
         self.assertEqual([x["ending"] for x in runs], ["succeeded"] * 3)
-        self.assertRegex(self.call("check", "v").out, "due in (2d23h|3d)")
+        self.assertRegex(self.call("check", "v").out,
+                         "idle: must succeed again within (2d23h|3d)")
 
     def test_a_schedule_gets_a_growing_pause_unless_the_file_says_so(self):
         def shown(line, defaults="{}", code=0):

@@ -83,6 +83,7 @@ class CommandLine(worlds.ProgramTest):
         with socket.create_server(("127.0.0.1", 0)) as silent:
             at = f"127.0.0.1:{silent.getsockname()[1]}/x"
             for url in (f"postgresql://u:{SECRET}@{at}",
+                        f"postgresql://u@{at}?pass%77ord={SECRET}",
                         f"postgresql://u@{at}?password={SECRET}&sslmode=disable"):
                 process = self.world.spawn(
                     [worlds.PROGRAM, "list", "--timeout", "5m", "--store",

@@ -4,7 +4,6 @@
 #include "leasehold/config/internal/plain_text.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/session/password.hpp"
-#include "leasehold/support/text.hpp"
 #include "leasehold/url/url_login.hpp"
 
 #include <filesystem>

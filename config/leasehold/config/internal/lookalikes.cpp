@@ -4,7 +4,6 @@
 #include "leasehold/config/internal/strings.hpp"
 
 #include <cstddef>
-#include <string>
 
 namespace leasehold::config::internal {
 

@@ -8,7 +8,6 @@
 #include <yaml-cpp/yaml.h>
 
 #include <optional>
-#include <string>
 #include <string_view>
 
 namespace leasehold::config::internal {
