@@ -1,12 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
 #include "leasehold/session/token_jump.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/output.hpp"
 #include "leasehold/transfer/moving_store.hpp"
-
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 namespace leasehold::app {
 

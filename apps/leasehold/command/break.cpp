@@ -1,22 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/fleet/line_records.hpp"
 #include "leasehold/fleet/standing.hpp"
-#include "leasehold/globals.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/process/at_work.hpp"
-#include "leasehold/store/fleet.hpp"
-#include "leasehold/store/query.hpp"
 #include "leasehold/support/shared_holder.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
 
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>

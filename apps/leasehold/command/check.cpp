@@ -5,24 +5,17 @@
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/absent_units.hpp"
 #include "leasehold/fleet/lateness.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/session/source_parts.hpp"
 #include "leasehold/store/entities.hpp"
-#include "leasehold/store/fleet.hpp"
 #include "leasehold/support/threads.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
-#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <unistd.h>
 

@@ -1,21 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
-#include "leasehold/globals.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/checkpoint/checkpoint_client.hpp"
 #include "leasehold/schedule/due_text.hpp"
-#include "leasehold/store/choice.hpp"
-#include "leasehold/store/fleet.hpp"
-#include "leasehold/store/query.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/escape.hpp"
-#include "leasehold/text/output.hpp"
-#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/records.hpp"
 
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <cerrno>

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
 
-#include <CLI/CLI.hpp>
-
 namespace leasehold::app {
 
 void add_commands(CLI::App& app, globals& flags, chosen& run) {

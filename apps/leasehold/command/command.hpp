@@ -1,10 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The commands of the program. Each declares its options and help, and the
-// action to run if the command line selects it.
+// action to run if the command line selects it. This header also brings what
+// most of them need: the parser, the store, and the output.
 #pragma once
 
 #include "leasehold/cli/declaration.hpp"
+#include "leasehold/exit_code.hpp"
+#include "leasehold/globals.hpp"
+#include "leasehold/store/choice.hpp"
+#include "leasehold/store/fleet.hpp"
+#include "leasehold/store/query.hpp"
+#include "leasehold/text/document.hpp"
+#include "leasehold/text/escape.hpp"
+#include "leasehold/text/output.hpp"
+#include "leasehold/text/quantity.hpp"
+
+#include <CLI/CLI.hpp>
+#include <fmt/format.h>
 
 #include <optional>
 #include <span>

@@ -5,13 +5,9 @@
 #include "leasehold/cli/help.hpp"
 #include "leasehold/cli/words.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
 #include "leasehold/network/options.hpp"
 #include "leasehold/startup/startup.hpp"
 #include "leasehold/support/text.hpp"
-#include "leasehold/text/output.hpp"
-
-#include <CLI/CLI.hpp>
 
 #include <algorithm>
 #include <cstdlib>

@@ -1,9 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
-#include "leasehold/text/output.hpp"
-
-#include <CLI/CLI.hpp>
 
 namespace leasehold::app {
 

@@ -2,23 +2,12 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/config/effective.hpp"
 #include "leasehold/config_text/config_text.hpp"
-#include "leasehold/exit_code.hpp"
-#include "leasehold/globals.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/store/certificates.hpp"
-#include "leasehold/store/choice.hpp"
 #include "leasehold/store/config_file.hpp"
-#include "leasehold/store/fleet.hpp"
-#include "leasehold/store/query.hpp"
 #include "leasehold/support/nearest.hpp"
-#include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
-#include "leasehold/text/output.hpp"
-#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/table.hpp"
-
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 #include <string>
 #include <utility>

@@ -2,10 +2,6 @@
 #include "leasehold/process/detach.hpp"
 
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
-#include "leasehold/text/output.hpp"
-
-#include <CLI/CLI.hpp>
 
 namespace leasehold::app {
 

@@ -4,10 +4,7 @@
 #include "leasehold/command/run_words.hpp"
 #include "leasehold/each/each_program.hpp"
 #include "leasehold/each/lines.hpp"
-#include "leasehold/exit_code.hpp"
-#include "leasehold/text/output.hpp"
 
-#include <CLI/CLI.hpp>
 #include <sys/stat.h>
 #include <unistd.h>
 

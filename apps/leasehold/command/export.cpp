@@ -3,14 +3,10 @@
 #include "leasehold/process/descriptor.hpp"
 #include "leasehold/session/store_identity.hpp"
 #include "leasehold/sql/schema.hpp"
-#include "leasehold/text/output.hpp"
-#include "leasehold/text/quantity.hpp"
 #include "leasehold/transfer/export_line.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 
-#include <CLI/CLI.hpp>
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <csignal>

@@ -2,13 +2,9 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/process/descriptor.hpp"
 #include "leasehold/support/descriptor.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/output.hpp"
 #include "leasehold/transfer/importer.hpp"
 
-#include <CLI/CLI.hpp>
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <cstring>

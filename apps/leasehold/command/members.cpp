@@ -2,14 +2,8 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/wishes.hpp"
-#include "leasehold/store/fleet.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/table.hpp"
-
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>

@@ -3,20 +3,12 @@
 // `pause` and `resume`.
 #include "leasehold/command/command.hpp"
 #include "leasehold/fleet_actor/namesakes.hpp"
-#include "leasehold/globals.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"
 #include "leasehold/store/entities.hpp"
-#include "leasehold/store/fleet.hpp"
 #include "leasehold/support/text.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
-#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/table.hpp"
-
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
 

@@ -3,22 +3,14 @@
 // `pool`, and `node`, which is the same process without pools.
 #include "leasehold/command/command.hpp"
 #include "leasehold/daemon/pool_program.hpp"
-#include "leasehold/exit_code.hpp"
-#include "leasehold/globals.hpp"
 #include "leasehold/network/options.hpp"
 #include "leasehold/session/first_session.hpp"
-#include "leasehold/store/choice.hpp"
 #include "leasehold/store/config_file.hpp"
 #include "leasehold/store/first_contact.hpp"
-#include "leasehold/store/fleet.hpp"
-#include "leasehold/store/query.hpp"
 #include "leasehold/store/same_store.hpp"
 #include "leasehold/support/socket.hpp"
 #include "leasehold/support/threads.hpp"
-#include "leasehold/text/output.hpp"
 
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>

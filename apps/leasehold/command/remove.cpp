@@ -1,11 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/globals.hpp"
-#include "leasehold/store/fleet.hpp"
-#include "leasehold/text/document.hpp"
-
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 namespace leasehold::app {
 

@@ -6,11 +6,7 @@
 #include "leasehold/command/run_words.hpp"
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/run/run_program.hpp"
-#include "leasehold/store/choice.hpp"
-#include "leasehold/text/output.hpp"
 
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <chrono>

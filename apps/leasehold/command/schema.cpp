@@ -1,17 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
 #include "leasehold/identifier.hpp"
-#include "leasehold/store/choice.hpp"
-#include "leasehold/store/query.hpp"
 #include "leasehold/support/text.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/output.hpp"
 #include "leasehold/transaction/routines.hpp"
 #include "leasehold/transfer/moving_store.hpp"
-
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 namespace leasehold::app {
 

@@ -1,19 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
 #include "leasehold/config/load.hpp"
-#include "leasehold/exit_code.hpp"
-#include "leasehold/globals.hpp"
 #include "leasehold/http/client.hpp"
-#include "leasehold/store/choice.hpp"
 #include "leasehold/store/config_file.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/escape.hpp"
-#include "leasehold/text/output.hpp"
-#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/table.hpp"
 
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <string>

@@ -1,19 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/run_lines.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/record_sweep.hpp"
-#include "leasehold/store/fleet.hpp"
-#include "leasehold/store/query.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/escape.hpp"
-#include "leasehold/text/output.hpp"
-#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 #include <unistd.h>
 
 namespace leasehold::app {

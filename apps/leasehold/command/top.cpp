@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
-#include "leasehold/store/query.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/output.hpp"
 #include "leasehold/top/screen.hpp"
 #include "leasehold/top/terminal.hpp"
 
-#include <CLI/CLI.hpp>
 #include <unistd.h>
 
 #include <chrono>

@@ -3,17 +3,12 @@
 // `trigger` and `reset`.
 #include "leasehold/command/command.hpp"
 #include "leasehold/fleet/view_reading.hpp"
-#include "leasehold/globals.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/first_contact.hpp"
-#include "leasehold/store/fleet.hpp"
-#include "leasehold/text/escape.hpp"
 #include "leasehold/text/runs.hpp"
-
-#include <fmt/format.h>
 
 namespace leasehold::app {
 

@@ -1,14 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
 #include "leasehold/process/checkpoint/checkpoint_client.hpp"
-#include "leasehold/store/query.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
-
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 #include <cstdlib>
 

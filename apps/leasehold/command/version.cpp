@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/open.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
 #include "leasehold/sql/details.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/output.hpp"
 
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 namespace leasehold::app {

@@ -1,20 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
 #include "leasehold/process/interrupt.hpp"
 #include "leasehold/store/change_finder.hpp"
-#include "leasehold/store/choice.hpp"
-#include "leasehold/store/query.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/escape.hpp"
-#include "leasehold/text/output.hpp"
-#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/text/table.hpp"
 
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 #include <poll.h>
 #include <unistd.h>
 

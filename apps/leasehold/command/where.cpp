@@ -3,13 +3,6 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/identifier.hpp"
-#include "leasehold/store/fleet.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/escape.hpp"
-#include "leasehold/text/quantity.hpp"
-
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 namespace leasehold::app {
 
