@@ -4,19 +4,17 @@
 
 # Version of the file format.
 version: 1
-# This process's holder ID in the store. The default is built from the host
-# name, the process ID and a random suffix.
+# This process's holder ID. The default is host:pid:random.
 # node:
 #   holder: node-a
 
 store:
   # Where leases are kept: postgresql://, mysql://, redis://, etcd://,
-  # kubernetes:, soci:, sqlite:///, memory:, or leasehold:// for a node. SQLite
-  # is for one machine and a local disk; several machines need a server or a
-  # node.
+  # kubernetes:, soci:, sqlite:/// (one machine, local disk), memory:, or
+  # leasehold:// for a node.
   url: sqlite:///var/lib/leasehold/leases.db
-  # A file that contains the URL. Use it if the URL has a password. Its user
-  # and password are read again after a refused login and after HUP.
+  # A file with the URL, for one that has a password. Its login is read again
+  # after a refused login and after HUP.
   # url-file: /run/secrets/store-url
   # A file that contains only the password, not percent-encoded. It is read
   # again after a refused login and after HUP.
@@ -27,14 +25,14 @@ store:
   # The table name, optionally qualified by a schema (PostgreSQL) or a database
   # (MySQL).
   table: leasehold_leases
-  # What to do with the table at startup: check it, create it if needed
-  # (apply), or nothing (off). The default is check.
+  # Whether a start checks the table, also creates it (apply), or does neither
+  # (off). The default is check.
   schema: apply
   # Number of sessions for ordinary requests. Renewals have their own.
   sessions: 2
   # Timeout for one request to the store. The default is 12s on Kubernetes, and
   # is lowered to fit a short ttl.
-  timeout: 3s
+  # timeout: 3s
 
 # For all pools and elections; each may override them.
 defaults:
@@ -43,8 +41,8 @@ defaults:
   ttl: 30s
   # Interval between renewals. The default is ttl / 2.
   # renew: 5s
-  # Subtracted from the lease window to allow for clock drift. The default is
-  # the smaller of 500ms and ttl / 20.
+  # Taken off the lease window for clock drift. The default is the smaller of
+  # 500ms and ttl / 20.
   # margin: 100ms
   retry:
     # Delay before retrying an unanswered renewal; it doubles each time.
@@ -55,37 +53,33 @@ defaults:
     jitter: 0.2
   # Delay before trying again when another holder has the lease.
   idle: 1s
-  # Delay before the work runs again after a success. In a pool it applies to
-  # all processes; in an election, to the last leader only.
+  # Delay after a success. In a pool it applies to all processes; in an
+  # election, to the last leader.
   # rerun: 1s
-  # Delay before the work runs again after a failure; in a pool, on any member.
-  # There, {first: 10s, max: 10m} doubles it with each failure in a row. That
-  # is the default with a schedule, up to its interval.
+  # Delay after a failure; in a pool it applies to all members. A pool also
+  # takes {first: 10s, max: 10m}, which doubles with each failure. With a
+  # schedule, that is the default, up to its interval.
   backoff: 1s
-  # How long a stop waits for the release of a run while the store is away. It
-  # never waits beyond the lease window.
+  # How long a stop waits for an unavailable store to take a release, within
+  # the lease window.
   cleanup: 1m
-  # The address at which this process can be reached. It is published with each
-  # lease, and `leasehold where` prints it.
+  # This process's address, which `leasehold where` prints for its leases.
   # contact: http://node-a:8080
   stop:
     # The signal that asks a command to stop.
     signal: TERM
-    # Whether stop.signal goes to the command alone, and not to its
-    # descendants. That suits a command that stops its own children, such as
-    # gunicorn or nginx. KILL still reaches all.
+    # Whether stop.signal goes to the command alone, which then stops its own
+    # children, as nginx does. KILL still reaches all.
     spare-children: false
-    # How long a command has to stop before it is killed. The grace period
-    # never outlasts the lease.
+    # How long a command has to stop before it is killed, within its lease.
     grace: 10s
-    # Runs when the command is stopped, to end work outside its process tree,
-    # such as a container or a job on another host. It must exit with 0 once
-    # that work is gone. {work} is replaced by the work ID.
+    # Ends work outside the process tree of a stopped command, such as a
+    # container. It must exit with 0 once that work is gone. {work} is the work
+    # ID.
     # command: [docker, stop, "job-{work}"]
 
 pools:
-    # The name of the pool in logs and metrics. Processes share the units of
-    # pools that have the same name.
+    # The pool's name. Processes share the units of pools with the same name.
   - name: shards
     work:
       # The units of work, as a list of work IDs.
@@ -97,17 +91,15 @@ pools:
       # Surrounding spaces are ignored, and lines that start with # are
       # comments. IDs may be quoted as in CSV.
       # file: /etc/leasehold/tenants
-      # A command that prints work IDs in the format of work.file. It runs at
-      # startup, on HUP and at the interval work.every. If it fails, the pool
-      # keeps its current units. If it prints nothing, not even a comment, it
-      # is run again 10s later before all units are stopped.
+      # A command that prints work IDs as in work.file. It runs at startup, on
+      # HUP and after work.every. If it fails, the pool keeps its units. If it
+      # prints nothing twice, 10s apart, all units stop.
       # command: [psql, -Atc, select id from tenants]
       # Delay between runs of work.command. By default it runs again only on
       # HUP.
       # every: 1m
-      # Text that is put before each listed name to make its work ID. It keeps
-      # pools apart that list the same names. The command finds the name
-      # without it in LEASEHOLD_WORK_NAME.
+      # Put before each listed name to make its work ID, so that pools can list
+      # the same names. LEASEHOLD_WORK_NAME has the plain name.
       # prefix: invoices/
     # How many units this process works on at once; 0 means no limit.
     max-held: 0
@@ -116,81 +108,74 @@ pools:
     # also hand running work over to restore the balance. The default is
     # greedy, or even if weight is set.
     # share: move
-    # The size of this process's share, relative to the others. A process
-    # without a weight counts as 1.
+    # This process's share, relative to the others. The default is 1.
     # weight: 2
     # When each unit runs, as the five fields of a crontab line, or a list of
-    # such lines. Each due time is one successful run among all processes.
-    # Replaces rerun.
+    # such lines. A unit succeeds once for each due time. Replaces rerun.
     # schedule:
     #   cron: "0 2 * * *"
     # The time zone of schedule.cron. The default is UTC.
     #   timezone: Europe/Berlin
-    # What to do about due times at which a unit could not start: make up for
-    # them with one run (once, the default), or wait for the next (skip).
+    # Whether one run makes up for missed due times (once, the default), or the
+    # unit waits for the next (skip).
     #   missed: skip
-    # Each unit starts up to this long after its due time. Its delay follows
-    # from its work ID, and is the same each time.
+    # Each unit starts up to this long after its due time, always with the same
+    # delay.
     #   jitter: 5m
-    # So long after a due time, no run begins or is retried for it. A run that
-    # has begun goes on. Off by default.
+    # How long after its due time a run may still begin or be retried. Off by
+    # default.
     #   deadline: 4h
     # Whether a unit runs only after `leasehold trigger`. Replaces rerun. It
     # then gets one attempt, unless attempts is set.
     only-triggered: false
-    # Whether a run starts without the checkpoint of a success, or of another
-    # due time. If this is not set, a pool with schedule, rerun or
-    # only-triggered refuses such a run, and any other pool continues.
+    # Whether a run drops the checkpoint of a success or of another due time.
+    # By default, a pool with schedule, rerun or only-triggered refuses such a
+    # run, and any other continues.
     # afresh: true
-    # A unit is late if it has not succeeded this long after it was due. By
-    # default it is late if it has not begun after a tenth of its interval, or
-    # an hour at most.
+    # How long after its due time a unit without a success is late. By default,
+    # it must begin within a tenth of its interval, at most an hour.
     # late-after: 3h
     # How many units run at once in all processes together. No limit by
     # default.
     # semaphore:
     #   places: 3
-    # Pools, and run or lock with --places, share the places of one name. The
-    # default is the name of the pool.
+    # Pools, run and lock share the places of one name. The default is the
+    # pool's name.
     #   name: database
-    # When the pool stops or drops a unit, how long running work may go on
-    # before it gets stop.signal. Nothing new starts meanwhile.
+    # How long running work may go on before stop.signal, when the pool stops
+    # or drops its unit. Nothing new starts meanwhile.
     # stop:
     #   finish: 10m
     run:
-      # The program and its arguments. {work} is replaced by the work ID. No
-      # shell is involved.
+      # The program and its arguments, without a shell. {work} is the work ID.
       command: [/bin/echo, "{work}"]
-      # The user to run the command as, by name or number. The command gets
-      # that user's groups and HOME, and inherits only a few variables. Only
-      # root may name another user. The systemd units need a drop-in for this:
+      # The command's user, by name or number. It gets that user's groups and
+      # HOME, and inherits only a few variables. This needs root; for systemd,
       # see docs/reference/deployment.md.
       # user: nobody
       # Working directory of the command.
       # directory: /var/lib/shards
-      # Variables to set for the command, in addition to the inherited ones.
-      # Names that start with LEASEHOLD_ are reserved.
+      # Variables to set for the command. Names that start with LEASEHOLD_ are
+      # reserved.
       # environment: {MODE: batch}
       # Variables that the command inherits even if the store's settings use
       # them or run.user is set. A * matches any characters. See
       # docs/reference/security.md.
       # pass-environment: [PGPASSWORD, "AWS_*"]
-      # Where the command's output goes: prefix, inherit, discard, or {file:
-      # PATH}. {work} in PATH is replaced by the work ID, and is required if
-      # there are several units of work.
+      # Where the command's output goes. In {file: PATH}, {work} is the work
+      # ID; several units need it.
       output: prefix
       # Exit codes that mean the work is done for good.
       # exit-codes:
       #   retired: [10]
       # Exit codes that mean the work failed and retrying will not help.
       #   permanent: [11, 12]
-      # Exit codes that mean success even after the stop signal, so that the
-      # run is not repeated. Name 0 only if unfinished work never exits with
-      # it.
+      # Exit codes that mean success even after the stop signal. Name 0 only if
+      # unfinished work never exits with it.
       #   completed: [0]
-      # Whether the history keeps the last 400 bytes or so that a failed
-      # command wrote to standard error. All who can read the store or the
-      # status page see them, secrets included.
+      # Whether the history keeps the last 400 bytes or so of a failed
+      # command's standard error. All readers of the store or the status page
+      # see them, secrets included.
       keep-stderr: false
     checkpoint:
       # Size limit for a checkpoint; larger ones are refused.
@@ -198,19 +183,19 @@ pools:
       # Minimum time between the checkpoints of a run. An earlier one waits; if
       # several are waiting, only the latest is stored.
       min-interval: 0
-    # If a run stores no checkpoint for this long, it is stopped and its lease
-    # is released as after a failure. Off by default.
+    # A run that stores no checkpoint for this long is stopped, and has failed.
+    # Off by default.
     # progress:
     #   within: 10m
     # A run that lasts longer is stopped, and has failed. Off by default.
     # timeout: 2h
-    # After this many failed runs for one due time, the unit shows as failed
-    # and waits for its next. No limit by default.
+    # How many runs may fail for one due time. The unit then shows as failed
+    # until its next. No limit by default.
     # attempts: 4
     quarantine:
-      # If a unit fails, crashes or times out this many times in a row without
-      # storing a new checkpoint, no pool runs it until `leasehold trigger` or
-      # `leasehold reset`. 0 means never.
+      # After this many failures, crashes or timeouts in a row without a new
+      # checkpoint, a unit waits for `leasehold trigger` or `leasehold reset`.
+      # 0 means never.
       after: 0
     # Runs on one member, for up to 30s, when a unit has used up its attempts,
     # is quarantined or fails permanently. {work} is replaced by the work ID;
@@ -221,39 +206,35 @@ elections:
     # The name of the election, and the work ID of its lease.
   - name: scheduler
     run:
-      # The program and its arguments. {work} is replaced by the work ID. No
-      # shell is involved.
+      # The program and its arguments, without a shell. {work} is the work ID.
       command: [/bin/echo, "leading as {work}"]
-      # The user to run the command as, by name or number. The command gets
-      # that user's groups and HOME, and inherits only a few variables. Only
-      # root may name another user. The systemd units need a drop-in for this:
+      # The command's user, by name or number. It gets that user's groups and
+      # HOME, and inherits only a few variables. This needs root; for systemd,
       # see docs/reference/deployment.md.
       # user: nobody
       # Working directory of the command.
       # directory: /var/lib/shards
-      # Variables to set for the command, in addition to the inherited ones.
-      # Names that start with LEASEHOLD_ are reserved.
+      # Variables to set for the command. Names that start with LEASEHOLD_ are
+      # reserved.
       # environment: {MODE: batch}
       # Variables that the command inherits even if the store's settings use
       # them or run.user is set. A * matches any characters. See
       # docs/reference/security.md.
       # pass-environment: [PGPASSWORD, "AWS_*"]
-      # Where the command's output goes: prefix, inherit, discard, or {file:
-      # PATH}. {work} in PATH is replaced by the work ID, and is required if
-      # there are several units of work.
+      # Where the command's output goes. In {file: PATH}, {work} is the work
+      # ID; several units need it.
       output: prefix
       # Exit codes that mean the work is done for good.
       # exit-codes:
       #   retired: [10]
       # Exit codes that mean the work failed and retrying will not help.
       #   permanent: [11, 12]
-      # Exit codes that mean success even after the stop signal, so that the
-      # run is not repeated. Name 0 only if unfinished work never exits with
-      # it.
+      # Exit codes that mean success even after the stop signal. Name 0 only if
+      # unfinished work never exits with it.
       #   completed: [0]
-      # Whether the history keeps the last 400 bytes or so that a failed
-      # command wrote to standard error. All who can read the store or the
-      # status page see them, secrets included.
+      # Whether the history keeps the last 400 bytes or so of a failed
+      # command's standard error. All readers of the store or the status page
+      # see them, secrets included.
       keep-stderr: false
     checkpoint:
       # Size limit for a checkpoint; larger ones are refused.
@@ -261,8 +242,8 @@ elections:
       # Minimum time between the checkpoints of a run. An earlier one waits; if
       # several are waiting, only the latest is stored.
       min-interval: 0
-    # If a run stores no checkpoint for this long, it is stopped and its lease
-    # is released as after a failure. Off by default.
+    # A run that stores no checkpoint for this long is stopped, and has failed.
+    # Off by default.
     # progress:
     #   within: 10m
 
@@ -275,9 +256,8 @@ sweep:
   # Whether to also delete expired leases that nobody took over, along with
   # their checkpoints.
   include-expired: false
-  # Prefixes of work IDs under which old records are deleted with their
-  # checkpoints, whatever their exit. A unit of a pool stays until its removal
-  # is recorded. Off by default.
+  # Under these prefixes, old records and their checkpoints are deleted
+  # whatever their exit. A pool's unit stays until it is removed.
   # all-under: [upload-, lock-]
   # Whether to delete nothing, and only log how many records would go.
   dry-run: false
@@ -294,8 +274,8 @@ network:
   #   certificate: /etc/leasehold/node.pem
   # The node's private key in PEM format, without a passphrase.
   #   key: /etc/leasehold/node.key
-  # Without TLS, the node serves only its own user, root, and these users of
-  # the machine. Each is a name or an ID, and "*" stands for all.
+  # Without TLS, the local users to serve besides the node's own and root:
+  # names, IDs, or "*" for all.
   # users: [nobody, 1000]
   # Clients can act only as holders whose ID starts with this.
   # holder-prefix: billing-
@@ -310,9 +290,8 @@ http:
   # The ADDRESS:PORT for metrics, health checks and the status page; port 0
   # picks a free port. There is no authentication. Off by default.
   # listen: 127.0.0.1:9470
-  # Extra names to accept in the Host header. IP addresses, names without a dot
-  # and this machine's name are always accepted. Other names are refused to
-  # prevent DNS rebinding.
+  # Names to accept in the Host header, besides IP addresses, names without a
+  # dot and this machine's name. That prevents DNS rebinding.
   # hosts: [leases.example.com]
   # Whether to serve the status page as well as metrics and health checks.
   page: true
