@@ -121,17 +121,20 @@ public:
   }
 
   int run() {
-    const auto* failure = "http_failed";
     try {
       service_ = start_service(monitor_, held_, pools_.system(), pools_.store(),
                                source_, settings_, log_);
-      failure = "node_failed";
+    } catch (const std::runtime_error& x) {
+      log_.write(log_level::error, "http_failed", {{"detail", x.what()}});
+      return exit_code_of(x);
+    }
+    try {
       if (!settings_.network.listen.empty())
         node_ = start_serving(pools_.system(), pools_.store(), source_,
                               settings_.network, log_, outages_,
                               monitor_.add_node());
     } catch (const std::runtime_error& x) {
-      log_.write(log_level::error, failure, {{"detail", x.what()}});
+      log_.write(log_level::error, "node_failed", {{"detail", x.what()}});
       return exit_code_of(x);
     }
     pools_.start();
