@@ -1,19 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/bench/load.hpp"
-#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
 #include "leasehold/process/interrupt.hpp"
-#include "leasehold/store/choice.hpp"
-#include "leasehold/store/query.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/escape.hpp"
-#include "leasehold/text/output.hpp"
-#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/table.hpp"
-
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <vector>
@@ -139,8 +128,8 @@ int bench(const globals& flags, const bench_options& options) {
       break;
     auto got = run_load(source, kind, load, interrupted);
     std::move(got.figures.begin(), got.figures.end(), std::back_inserter(all));
-    if (got.code != ec::none)
-      code = report(source, got.code, got.also, got.detail);
+    if (!got.why.ok())
+      code = report(source, got.why.code, got.why.also, got.why.detail);
     if (got.left_behind > 0)
       print_diagnostic(fmt::format(
         "{} leases could not be deleted and will lapse; to "

@@ -1,16 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/process/interrupt.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/store/entities.hpp"
-#include "leasehold/store/fleet.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/escape.hpp"
-#include "leasehold/text/quantity.hpp"
-
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 namespace leasehold::app {
 
@@ -40,8 +32,7 @@ int cancel_unit(const globals& flags, const cancel_options& options) {
   request.by = operator_name();
   request.timeout
     = duration_flag("--wait", options.wait, std::chrono::seconds{1});
-  auto source = choose_store(flags);
-  require_leases(source, "cancel");
+  auto source = choose_lease_store(flags, "cancel");
   auto store = source.open();
   refuse_entity(source, *store, request.work_id, entity_verb::pause);
   catch_interrupts();

@@ -5,24 +5,17 @@
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/absent_units.hpp"
 #include "leasehold/fleet/lateness.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/session/source_parts.hpp"
 #include "leasehold/store/entities.hpp"
-#include "leasehold/store/fleet.hpp"
 #include "leasehold/support/threads.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
-#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <unistd.h>
 
@@ -469,8 +462,7 @@ int check_units(const globals& flags, const check_options& options) {
   plugin_check result{options};
   if (!options.time_limit.empty())
     limit_check_time(options.time_limit);
-  auto source = choose_store(flags);
-  require_leases(source, "check");
+  auto source = choose_lease_store(flags, "check");
   if (options.work_ids.empty())
     check_all(source, options.prefix, result);
   else

@@ -5,13 +5,9 @@
 #include "leasehold/cli/help.hpp"
 #include "leasehold/cli/words.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
 #include "leasehold/network/options.hpp"
-#include "leasehold/startup/plain_checkpoint.hpp"
 #include "leasehold/startup/startup.hpp"
-#include "leasehold/text/output.hpp"
-
-#include <CLI/CLI.hpp>
+#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <cstdlib>
@@ -62,10 +58,13 @@ void hide_credentials(int argc, char** argv) {
       cover_login(word.substr(at, end - at));
       at = word.find("://", end);
     }
-    constexpr std::string_view key = "password=";
-    for (auto at = word.find(key); at != word.npos; at = word.find(key, at)) {
-      at += key.size();
-      cover(word.substr(at, std::min(word.find('&', at), word.size()) - at));
+    // The name of a parameter may be percent-encoded, as in pass%77ord=.
+    for (auto at = word.find('='); at != word.npos; at = word.find('=', at)) {
+      auto name = word.substr(0, at++);
+      // No spelling is longer than three bytes for each letter.
+      name.remove_prefix(name.size() - std::min<std::size_t>(name.size(), 24));
+      if (internal::percent_decode(name).ends_with("password"))
+        cover(word.substr(at, word.find('&', at) - at));
     }
   }
 }
@@ -180,9 +179,10 @@ int run_program(int argc, char** argv) {
 } // namespace
 
 void run_command_line(int argc, char** argv) {
-  prepare_process();
-  enable_node_urls();
-  run_and_exit([=] { return run_program(argc, argv); });
+  run_and_exit([=] {
+    enable_node_urls();
+    return run_program(argc, argv);
+  });
 }
 
 } // namespace leasehold::app

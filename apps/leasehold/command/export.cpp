@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
+#include "leasehold/process/descriptor.hpp"
 #include "leasehold/session/store_identity.hpp"
 #include "leasehold/sql/schema.hpp"
-#include "leasehold/text/output.hpp"
-#include "leasehold/text/quantity.hpp"
 #include "leasehold/transfer/export_line.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 
-#include <CLI/CLI.hpp>
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -139,13 +136,9 @@ private:
 
   void flush() {
     bytes_ += text_.size();
-    for (std::string_view rest = text_; !rest.empty();) {
-      auto size = ::write(STDOUT_FILENO, rest.data(), rest.size());
-      if (size < 0 && errno != EINTR)
-        fail(exit_code::io_failed,
-             fmt::format("cannot write the export: {}", std::strerror(errno)));
-      rest.remove_prefix(static_cast<std::size_t>(std::max<ssize_t>(size, 0)));
-    }
+    if (auto code = process::write_all(STDOUT_FILENO, text_))
+      fail(exit_code::io_failed,
+           fmt::format("cannot write the export: {}", std::strerror(code)));
     text_.clear();
   }
 
@@ -182,7 +175,7 @@ int export_store(const globals& flags, const export_options& options) {
     try {
       if (options.moves)
         out.close_store(seal, patience);
-      auto count = count_of_records(out.write_all());
+      auto count = counted(out.write_all(), "record");
       if (!flags.quiet)
         print_stderr(fmt::format("{} exported from {}{}", count,
                                  source.display(),

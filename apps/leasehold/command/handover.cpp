@@ -1,18 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/catalogue.hpp"
-#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"
 #include "leasehold/store/entities.hpp"
-#include "leasehold/store/fleet.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/escape.hpp"
-#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/table.hpp"
-
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <map>
@@ -147,8 +139,7 @@ fleet::handover_request checked_handover(const handover_options& options) {
 
 int hand_over_work(const globals& flags, const handover_options& options) {
   auto request = checked_handover(options);
-  auto source = choose_store(flags);
-  require_leases(source, "handover");
+  auto source = choose_lease_store(flags, "handover");
   catch_interrupts();
   auto session = source.open();
   for (auto& id : request.work_ids)

@@ -1,14 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
-#include "leasehold/store/fleet.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/escape.hpp"
-#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"
-
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <optional>
@@ -120,8 +112,7 @@ int show_history(const globals& flags, const history_options& options) {
                         is_table && !is_one_unit ? default_shown_runs : 0))};
   if (is_one_unit)
     require_work_id(options.work_id);
-  auto source = choose_store(flags);
-  require_leases(source, "history");
+  auto source = choose_lease_store(flags, "history");
   auto query = fleet::overview_query(options.prefix);
   auto session = source.open();
   query.work_id = options.work_id;

@@ -2,13 +2,9 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/process/descriptor.hpp"
 #include "leasehold/support/descriptor.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/output.hpp"
 #include "leasehold/transfer/importer.hpp"
 
-#include <CLI/CLI.hpp>
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <cstring>
@@ -63,7 +59,7 @@ void spool_pipe(int fd) {
   while (auto size = ::read(fd, buffer.data(), buffer.size())) {
     require(size > 0 || errno == EINTR);
     auto count = static_cast<std::size_t>(std::max<ssize_t>(size, 0));
-    errno = process::write_all(copy, {buffer.data(), count});
+    errno = process::write_all(copy.get(), {buffer.data(), count});
     require(errno == 0);
   }
   require(::lseek(copy.get(), 0, SEEK_SET) == 0
@@ -80,7 +76,7 @@ void tell_imported(const globals& flags, const backend::store_source& source,
                 {"left_over", report.left_over.count},
                 {"deleted", report.deleted.count},
                 {"replaced_newer", report.newer.count}},
-               fmt::format("{} imported into {}", count_of_records(records),
+               fmt::format("{} imported into {}", counted(records, "record"),
                            source.display()));
   if (!is_move && !flags.quiet)
     print_diagnostic(fmt::format(
@@ -147,7 +143,7 @@ int import_store(const globals& flags, const import_options& options) {
           flags,
           {{"imported", 0}, {"moved", head.is_move}, {"rehearsed", records}},
           fmt::format("store {}: it has taken {}, and is empty again",
-                      source.display(), count_of_records(records)));
+                      source.display(), counted(records, "record")));
       else
         tell_imported(flags, source, head.is_move, records, target.report());
     });

@@ -1,19 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
-#include "leasehold/globals.hpp"
-#include "leasehold/store/choice.hpp"
-#include "leasehold/store/fleet.hpp"
-#include "leasehold/store/query.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
-#include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/transfer/moving_store.hpp"
-
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <functional>
@@ -83,9 +72,7 @@ public:
     if (awaited_ > 0)
       summary += fmt::format("; {} {} not run yet", awaited_,
                              awaited_ == 1 ? "unit has" : "units have");
-    auto leases = total_ - awaited_;
-    print_stderr(
-      fmt::format("{} lease{}{}", leases, leases == 1 ? "" : "s", summary));
+    print_stderr(counted(total_ - awaited_, "lease") + summary);
     // Paused work need not have a record.
     for (auto& wish : view_.wishes)
       print_stderr(wish_text(wish));

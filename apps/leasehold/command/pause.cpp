@@ -1,22 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `pause` and `resume`.
-#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/fleet_actor/namesakes.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"
 #include "leasehold/store/entities.hpp"
-#include "leasehold/store/fleet.hpp"
 #include "leasehold/support/text.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
-#include "leasehold/text/quantity.hpp"
 #include "leasehold/text/table.hpp"
-
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
 
@@ -144,8 +136,7 @@ int pause_work(const globals& flags, const pause_options& options) {
     request.finish = duration_flag("--finish", options.finish, 1ms);
   if (!options.period.empty())
     request.period = duration_flag("--for", options.period, 1s);
-  auto source = choose_store(flags);
-  require_leases(source, "pause");
+  auto source = choose_lease_store(flags, "pause");
   auto store = source.open();
   refuse_entity(source, *store, request.prefix, entity_verb::pause,
                 !request.is_exact);
@@ -183,8 +174,7 @@ int resume_work(const globals& flags, const resume_options& options) {
   require_text("--holder", holder);
   if (holder.empty())
     require_prefix("resume", prefix, options.all);
-  auto source = choose_store(flags);
-  require_leases(source, "resume");
+  auto source = choose_lease_store(flags, "resume");
   auto store = source.open();
   auto got = require_value(source, options.is_exact
                                      ? fleet::resume_exactly(*store, prefix)

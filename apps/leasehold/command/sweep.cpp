@@ -1,18 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/run_lines.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/record_sweep.hpp"
-#include "leasehold/store/fleet.hpp"
-#include "leasehold/store/query.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/escape.hpp"
-#include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 #include <unistd.h>
 
 namespace leasehold::app {
@@ -128,8 +120,8 @@ int sweep(const globals& flags, const sweep_options& options) {
     return report(source, got.code, got.also, got.detail);
   }
   print_result(flags, {{"deleted", got.deleted}, {"dry_run", false}},
-               fmt::format("{} lease{} deleted from {}", got.deleted,
-                           got.deleted == 1 ? "" : "s", source.display()));
+               fmt::format("{} deleted from {}", counted(got.deleted, "lease"),
+                           source.display()));
   return exit_code::ok;
 }
 

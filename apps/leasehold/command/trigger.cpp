@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `trigger` and `reset`.
-#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/identifier.hpp"
@@ -9,11 +8,7 @@
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/first_contact.hpp"
-#include "leasehold/store/fleet.hpp"
-#include "leasehold/text/escape.hpp"
 #include "leasehold/text/runs.hpp"
-
-#include <fmt/format.h>
 
 namespace leasehold::app {
 
@@ -60,9 +55,7 @@ backend::store_source sign_and_open(const globals& flags, Request& request,
   require_text("--prefix", request.prefix);
   require_text("--reason", request.reason);
   request.by = operator_name();
-  auto source = choose_store(flags);
-  require_leases(source, verb);
-  return source;
+  return choose_lease_store(flags, verb);
 }
 
 nlohmann::ordered_json unit_document(const fleet::triggered_unit& x) {

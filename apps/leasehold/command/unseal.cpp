@@ -1,11 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/output.hpp"
 #include "leasehold/transfer/moving_store.hpp"
-
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 namespace leasehold::app {
 
@@ -52,7 +47,7 @@ void add_unseal(CLI::App& app, globals& flags, chosen& run) {
     = app.add_subcommand("unseal", "Give up a move or an unfinished import");
   cmd->footer("Example:\n  leasehold unseal -s sqlite:leases.db\n\n"
               "Once work has run on the new store, move that back instead.");
-  set_action(*cmd, run, [&flags] { return unseal_store(flags); });
+  set_action(*cmd, flags, run, unseal_store);
 }
 
 } // namespace leasehold::app

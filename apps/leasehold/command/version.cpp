@@ -1,13 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/open.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/exit_code.hpp"
 #include "leasehold/sql/details.hpp"
-#include "leasehold/text/document.hpp"
-#include "leasehold/text/output.hpp"
 
-#include <CLI/CLI.hpp>
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 namespace leasehold::app {
@@ -32,12 +27,11 @@ void add_version(CLI::App& app, globals& flags, chosen& run) {
       document["store"] = fmt::format("format {}", internal::current_format);
     if (*built_commit != '\0')
       document["commit"] = built_commit;
-    if (wants_document(flags)) {
-      print(to_document(document, flags.output));
-      return exit_code::ok;
-    }
-    for (auto& [name, version] : document.items())
-      print(fmt::format("{:<12}{}\n", name, version.get<std::string>()));
+    if (wants_document(flags))
+      print_document(flags, document);
+    else
+      for (auto& [name, version] : document.items())
+        print(fmt::format("{:<12}{}\n", name, version.get<std::string>()));
     return exit_code::ok;
   });
 }

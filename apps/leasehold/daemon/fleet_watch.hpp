@@ -6,7 +6,6 @@
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/messages.hpp"
 
-#include <memory>
 #include <mutex>
 #include <vector>
 
@@ -33,7 +32,6 @@ public:
 
 private:
   struct pool_reader;
-  class poller;
 
   /// Takes a new view of the fleet. Logs each operator's request once, however
   /// many pools see it.

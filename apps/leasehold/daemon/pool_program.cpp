@@ -2,7 +2,6 @@
 #include "leasehold/daemon/pool_program.hpp"
 
 #include "leasehold/child_worker/child_worker.hpp"
-#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/daemon/failure_hook.hpp"
 #include "leasehold/daemon/reload.hpp"
 #include "leasehold/daemon/running_pools.hpp"
@@ -10,6 +9,7 @@
 #include "leasehold/daemon/serving.hpp"
 #include "leasehold/daemon/status_log.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/globals.hpp"
 #include "leasehold/log/certificate_watch.hpp"
 #include "leasehold/log/log_files.hpp"
 #include "leasehold/log/supervisor_log.hpp"
@@ -27,7 +27,6 @@
 #include <csignal>
 #include <cstring>
 #include <functional>
-#include <optional>
 #include <stdexcept>
 #include <thread>
 
@@ -37,9 +36,6 @@ namespace {
 
 using std::chrono::steady_clock;
 using namespace std::chrono_literals;
-
-// A second stop signal within this time is a duplicate, not a request to kill.
-constexpr auto duplicate_window = 1s;
 
 std::vector<int> pool_signals() {
   auto result = deadly_signals();
@@ -126,8 +122,8 @@ public:
 
   int run() {
     try {
-      service_.emplace(monitor_, held_, pools_.system(), pools_.store(),
-                       source_, settings_, log_);
+      service_ = start_service(monitor_, held_, pools_.system(), pools_.store(),
+                               source_, settings_, log_);
     } catch (const std::runtime_error& x) {
       log_.write(log_level::error, "http_failed", {{"detail", x.what()}});
       return exit_code_of(x);
@@ -142,7 +138,7 @@ public:
       return exit_code_of(x);
     }
     pools_.start();
-    monitor_.manager().ready();
+    monitor_.manager().send("READY=1");
     loop_.run();
     pools_.end_waits();
     node_.reset();
@@ -202,7 +198,7 @@ private:
 
   void stop(const std::string& signal) {
     auto now = steady_clock::now();
-    if (stops_ == 1 && now - first_stop_ < duplicate_window) {
+    if (stops_ == 1 && now - first_stop_ < duplicate_signal_time) {
       log_.write(log_level::debug, "stopping",
                  {{"signal", signal}, {"repeated", "yes"}});
       return;
@@ -213,7 +209,8 @@ private:
     log_.write(log_level::info, stops_ == 1 ? "stopping" : "stopping_now",
                {{"signal", signal}});
     monitor_.stopping();
-    monitor_.manager().extend_timeout(longest_stop_);
+    monitor_.manager().send(
+      fmt::format("EXTEND_TIMEOUT_USEC={}", longest_stop_.count()));
     pools_.stop(stops_ > 1);
     on_updates();
   }
@@ -221,7 +218,10 @@ private:
   void reload() {
     streams_.reopen(log_);
     children_.reopen_output_files();
-    monitor_.manager().reloading();
+    monitor_.manager().send(fmt::format(
+      "RELOADING=1\nMONOTONIC_USEC={}",
+      std::chrono::floor<duration>(steady_clock::now().time_since_epoch())
+        .count()));
     source_.reload_credentials();
     auto fresh = origin_.read();
     log_problems(fresh, origin_.name, log_);
@@ -280,7 +280,7 @@ private:
           log_.write(log_level::warning, "store_filling",
                      {{"detail", space.warning}});
       });
-  std::optional<service> service_;
+  std::shared_ptr<void> service_;
   std::unique_ptr<node> node_;
 };
 

@@ -3,7 +3,7 @@
 
 #include "leasehold/child_worker/child_environment.hpp"
 #include "leasehold/child_worker/child_worker.hpp"
-#include "leasehold/config/load_part.hpp"
+#include "leasehold/config/load.hpp"
 #include "leasehold/daemon/problem_board.hpp"
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/log/repeat_filter.hpp"
@@ -11,7 +11,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <memory>
 #include <optional>
 #include <string>
 #include <utility>
@@ -67,12 +66,7 @@ protected:
         else
           start();
       },
-      [this](const internal::flush&) {
-        // The timer of an earlier run may fire during or after a later one.
-        if (!running_ && clock().now() >= next_)
-          start();
-      },
-      [this](const child_ended& x) { on_end(x.how); });
+      [](actor_task& x) { x.run(); });
   }
 
 private:
@@ -80,22 +74,19 @@ private:
     running_ = true;
     again_ = false;
     process::child_spec spec;
-    spec.capture_limit = config::max_unit_list_bytes();
+    spec.capture_limit = config::max_unit_list_bytes;
     // The command runs through a shell, so that a script without #! works.
     spec.argv = {"/bin/sh", "-c", "exec \"$@\"", "work.command"};
     spec.argv.insert(spec.argv.end(), pool_.source.command.begin(),
                      pool_.source.command.end());
     spec.label = pool_.name + " work.command";
     withhold_variables(spec, pool_.run);
-    // The command holds no lease, but it is killed when its `window` (normally
-    // the time left on a lease) ends. So a fixed window serves as its timeout.
-    auto& window_clock = internal::system_window_clock();
-    spec.window = std::make_shared<lease_window>(
-      window_clock, window_clock.now() + list_timeout);
+    spec.set_time_limit(list_timeout);
     process::child_events events;
-    events.on_exit = [me = caf::actor{this}](const process::child_exit& how) {
-      post_anon(me, child_ended{how});
-    };
+    events.on_exit
+      = [this, me = caf::actor{this}](const process::child_exit& how) {
+          post_anon(me, actor_task{[this, how] { on_end(how); }});
+        };
     child_ = context_.children.start(std::move(spec), std::move(events));
   }
 
@@ -106,7 +97,7 @@ private:
       return;
     }
     config::unit_list got;
-    if (auto limit = config::max_unit_list_bytes();
+    if (auto limit = config::max_unit_list_bytes;
         how.output && how.output->size() > limit)
       got.problem = fmt::format("work.command printed more than {} MiB and was "
                                 "stopped; it must print one work ID a line",
@@ -140,7 +131,12 @@ private:
     if (pause <= 0s)
       return;
     next_ = clock().now() + pause;
-    post(this, internal::flush{}).delay(pause).send(caf::actor{this});
+    auto start_if_due = [this] {
+      // The timer of an earlier run may fire during or after a later one.
+      if (!running_ && clock().now() >= next_)
+        start();
+    };
+    post(this, actor_task{start_if_due}).delay(pause).send(caf::actor{this});
   }
 
   void add_prefix(config::unit_list& got) const {

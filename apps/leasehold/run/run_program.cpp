@@ -10,12 +10,16 @@
 #include "leasehold/log/event_log.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
-#include "leasehold/run/choices.hpp"
+#include "leasehold/protocol/run_terms.hpp"
 #include "leasehold/run/command_actors.hpp"
 #include "leasehold/run/leased_command.hpp"
+#include "leasehold/run/poller.hpp"
+#include "leasehold/run/run_settings.hpp"
 #include "leasehold/runner/runner.hpp"
+#include "leasehold/schedule/due_text.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/quota_watch.hpp"
+#include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <fcntl.h>
@@ -28,7 +32,6 @@
 #include <chrono>
 #include <csignal>
 #include <cstring>
-#include <memory>
 #include <optional>
 #include <utility>
 
@@ -45,46 +48,31 @@ constexpr duration hook_timeout = 10s;
 // two runs of the command under `lead`, and between two updates of the display.
 constexpr duration poll_interval = 1s;
 
-/// Spawns an actor that sends the request `call` to `target`, the runner or
-/// leader actor that acquires the lease and runs the work. Stop requests pass
-/// through the new actor too, so that they cannot overtake `call`.
-template <class Stop, class Handle, class Call>
-caf::actor spawn_caller(caf::actor_system& sys, const Handle& target, Call call,
-                        const std::function<void()>& on_reply) {
-  return sys.spawn([=](caf::event_based_actor* self) -> caf::behavior {
-    // No timeout: work may take days.
-    post(self, call)
-      .request(target, caf::infinite)
-      .then([=](const run_result&) { on_reply(); },
-            [=](const caf::error&) { on_reply(); });
-    return {[=](stop_mode how) { post(self, Stop{0, how}).send(target); }};
-  });
-}
-
-/// Updates the wait display regularly with the time that the current holder's
-/// lease has left.
-caf::behavior refresh_display(caf::event_based_actor* self,
-                              const backend_actor& store,
-                              const run_settings* settings,
-                              wait_display* display) {
-  list_request request;
-  request.query.work_id = settings->work_id;
-  auto again = [self, request] {
-    post(self, request).delay(poll_interval).send(caf::actor{self});
-  };
-  again();
-  return {[=](const list_request& x) {
-    if (!display->shows_record())
-      return again();
-    post(self, x)
-      .request(store, 2 * settings->store_timeout)
-      .then(
-        [=](const backend::listing& got) {
-          display->update(got);
-          again();
-        },
-        [=](const caf::error&) { again(); });
-  }};
+/// The command line of `settings`, changed by `choice`. Arguments that could be
+/// secrets are left out. What stands for them keeps a shell from running the
+/// line.
+std::string command_with(const run_settings& settings,
+                         const internal::state_choice& choice) {
+  auto name = ' ' + shell_word(as_name(settings.work_id));
+  auto has_dash = settings.work_id.starts_with('-');
+  auto line = "leasehold run" + (has_dash ? "" : name) + settings.store_flags
+              + settings.other_flags;
+  if (choice.afresh)
+    line += *choice.afresh ? " --afresh" : " --no-afresh";
+  line += choice.is_daily      ? " --every day"
+          : choice.due_us != 0 ? " --due " + internal::due_text(choice.due_us)
+                               : settings.time_flags;
+  line += choice.discards ? " --discard --" : " --";
+  line += has_dash ? name + " --" : "";
+  for (const auto& word : settings.argv) {
+    auto is_flag
+      = word.starts_with("--") && word.find('=') == std::string::npos;
+    if (&word != &settings.argv.front() && !is_flag
+        && access(word.c_str(), F_OK) != 0)
+      return line + " <ARGUMENTS>";
+    line += ' ' + shell_word(word);
+  }
+  return line;
 }
 
 /// Connects the command to the actors, and runs the main thread's event loop.
@@ -123,7 +111,7 @@ private:
     if (waits && settings_.wait)
       timeout = std::max(*settings_.wait - settings_.waited, duration{1});
     auto end = [this] { loop_.post([this] { on_end(); }); };
-    auto on_reply = [this, end] {
+    auto on_reply = [this, end](const caf::error&) {
       if (was_granted_
           && (settings_.places == 0 || exit_code_ != exit_code::lost))
         return end();
@@ -131,19 +119,29 @@ private:
       // back the name of a place that was revoked.
       actors_->after_releases(end);
     };
-    if (settings_.is_election)
-      caller_ = all.own(spawn_caller<resign>(
+    if (settings_.is_election) {
+      caller_ = all.own(spawn_caller<elect, resign>(
         sys, all.own(*spawn_leader(sys, setup<leader_options>(store))),
-        elect{settings_.work_id, waits, poll_interval, timeout}, on_reply));
-    else
-      caller_ = all.own(spawn_caller<stop_runs>(
-        sys, all.own(spawn_command_runner(sys, store)),
-        run_work{settings_.work_id, waits, 0s, timeout, 0,
-                 settings_.at_most_every, settings_.places, settings_.due_us,
-                 settings_.every, settings_.once},
         on_reply));
+      post_anon(caller_,
+                elect{settings_.work_id, waits, poll_interval, timeout});
+    } else {
+      caller_ = all.own(spawn_caller<run_work, stop_runs>(
+        sys, all.own(spawn_command_runner(sys, store)), on_reply));
+      post_anon(caller_,
+                run_work{settings_.work_id, waits, 0s, timeout, 0,
+                         settings_.at_most_every, settings_.places,
+                         settings_.due_us, settings_.every, settings_.once});
+    }
     if (waits && settings_.places == 0 && isatty(STDERR_FILENO) != 0)
-      all.own(sys.spawn(refresh_display, store, &settings_, &display_));
+      // The display shows the time that the current holder's lease has left.
+      all.own(spawn_poller(
+        sys, store,
+        {.query = {.work_id = settings_.work_id},
+         .timeout = 2 * settings_.store_timeout,
+         .pause = poll_interval,
+         .take = [this](auto& got, duration) { display_.update(got); },
+         .is_wanted = [this] { return display_.shows_record(); }}));
   }
 
   runner_actor spawn_command_runner(caf::actor_system& sys,
@@ -268,8 +266,8 @@ private:
       code = killed_ ? exit_code::no : exit_code::ok;
     print_outcome(x, settings_, source_);
     if (report_file_)
-      if (auto error
-          = process::write_all(report_file_, to_json_line(x, settings_, code)))
+      if (auto error = process::write_all(report_file_.get(),
+                                          to_json_line(x, settings_, code)))
         print_diagnostic(
           fmt::format("cannot write the report: {}", std::strerror(error)));
     auto repeats = should_repeat(x, settings_);
@@ -337,11 +335,7 @@ private:
                         {"LEASEHOLD_HOLDER_ID", settings_.holder},
                         {"LEASEHOLD_TOKEN", std::to_string(lost_token)}};
     spec.removed_environment = {"LEASEHOLD_STORE"};
-    // The hook holds no lease, but it is killed when its `window` (normally the
-    // time left on a lease) ends. So a fixed window serves as its timeout.
-    auto& clock = internal::system_window_clock();
-    spec.window
-      = std::make_shared<lease_window>(clock, clock.now() + hook_timeout);
+    spec.set_time_limit(hook_timeout);
     process::child_events events;
     events.on_exit = [this](const process::child_exit&) {
       loop_.post([this] {

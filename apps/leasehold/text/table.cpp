@@ -9,7 +9,8 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
+#include <span>
+#include <utility>
 
 namespace leasehold::app {
 
@@ -44,11 +45,18 @@ std::size_t columns() {
   return ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 ? size.ws_col : 0;
 }
 
-std::string_view color_of(tone x) {
-  constexpr std::array<std::string_view, 5> codes{"", "\x1b[32m", "\x1b[2m",
-                                                  "\x1b[33m", "\x1b[31m"};
-  return codes.at(static_cast<std::size_t>(x));
-}
+struct tone_style {
+  std::string_view color;
+  std::string_view symbol;
+  std::string_view ascii_symbol;
+};
+
+/// In the order of `tone`.
+constexpr tone_style tone_styles[] = {{},
+                                      {"\x1b[32m", "●", "*"},
+                                      {"\x1b[2m", "○", "o"},
+                                      {"\x1b[33m", "▲", "!"},
+                                      {"\x1b[31m", "✗", "x"}};
 
 // Returns the first character of `text`. A malformed byte counts as one
 // character.
@@ -113,8 +121,7 @@ std::size_t total(const widths& of) {
   return result - std::min(result, gap);
 }
 
-void shrink(widths& all, std::span<const std::size_t> elastic,
-            std::size_t limit) {
+void shrink(widths& all, const column_list& elastic, std::size_t limit) {
   while (total(all) > limit) {
     std::size_t* widest = nullptr;
     for (auto i : elastic)
@@ -143,9 +150,8 @@ void narrow_to_fit(widths& all, std::size_t name,
 
 /// Computes the width of each column. A column that is left out gets 0.
 widths lay_out(const std::vector<std::vector<cell>>& lines,
-               std::span<const std::size_t> minor,
-               std::span<const std::size_t> elastic, std::size_t limit,
-               const table_fallback& otherwise) {
+               const column_list& minor, const column_list& elastic,
+               std::size_t limit, const table_fallback& otherwise) {
   widths all(lines.front().size());
   for (auto& line : lines)
     for (std::size_t i = 0; i < line.size(); ++i)
@@ -173,18 +179,8 @@ widths lay_out(const std::vector<std::vector<cell>>& lines,
 } // namespace
 
 std::string_view canvas::symbol(tone x) const noexcept {
-  switch (x) {
-    case tone::good:
-      return utf8 ? "●" : "*";
-    case tone::quiet:
-      return utf8 ? "○" : "o";
-    case tone::attention:
-      return utf8 ? "▲" : "!";
-    case tone::bad:
-      return utf8 ? "✗" : "x";
-    default:
-      return "";
-  }
+  auto& style = tone_styles[std::to_underlying(x)];
+  return utf8 ? style.symbol : style.ascii_symbol;
 }
 
 canvas canvas_of(const globals& flags) {
@@ -200,13 +196,13 @@ canvas canvas_of(const globals& flags) {
 std::string to_text(const cell& x, const canvas& on) {
   if (!on.colors || x.color == tone::plain)
     return x.text;
-  return fmt::format("{}{}\x1b[0m", color_of(x.color), x.text);
+  return fmt::format("{}{}\x1b[0m",
+                     tone_styles[std::to_underlying(x.color)].color, x.text);
 }
 
 std::string to_table(const std::vector<std::vector<cell>>& lines,
-                     std::span<const std::size_t> minor,
-                     std::span<const std::size_t> elastic, const canvas& on,
-                     const table_fallback& otherwise) {
+                     const column_list& minor, const column_list& elastic,
+                     const canvas& on, const table_fallback& otherwise) {
   if (lines.empty())
     return {};
   auto all = lay_out(lines, minor, elastic, on.width, otherwise);

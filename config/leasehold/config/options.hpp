@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/backend/open.hpp"
 #include "leasehold/duration.hpp"
 
 #include <csignal>
@@ -10,11 +11,15 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <variant>
 #include <vector>
 
 /// The configuration of the program: plain structs that hold checked values,
 /// and one declaration of every option that a file may contain.
 namespace leasehold::config {
+
+/// No pool accepts a larger state.
+inline constexpr std::size_t most_state_bytes = std::size_t{512} * 1024 * 1024;
 
 struct retry_options {
   duration first = std::chrono::milliseconds{100};
@@ -78,6 +83,7 @@ struct work_source {
   bool operator==(const work_source&) const = default;
 };
 
+/// In the order of fleet::share_mode.
 enum class share_mode : std::uint8_t { greedy, even, move };
 
 enum class missed_mode : std::uint8_t { once, skip };
@@ -143,7 +149,7 @@ struct pool {
   duration late_after{0};
 };
 
-enum class schema_policy : std::uint8_t { check, apply, off };
+using backend::schema_policy;
 
 struct store_options {
   std::string url;
@@ -246,6 +252,28 @@ enum class option_kind : std::uint8_t {
   output,
 };
 
+struct kind_words {
+  /// For the reference, as in "whole number".
+  std::string_view name;
+  /// For a message about a wrong value, as in "a whole number".
+  std::string_view expected = "a string";
+};
+
+kind_words words_for(option_kind kind);
+
+/// Where a struct keeps an option. The enumerators of a choice are in the order
+/// of its words.
+using member
+  = std::variant<std::string*, duration*, std::uint32_t*, std::uint64_t*, int*,
+                 double*, bool*, std::optional<bool>*,
+                 std::vector<std::string>*, std::vector<int>*,
+                 decltype(command::environment)*, share_mode*, missed_mode*,
+                 schema_policy*, log_level*, log_format*>;
+
+/// Finds the member of an option in a `file` or a `pool`.
+template <class Struct>
+using member_of = member (*)(Struct&);
+
 /// One option, declared once: validation, defaults, suggestions and help all
 /// come from here.
 struct option {
@@ -261,6 +289,9 @@ struct option {
   std::string_view help;
   /// A value that is valid.
   std::string_view example;
+
+  /// Empty unless exactly one member holds the value.
+  std::variant<std::monostate, member_of<file>, member_of<pool>> field;
   /// Whether a running process goes on with the old value until it is started
   /// anew.
   bool restart = true;
@@ -273,9 +304,6 @@ std::span<const option> all_options();
 
 /// The declaration of a path, or null.
 const option* find_option(std::string_view path);
-
-/// Keys that other versions of the program may have and this one has not.
-std::span<const std::string_view> keys_of_other_versions();
 
 /// What is wrong with the ID of a unit of work; empty if it may be run.
 std::string_view work_id_problem(std::string_view id);

@@ -159,13 +159,8 @@ public:
     // nop
   }
 
-  reply_slot(const reply_slot&) = delete;
-  reply_slot& operator=(const reply_slot&) = delete;
-
   ~reply_slot() {
-    child_reply unanswered;
-    unanswered.code = ec::unknown_outcome;
-    answer(unanswered);
+    answer({.code = ec::unknown_outcome, .detail = {}, .state = {}});
   }
 
   void answer(const child_reply& what) {
@@ -197,15 +192,11 @@ checkpoint_server::checkpoint_server(event_loop& loop, task_thread& codec,
   : loop_(loop), codec_(codec), socket_(std::move(socket)),
     max_state_bytes_(max_state_bytes), on_request_(std::move(on_request)),
     on_too_large_(std::move(on_too_large)) {
-  // nop
-}
-
-checkpoint_server::~checkpoint_server() = default;
-
-void checkpoint_server::start() {
   listen();
   schedule_check();
 }
+
+checkpoint_server::~checkpoint_server() = default;
 
 void checkpoint_server::listen() {
   watch_ = loop_.add(socket_.fd(), EPOLLIN,
@@ -337,10 +328,8 @@ void checkpoint_server::proceed(connection& peer) {
         peer.received = min_progress_bytes;
         peer.watch.change(EPOLLIN);
       });
-  if (peer.ticket && !codec_.admission().is_admitted(peer.ticket))
-    peer.watch.change(0);
-  else
-    peer.watch.change(EPOLLIN);
+  auto waits = peer.ticket && !codec_.admission().is_admitted(peer.ticket);
+  peer.watch.change(waits ? 0U : EPOLLIN);
 }
 
 // The rest of the line is still read, and discarded.

@@ -3,9 +3,11 @@
 // Durations that depend on each other. Defaults adapt to the values that are
 // set; an error shows both sides and a value that would work.
 #include "leasehold/config/internal/check.hpp"
+#include "leasehold/url/url.hpp"
 
 #include <algorithm>
 #include <chrono>
+#include "leasehold/url/drivers.hpp"
 
 namespace leasehold::config::internal {
 
@@ -27,12 +29,11 @@ duration default_margin(duration ttl) {
 
 /// Names a duration for a message, as in "ttl (30s, default)".
 std::string setting(const scope& options, std::string_view key, duration x) {
-  return concat(key, " (", leasehold::internal::format_duration(x),
-                options.has(key) ? ")" : ", default)");
+  return concat(key, " (", x, options.has(key) ? ")" : ", default)");
 }
 
 std::string remedy(std::string_view key, duration x) {
-  return concat("; use ", key, ": ", leasehold::internal::format_duration(x));
+  return concat("; use ", key, ": ", x);
 }
 
 void check_store_timeout(const scope& options, const pool& x,
@@ -48,7 +49,7 @@ void check_store_timeout(const scope& options, const pool& x,
   // Suggest half of the slack, which leaves time for a second attempt.
   options.context.report.error(
     where, setting(root, key, timeout), " must be shorter than ttl - renew (",
-    leasehold::internal::format_duration(slack), " in ", options.title, ")",
+    slack, " in ", options.title, ")",
     slack / 2 >= min_store_timeout ? remedy(key, slack / 2)
                                    : remedy("ttl", x.renew + 2 * timeout));
 }
@@ -104,11 +105,12 @@ void check_timing(const scope& options, const store_options& store, pool& x) {
   retry.max = options.get("retry.max", std::max(retry.max, retry.first));
   retry.first = options.get("retry.first", std::min(retry.first, retry.max));
   compare_durations(options, x, store.timeout);
-  for (auto* scheme : {"postgres", "mysql", "mariadb"})
-    if (store.url.starts_with(scheme) && x.ttl < std::chrono::seconds{2})
-      options.warning("ttl", "a ttl of ",
-                      leasehold::internal::format_duration(x.ttl),
-                      " leaves little time for network delays");
+  const auto* driver = leasehold::internal::find_driver(
+    leasehold::internal::url_scheme(store.url));
+  if (driver != nullptr && is_one_of(driver->scheme, {"postgresql", "mysql"})
+      && x.ttl < std::chrono::seconds{2})
+    options.warning("ttl", "a ttl of ", x.ttl,
+                    " leaves little time for network delays");
   if (options.has("progress.within") && x.progress_within <= x.min_interval)
     options.error("progress.within",
                   setting(options, "progress.within", x.progress_within),
