@@ -363,7 +363,7 @@ struct pool_options {
 };
 
 /// How many units retired or died. A pool also succeeds if it was stopped, or
-/// if only some units died; on_slot_dead tells the observer which, and why.
+/// if only some units died; the event slot_dead tells which, and why.
 struct pool_outcome {
   std::uint32_t retired = 0;
   std::uint32_t dead = 0;

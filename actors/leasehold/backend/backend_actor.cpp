@@ -149,11 +149,10 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
       // message may follow right behind it.
       auto is_urgent = !current_sender()
                        || count_of(request.ops, backend::op_kind::renew) > 0;
-      auto remote_sender = is_remote(this, current_sender());
       // Make the response promise only after the reads of `current_sender`
       // above, because that takes the sender out of the current message.
       auto promise = make_response_promise<store_reply>();
-      queue_.push_back({std::move(request), promise, remote_sender, is_urgent});
+      queue_.push_back({std::move(request), promise, is_urgent});
       return promise;
     },
     [this](const list_request& request) -> caf::result<backend::listing> {
@@ -411,8 +410,6 @@ void backend_serializer::answer(batch& call,
     store_reply reply{take(outcomes, next_outcome, counts[i])};
     if (is_late(request.not_after))
       undo_late_grants(request, reply);
-    if (requests[i].remote_sender)
-      drop_reasons(reply);
     requests[i].promise.deliver(std::move(reply));
   }
 }

@@ -55,7 +55,6 @@ private:
   struct waiting {
     store_request request;
     caf::typed_response_promise<store_reply> promise;
-    bool remote_sender = false;
     /// The request must not wait for a batch to fill: see batch_wait.
     bool is_urgent = false;
     bool was_put_last = false;

@@ -110,15 +110,11 @@ caf::result<store_reply> router::split(store_request& request,
   // This actor is the sender of the parts, so their deadline must be on the
   // clock of this process.
   auto not_after = limit_here(this, request.not_after);
-  auto finish_part
-    = [whole, remote_sender = is_remote(this, current_sender())] {
-        if (--whole->missing > 0)
-          return;
-        if (remote_sender)
-          drop_reasons(whole->reply);
-        whole->promise.deliver(std::move(whole->reply));
-      };
-  // Make the response promise only after the reads of `current_sender` above,
+  auto finish_part = [whole] {
+    if (--whole->missing == 0)
+      whole->promise.deliver(std::move(whole->reply));
+  };
+  // Make the response promise only after `limit_here` has read the sender,
   // because that takes the sender out of the current message.
   whole->promise = make_response_promise<store_reply>();
   for (auto& [index, indexes] : parts) {

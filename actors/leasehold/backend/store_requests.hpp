@@ -68,12 +68,6 @@ inline caf::error local_only_error(const std::string& work_id) {
                   "there, on a store that both reach");
 }
 
-/// Leaves out of a reply what such an actor may not be able to read.
-inline void drop_reasons(store_reply& reply) {
-  for (auto& x : reply.outcomes)
-    x.previous.reason = release_reason::none;
-}
-
 /// What the limit of the message that `self` handles is on its own clock.
 template <class Self>
 actor_time limit_here(Self* self, actor_time given) {
