@@ -14,34 +14,20 @@
 #include "leasehold/lease_terms.hpp"
 #include "leasehold/lease_window.hpp"
 #include "leasehold/lock_view.hpp"
+#include "leasehold/protocol/actor_time.hpp"
 #include "leasehold/protocol/call_repeats.hpp"
 #include "leasehold/run_note.hpp"
 #include "leasehold/token.hpp"
 #include "leasehold/work_result.hpp"
 
-#include <algorithm>
 #include <chrono>
 #include <cstdint>
-#include <limits>
 #include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 namespace leasehold {
-
-/// The deadline of a request: a result of `within`, or a point on CAF's actor
-/// clock in nanoseconds, which is only valid on the same machine. 0 = none.
-using actor_time = std::int64_t;
-
-/// A deadline relative to the arrival of the request, valid on any machine.
-constexpr actor_time within(duration limit) noexcept {
-  constexpr auto most = std::numeric_limits<actor_time>::max();
-  return most
-         - std::chrono::nanoseconds{std::clamp(limit, duration::zero(),
-                                               internal::max_duration)}
-             .count();
-}
 
 // -- BACKEND, ROUTER ----------------------------------------------------------
 

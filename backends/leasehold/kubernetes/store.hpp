@@ -13,7 +13,7 @@ backend::store_ptr make_store(const std::shared_ptr<cluster>& on);
 /// Tries each right that the store needs, and changes nothing.
 failure check_rights(const std::shared_ptr<cluster>& on);
 
-/// Warns if the API server's clock differs from ours.
+/// Warns if the API server does not tell its time.
 failure inspect(const std::shared_ptr<cluster>& on);
 
 } // namespace leasehold::internal::kubernetes
