@@ -59,6 +59,7 @@ leasehold_add_component(actors
     leasehold/peers.hpp
     leasehold/pool.hpp
     leasehold/pool_main.hpp
+    leasehold/protocol/actor_time.hpp
     leasehold/retry.hpp
     leasehold/runner.hpp
     leasehold/slot.hpp
@@ -70,7 +71,6 @@ leasehold_add_component(actors
   PRIVATE_HEADERS
     leasehold/caf_extensions/scheduler_choice.hpp
     leasehold/fleet/look_messages.hpp
-    leasehold/protocol/actor_time.hpp
     leasehold/protocol/call_repeats.hpp
     leasehold/protocol/common_messages.hpp
     leasehold/protocol/entity_messages.hpp

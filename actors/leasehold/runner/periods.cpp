@@ -44,19 +44,25 @@ std::expected<periodic_call, std::string> spell_out(run_work call,
   return periodic_call{std::move(call), std::move(terms), present->is_date};
 }
 
-std::string slow_clock_problem(const run_work& call, std::int64_t called_us,
-                               duration lag) {
-  if (call.every.empty() || lag <= tolerated_skew)
-    return {};
+void doubt_slow_clock(fleet::veto& refusal, const run_work& call,
+                      std::int64_t called_us, std::int64_t store_us,
+                      std::int64_t own_us) {
+  // The call is in the past, even if the clock has been set back since.
+  const duration lag{store_us - std::max(own_us, called_us)};
+  if (refusal.code != ec::not_due || call.every.empty()
+      || lag <= tolerated_skew)
+    return;
   auto present = period_at(call.every, called_us + lag.count());
   if (!present || present->due_us == call.due_us)
-    return {};
-  return printable(call.work_id) + " is done for " + due_text(call.due_us)
+    return;
+  refusal
+    = {ec::config_invalid,
+       printable(call.work_id) + " is done for " + due_text(call.due_us)
          + ", but this machine's clock is "
          + format_duration(std::chrono::round<std::chrono::seconds>(lag))
          + " behind the store's, by which it is due for "
          + due_text(present->due_us)
-         + "; correct the clock that is wrong, or name the time with due";
+         + "; correct the clock that is wrong, or name the time with due"};
 }
 
 } // namespace leasehold::internal

@@ -4,6 +4,7 @@
 // Each way to run work gets them from here.
 #pragma once
 
+#include "leasehold/fleet/wishes.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/protocol/run_terms.hpp"
 
@@ -25,10 +26,12 @@ struct periodic_call {
 std::expected<periodic_call, std::string>
 spell_out(run_work call, run_terms terms, bool runs_again, std::int64_t now_us);
 
-/// Why a call with `every` must not take its period for done: the clock that it
-/// read at `called_us` is `lag` behind the store's, for which the next period
-/// has begun. Empty if that is not so.
-std::string slow_clock_problem(const run_work& call, std::int64_t called_us,
-                               duration lag);
+/// Turns `not_due` into an error if this machine's clock is so far behind the
+/// store's that the next period had begun there at the call. A scheduler on
+/// another machine may have meant that period. `store_us` and `own_us` are the
+/// present times of the two clocks.
+void doubt_slow_clock(fleet::veto& refusal, const run_work& call,
+                      std::int64_t called_us, std::int64_t store_us,
+                      std::int64_t own_us);
 
 } // namespace leasehold::internal

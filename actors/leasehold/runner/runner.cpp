@@ -513,24 +513,15 @@ private:
                 auto& whom = own->second;
                 auto plan = plan_start(whom.request, what, whom.options->terms,
                                        policy_, got);
-                if (plan.refusal.code == ec::not_due)
-                  doubt_slow_clock(whom, got.now_us, plan.refusal);
+                if (!is_in_memory(io_->store()))
+                  doubt_slow_clock(plan.refusal, whom.request,
+                                   whom.options->terms.called_us, got.now_us,
+                                   system_store_clock()());
                 if (plan.refusal.code == ec::none)
                   admit(whom, plan);
                 else
                   answer_grant(whom.actor, plan.start, plan.refusal);
               });
-  }
-
-  /// A scheduler on another machine may have started `x` for the next period.
-  void doubt_slow_clock(const call& x, std::int64_t store_us,
-                        fleet::veto& refusal) {
-    if (is_in_memory(io_->store()))
-      return;
-    auto why = slow_clock_problem(x.request, x.options->terms.called_us,
-                                  duration{store_us - system_store_clock()()});
-    if (!why.empty())
-      refusal = {ec::config_invalid, std::move(why)};
   }
 
   void admit(call& whom, const start_plan& plan) {
