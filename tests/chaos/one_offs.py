@@ -58,7 +58,8 @@ class Fleet:
         self.folder = folder
         self.members = {}
         pattern = f"{prefix}-{{1..{count}}}"
-        command = "echo {work} $LEASEHOLD_TOKEN >>begun; sleep 0.2; exit 10"
+        command = ("echo $LEASEHOLD_WORK_ID $LEASEHOLD_TOKEN >>begun; "
+                   "sleep 0.2; exit 10")
         (folder / "pool.yaml").write_text(json.dumps({
             "version": 1, "store": {"url": STORE},
             "pools": [{"name": "orders", "work": {"range": pattern},
