@@ -39,7 +39,7 @@ std::vector<backend::outcome> all_failed(std::size_t n, ec code,
 template <class T>
 std::vector<T> take(std::vector<T>& all, std::size_t& next, std::size_t count) {
   if (count == all.size())
-    return std::move(all);
+    return std::exchange(all, {});
   auto part = std::span{all}.subspan(std::exchange(next, next + count), count);
   return {std::from_range, std::views::as_rvalue(part)};
 }
