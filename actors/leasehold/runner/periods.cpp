@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/runner/periods.hpp"
 
-#include "leasehold/identifier.hpp"
-#include "leasehold/schedule/due_text.hpp"
 #include "leasehold/schedule/period.hpp"
 
 namespace leasehold::internal {
@@ -42,27 +40,6 @@ std::expected<periodic_call, std::string> spell_out(run_work call,
   if (terms.late_after <= duration::zero())
     terms.late_after = present->late_after;
   return periodic_call{std::move(call), std::move(terms), present->is_date};
-}
-
-void doubt_slow_clock(fleet::veto& refusal, const run_work& call,
-                      std::int64_t called_us, std::int64_t store_us,
-                      std::int64_t own_us) {
-  // The call is in the past, even if the clock has been set back since.
-  const duration lag{store_us - std::max(own_us, called_us)};
-  if (refusal.code != ec::not_due || call.every.empty()
-      || lag <= tolerated_skew)
-    return;
-  auto present = period_at(call.every, called_us + lag.count());
-  if (!present || present->due_us == call.due_us)
-    return;
-  refusal
-    = {ec::config_invalid,
-       printable(call.work_id) + " is done for " + due_text(call.due_us)
-         + ", but this machine's clock is "
-         + format_duration(std::chrono::round<std::chrono::seconds>(lag))
-         + " behind the store's, by which it is due for "
-         + due_text(present->due_us)
-         + "; correct the clock that is wrong, or name the time with due"};
 }
 
 } // namespace leasehold::internal

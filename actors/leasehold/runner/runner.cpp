@@ -511,12 +511,12 @@ private:
                     || own->second.actor.id() != asker)
                   return;
                 auto& whom = own->second;
+                // A store in memory may have a simulated clock.
+                auto own_us = is_in_memory(io_->store())
+                                ? got.now_us
+                                : system_store_clock()();
                 auto plan = plan_start(whom.request, what, whom.options->terms,
-                                       policy_, got);
-                if (!is_in_memory(io_->store()))
-                  doubt_slow_clock(plan.refusal, whom.request,
-                                   whom.options->terms.called_us, got.now_us,
-                                   system_store_clock()());
+                                       policy_, got, own_us);
                 if (plan.refusal.code == ec::none)
                   admit(whom, plan);
                 else

@@ -5,13 +5,37 @@
 #include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/schedule/period.hpp"
 #include "leasehold/slot/old_state.hpp"
 
 namespace leasehold::internal {
 
+namespace {
+
+/// A period is not `done` for a caller whose clock is `lag` behind the store's,
+/// if the next one had begun there. A scheduler on another machine may have
+/// meant that one.
+fleet::veto unless_clock_is_slow(fleet::veto done, const run_work& call,
+                                 std::int64_t called_us, duration lag) {
+  if (done.code != ec::not_due || call.every.empty() || lag <= tolerated_skew)
+    return done;
+  auto present = period_at(call.every, called_us + lag.count());
+  if (!present || present->due_us == call.due_us)
+    return done;
+  return {ec::config_invalid,
+          printable(call.work_id) + " is done for " + due_text(call.due_us)
+            + ", but this machine's clock is "
+            + format_duration(std::chrono::round<std::chrono::seconds>(lag))
+            + " behind the store's, by which it is due for "
+            + due_text(present->due_us)
+            + "; correct the clock that is wrong, or name the time with due"};
+}
+
+} // namespace
+
 start_plan plan_start(const run_work& call, const slot_asks& grant,
                       const run_terms& terms, const run_policy& policy,
-                      const backend::listing& got) {
+                      const backend::listing& got, std::int64_t own_us) {
   if (is_outage(got.code) || got.also == ec::schema_outdated)
     return {{grant.number}, {got.code, got.detail}};
   backend::row none;
@@ -19,10 +43,13 @@ start_plan plan_start(const run_work& call, const slot_asks& grant,
   const auto& record = got.rows.empty() ? none : got.rows.front();
   auto past = got.rows.empty() ? fleet::unit_past{}
                                : fleet::past_of(record, got.now_us);
+  // The call is in the past, even if the clock has been set back since.
+  const duration lag{got.now_us - std::max(own_us, terms.called_us)};
   if (call.due_us != 0 && (!policy.runs_again || !past.ledger))
     if (auto why = fleet::refuse_if_done(record, past, call.due_us, got.now_us);
         why.code != ec::none)
-      return {{grant.number}, std::move(why)};
+      return {{grant.number},
+              unless_clock_is_slow(std::move(why), call, terms.called_us, lag)};
   if (got.rows.empty())
     return {{grant.number}};
   run_note note;

@@ -23,9 +23,9 @@ struct start_plan {
 /// Decides from a unit's history whether a RUNNER's run starts, and with which
 /// state. The unit's failure count and schedule do not hold the run back, but
 /// are copied into its history entry. `got` is the unit's record with its
-/// history, read under the lease.
+/// history, read under the lease, and `own_us` this machine's time by then.
 start_plan plan_start(const run_work& call, const slot_asks& grant,
                       const run_terms& terms, const run_policy& policy,
-                      const backend::listing& got);
+                      const backend::listing& got, std::int64_t own_us);
 
 } // namespace leasehold::internal
