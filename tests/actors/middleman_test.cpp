@@ -90,6 +90,20 @@ BOOST_AUTO_TEST_CASE(nothing_is_acquired_for_another_process) {
   BOOST_TEST(data.list({}).rows.empty());
 }
 
+BOOST_AUTO_TEST_CASE(another_process_learns_why_a_lease_was_released) {
+  using backend::operation;
+  auto afar = from_afar(store);
+  auto run = [&](const operation& op) {
+    return ask<store_reply>(afar, store_request{{op}}).value().outcomes.at(0);
+  };
+  auto first = run(operation::acquire("w", "a", 1h));
+  run(operation::release(
+    internal::token_access::make("w", "a", first.number, 0),
+    exit_mode::abandoned, {.reason = release_reason::handover}));
+  BOOST_TEST((run(operation::acquire("w", "b", 1h)).previous.reason
+              == release_reason::handover));
+}
+
 BOOST_AUTO_TEST_CASE(a_deadline_on_the_clock_of_another_process_is_ignored) {
   auto sessions = internal::spawn_backends(
     server.sys, [this] { return data.share(); }, 2);

@@ -4,6 +4,7 @@
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/backend/overlapping_calls.hpp"
 #include "leasehold/blocking.hpp"
+#include "leasehold/leasehold.hpp"
 
 #include <boost/test/unit_test.hpp>
 
@@ -74,6 +75,41 @@ BOOST_AUTO_TEST_CASE(a_slow_call_holds_up_only_the_calls_on_its_work_id) {
   goes_on.count_down();
   BOOST_TEST((first.get() && second.get()));
   BOOST_TEST(held.read().value().state.value_or("") == "2");
+}
+
+// contract 558
+BOOST_AUTO_TEST_CASE(nor_does_it_hold_up_calls_that_arrive_with_those) {
+  std::latch is_busy{1};
+  std::latch both_are_sent{1};
+  // The observer keeps the LEASE from reading its mailbox.
+  auto observer = stream_events_to({[&](const event_view& x) {
+    if (x.kind == event_kind::acquire && x.work_id == "busy") {
+      is_busy.count_down();
+      both_are_sent.wait();
+    }
+  }});
+  lease_system sys;
+  caf::scoped_actor self{sys};
+  auto lease
+    = *spawn_lease(sys, spawn_backend(sys, std::make_unique<slow_store>(this)),
+                   {.holder_id = "a", .ttl = 1h, .observer = observer});
+  auto token_from = [](auto request) {
+    token result;
+    std::move(request).receive([&](const grant& x) { result = x.tok; },
+                               [](const caf::error&) {});
+    return result;
+  };
+  auto tok = token_from(post(self, acquire_request{"w"}).request(lease, 1min));
+  post_anon(lease, checkpoint_request{tok, "1"});
+  hangs.wait();
+  post_anon(lease, acquire_request{"busy"});
+  is_busy.wait();
+  post_anon(lease, checkpoint_request{tok, "2"});
+  auto other = post(self, acquire_request{"u"}).request(lease, 1min);
+  both_are_sent.count_down();
+  BOOST_TEST(token_from(std::move(other)).work_id() == "u");
+  goes_on.count_down();
+  caf::anon_send_exit(lease, caf::exit_reason::user_shutdown);
 }
 
 BOOST_AUTO_TEST_SUITE_END()
