@@ -183,7 +183,7 @@ private:
         lapsed.push_back(std::move(x));
       }
     }
-    erase(std::move(deletions),
+    erase(deletions,
           [this, lapsed = std::move(lapsed)] { erase_lapsed(lapsed); });
   }
 
@@ -195,17 +195,13 @@ private:
     cursor_ = skips ? cursor_after_kind(last) : last;
   }
 
-  void erase(std::vector<backend::operation> ops, std::function<void()> then) {
-    std::vector<bool> deletes;
-    deletes.reserve(ops.size());
-    for (const auto& op : ops)
-      deletes.push_back(op.kind == backend::op_kind::forget);
-    execute(std::move(ops), [this, deletes = std::move(deletes),
-                             then = std::move(then)](auto& outcomes) {
+  void erase(const std::vector<backend::operation>& ops,
+             std::function<void()> then) {
+    execute(ops, [this, ops, then = std::move(then)](auto& outcomes) {
       const backend::outcome* failure = nullptr;
-      for (std::size_t i = 0; i < deletes.size(); ++i)
+      for (std::size_t i = 0; i < ops.size(); ++i)
         if (auto& got = outcomes[i]; got.ok())
-          deleted_ += deletes[i] ? 1u : 0u;
+          deleted_ += ops[i].kind == backend::op_kind::forget ? 1u : 0u;
         else if (got.code != ec::fenced && got.code != ec::lease_expired)
           failure = &got;
       failure == nullptr ? then() : end_with(*failure);
@@ -240,7 +236,7 @@ private:
                  || (got.code == ec::store_failed && is_under_prefix(x)))
           failure = got;
       }
-      erase(std::move(ends), [this, failure] {
+      erase(ends, [this, failure] {
         if (failure.ok() && !is_last_page_)
           read_page();
         else

@@ -26,21 +26,18 @@ bool ends_in_lapse(const backend::row& record) {
 } // namespace
 
 list_status list_status_of(std::span<const run_record> lines) {
-  list_status result;
   auto has_run = false;
   for (const auto& x : lines) {
-    if (x.note.is_removed || is_note_of_pool(x.note)) {
-      result = {is_note_of_pool(x.note),
-                x.note.is_removed,
-                x.note.is_removed && has_run,
-                x.note.pool,
-                x.holder_id,
-                x.note.list};
-      break;
-    }
+    if (x.note.is_removed || is_note_of_pool(x.note))
+      return {is_note_of_pool(x.note),
+              x.note.is_removed,
+              x.note.is_removed && has_run,
+              x.note.pool,
+              x.holder_id,
+              x.note.list};
     has_run = has_run || !(internal::is_mark(x.ending) || x.note.is_lock);
   }
-  return result;
+  return {};
 }
 
 bool list_status_needs_update(const backend::row& record, std::int64_t now_us,

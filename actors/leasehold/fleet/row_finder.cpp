@@ -13,8 +13,8 @@ row_finder::row_finder(std::vector<std::string> work_ids)
   std::ranges::sort(ids_);
 }
 
-backend::list_query row_finder::query() const {
-  backend::list_query result;
+backend::list_query row_finder::query(backend::list_query parts) const {
+  auto result = std::move(parts);
   result.limit = page_rows;
   auto& first = ids_[next_];
   if (next_ + 1 == ids_.size()) {
@@ -38,6 +38,19 @@ void row_finder::take(const backend::listing& page, const on_row& found) {
   else
     for (; !done(); ++next_)
       found(ids_[next_], nullptr);
+}
+
+void find_rows(port& io, row_finder finder, const backend::list_query& parts,
+               on_row_of_page found, std::function<void()> then) {
+  if (finder.done())
+    return then();
+  auto query = finder.query(parts);
+  io.list(std::move(query), [&io, finder = std::move(finder), parts,
+                             found = std::move(found),
+                             then = std::move(then)](auto& page) mutable {
+    finder.take(page, [&](auto& id, auto* x) { found(id, x, page); });
+    find_rows(io, std::move(finder), parts, std::move(found), std::move(then));
+  });
 }
 
 } // namespace leasehold::fleet

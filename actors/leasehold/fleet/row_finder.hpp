@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/backend/store.hpp"
+#include "leasehold/fleet/port.hpp"
 
 #include <functional>
 #include <string>
@@ -10,6 +10,12 @@
 namespace leasehold::fleet {
 
 inline constexpr std::uint32_t page_rows = 1000;
+
+/// How many of the `waiting` records to read together. If they are few, each
+/// gets a query of its own.
+inline std::size_t records_at_once(std::size_t waiting) {
+  return waiting <= 8 ? 1 : page_rows;
+}
 
 /// Finds the rows of many work IDs with few list queries, by skipping long
 /// ranges of other rows.
@@ -25,8 +31,8 @@ public:
     return next_ == ids_.size();
   }
 
-  /// @pre !done()
-  backend::list_query query() const;
+  /// `parts` says what the rows carry, such as their details. @pre !done()
+  backend::list_query query(backend::list_query parts = {}) const;
 
   /// Takes the answer to `query`, and calls `found` for each work ID that the
   /// page shows to be present or absent.
@@ -37,5 +43,13 @@ private:
   std::size_t next_ = 0;
   std::string cursor_;
 };
+
+/// As row_finder::on_row, with the page. If that has failed, the row is null.
+using on_row_of_page = std::function<void(
+  const std::string& work_id, const backend::row*, const backend::listing&)>;
+
+/// Reads all pages of `finder` through `io`, and then calls `then`.
+void find_rows(port& io, row_finder finder, const backend::list_query& parts,
+               on_row_of_page found, std::function<void()> then);
 
 } // namespace leasehold::fleet

@@ -85,12 +85,6 @@ struct unit_past {
   std::int64_t due_of_state() const {
     return unfinished_us != 0 && ledger ? ledger->origin.due_us : 0;
   }
-
-  /// Identifies an unfinished checkpoint by its due time, or else by the start
-  /// of its first run; 0 if there is none. See run_note::discarded_us.
-  std::int64_t time_of_state() const {
-    return due_of_state() != 0 ? due_of_state() : unfinished_us;
-  }
 };
 
 /// Evaluates a row that was listed with its details and history.

@@ -3,7 +3,6 @@
 
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/session.hpp"
@@ -21,16 +20,14 @@ namespace {
 using grants = std::map<std::string, transfer>;
 
 void drop_ended(session& steps, grants& running, const wish& pause) {
-  for (row_finder finder{{std::from_range, std::views::keys(running)}};
-       !finder.done();)
-    finder.take(
-      steps.list(finder.query()), [&](auto& id, const backend::row* x) {
-        if (x == nullptr || !is_held(*x, steps.now_us())
-            || (pause.until_us != 0 && x->acquired_us >= pause.until_us))
-          running.erase(id);
-        else
-          running[id] = {x->holder_id, x->number};
-      });
+  std::vector<std::string> ids{std::from_range, std::views::keys(running)};
+  steps.each_row(std::move(ids), {}, [&](auto& id, const backend::row* x) {
+    if (x == nullptr || !is_held(*x, steps.now_us())
+        || (pause.until_us != 0 && x->acquired_us >= pause.until_us))
+      running.erase(id);
+    else
+      running[id] = {x->holder_id, x->number};
+  });
 }
 
 blocking::result<resume_report> end_wishes(backend::store& store,
@@ -124,8 +121,9 @@ pause(backend::store& store, const pause_request& request, const waiter& wait) {
     // read the pauses. So at least one side sees the other.
     steps.write(written, request.period, warning);
     grants running;
-    steps.each_held(request.prefix, [&](const backend::row& x) {
-      if (!request.is_exact || x.work_id == request.prefix)
+    steps.each_unit(request.prefix, [&](const backend::row& x) {
+      if (is_held(x, steps.now_us())
+          && (!request.is_exact || x.work_id == request.prefix))
         running[x.work_id] = {x.holder_id, x.number};
     });
     auto all = to_view(steps.list(view_query()));

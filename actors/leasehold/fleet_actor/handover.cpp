@@ -55,11 +55,7 @@ public:
 
 private:
   void find(std::vector<std::string> ids, const row_finder::on_row& found) {
-    for (row_finder finder{std::move(ids)}; !finder.done();) {
-      auto query = finder.query();
-      query.with_details = true;
-      finder.take(steps_.list(query), found);
-    }
+    steps_.each_row(std::move(ids), {.with_details = true}, found);
   }
 
   void add(const std::string& id, const backend::row* x) {
@@ -110,8 +106,9 @@ private:
                    drain_.stop ? request_.finish + wish_life : request_.drain,
                    drain_warning_);
     }
-    steps_.each_held("", [&](const backend::row& x) {
-      if (x.holder_id == from && !is_place_of_pool(all, x.work_id))
+    steps_.each_unit("", [&](const backend::row& x) {
+      if (is_held(x, steps_.now_us()) && x.holder_id == from
+          && !is_place_of_pool(all, x.work_id))
         add(x.work_id, &x);
     });
     if (!drains && wish_.units.empty())

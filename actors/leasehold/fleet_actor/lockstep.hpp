@@ -3,9 +3,8 @@
 
 #include "leasehold/support/threads.hpp"
 
-#include <condition_variable>
 #include <functional>
-#include <mutex>
+#include <semaphore>
 
 namespace leasehold::fleet {
 
@@ -16,49 +15,37 @@ public:
   /// `body` begins at the first `resume`, and must not throw.
   explicit lockstep(std::function<void()> body)
     : thread_(internal::start_thread([this, run = std::move(body)] {
-        await(turn::body);
+        turn_of_body_.acquire();
         run();
-        pass(turn::over);
+        is_over_ = true;
+        turn_of_owner_.release();
       })) {
     // nop
   }
 
   /// Resumes the body until it has returned.
   ~lockstep() {
-    while (turn_ != turn::over)
+    while (!is_over_)
       resume();
     thread_.join();
   }
 
   /// For the owner: waits until the body yields or returns.
   void resume() {
-    pass(turn::body);
-    await(turn::owner);
+    turn_of_body_.release();
+    turn_of_owner_.acquire();
   }
 
   /// For the body: waits for the next `resume`.
   void yield() {
-    pass(turn::owner);
-    await(turn::body);
+    turn_of_owner_.release();
+    turn_of_body_.acquire();
   }
 
 private:
-  enum class turn : std::uint8_t { owner, body, over };
-
-  void pass(turn next) {
-    std::lock_guard guard{mtx_};
-    turn_ = next;
-    changed_.notify_one();
-  }
-
-  void await(turn own) {
-    std::unique_lock guard{mtx_};
-    changed_.wait(guard, [&] { return turn_ == own || turn_ == turn::over; });
-  }
-
-  std::mutex mtx_;
-  std::condition_variable changed_;
-  turn turn_ = turn::owner;
+  std::binary_semaphore turn_of_body_{0};
+  std::binary_semaphore turn_of_owner_{0};
+  bool is_over_ = false;
   std::thread thread_;
 };
 

@@ -30,7 +30,7 @@ veto refuse_for_other_time(const std::string& title, const unit_past& past,
   if (past.unfinished_us != 0)
     return {ec::invalid_argument,
             title + " has the unfinished checkpoint of "
-              + due_text(past.time_of_state())
+              + due_text(own_us != 0 ? own_us : past.unfinished_us)
               + "; finish that run with trigger"
               + (own_us == 0 ? "" : " --due " + due_text(own_us))
               + ", or add --discard"

@@ -65,21 +65,17 @@ std::optional<backend::row> session::read_past(const std::string& work_id) {
   return rows.empty() ? std::nullopt : std::optional{std::move(rows.front())};
 }
 
-void session::each_held(const std::string& prefix,
-                        const std::function<void(const backend::row&)>& visit) {
-  each_unit(prefix, [&](const backend::row& x) {
-    if (is_held(x, now_us_))
-      visit(x);
-  });
+void session::each_row(std::vector<std::string> work_ids,
+                       const backend::list_query& parts,
+                       const row_finder::on_row& visit) {
+  for (row_finder finder{std::move(work_ids)}; !finder.done();)
+    finder.take(list(finder.query(parts)), visit);
 }
 
 void session::each_past(std::vector<std::string> work_ids,
                         const row_finder::on_row& visit) {
-  for (row_finder finder{std::move(work_ids)}; !finder.done();) {
-    auto query = finder.query();
-    query.with_details = query.with_history = true;
-    finder.take(list(query), visit);
-  }
+  each_row(std::move(work_ids), {.with_details = true, .with_history = true},
+           visit);
 }
 
 void session::each_unit(const std::string& prefix,

@@ -60,16 +60,17 @@ public:
   void each_unit(const std::string& prefix,
                  const std::function<void(const backend::row&)>& visit);
 
-  /// Visits the records of these units, with their histories.
+  /// Visits the records of these units. See row_finder::query for `parts`.
+  void each_row(std::vector<std::string> work_ids,
+                const backend::list_query& parts,
+                const row_finder::on_row& visit);
+
+  /// As `each_row`, with details and histories.
   void each_past(std::vector<std::string> work_ids,
                  const row_finder::on_row& visit);
 
   /// The record of one unit, with its history.
   std::optional<backend::row> read_past(const std::string& work_id);
-
-  /// Visits the held leases whose work IDs begin with `prefix`.
-  void each_held(const std::string& prefix,
-                 const std::function<void(const backend::row&)>& visit);
 
   /// From now on, `text` is appended to the message of each failure of the
   /// store.

@@ -29,14 +29,12 @@ void each_alarm(session& steps, const std::set<std::string>& names, F visit) {
   std::vector<std::string> ids;
   for (auto& name : names)
     entity_of[ids.emplace_back(alarm_of_entity(name))] = &name;
-  for (row_finder finder{std::move(ids)}; !finder.done();) {
-    auto query = finder.query();
-    query.with_state = query.only_small_states = true;
-    finder.take(steps.list(query), [&](auto& id, const backend::row* x) {
-      visit(*entity_of.at(id), x,
-            x != nullptr ? decode_alarm(x->state) : alarm_record{});
-    });
-  }
+  auto decode = [&](const std::string& id, const backend::row* x) {
+    visit(*entity_of.at(id), x,
+          x != nullptr ? decode_alarm(x->state) : alarm_record{});
+  };
+  steps.each_row(std::move(ids),
+                 {.with_state = true, .only_small_states = true}, decode);
 }
 
 /// The entities under `prefix` whose alarms may be failing.

@@ -53,8 +53,8 @@ constexpr duration handover_poll = 50ms;
 // The longest that an ending pool waits for the removal of its record.
 constexpr duration leave_limit = 1s;
 
-agent::settings with_defaults(agent::settings how) {
-  auto& x = how.wanted;
+member_settings with_defaults(member_settings how) {
+  auto& x = how.pool;
   x.poll = x.poll <= 0s ? 1s : std::min<duration>(x.poll, 24h);
   if (x.weight != 0 && x.share == share_mode::greedy)
     x.share = share_mode::even;
@@ -65,34 +65,30 @@ agent::settings with_defaults(agent::settings how) {
 
 } // namespace
 
-agent::agent(port& io, dispatcher& permits, settings how)
+agent::agent(port& io, dispatcher& permits, member_settings how)
   : io_(io), permits_(permits), how_(with_defaults(std::move(how))),
-    view_poller_(io, internal::reserved_prefix, how_.wanted.poll,
+    view_poller_(io, internal::reserved_prefix, how_.pool.poll,
                  [this](const view_poller::news& x) { on_read(x); }),
     membership_(io,
-                std::clamp(how_.ttl, least_record_polls * how_.wanted.poll,
-                           most_record_polls * how_.wanted.poll),
+                std::clamp(how_.ttl, least_record_polls * how_.pool.poll,
+                           most_record_polls * how_.pool.poll),
                 how_.random,
                 [this](const backend::outcome& x) { on_membership(x); }),
-    scan_(io, permits,
-          {how_.holder_id, how_.idle,
-           how_.wanted.poll
-             * (is_greedy() ? greedy_takeover_polls : takeover_polls),
-           how_.random}),
-    planner_(io, permits,
-             {how_.wanted, view_poller_, how_.holder_id, how_.ttl,
-              how_.observer, how_.random, how_.rerun, how_.backoff,
-              how_.failures, how_.max_held != 0, track_, how_.skips_retired,
-              [this] { return removals_.list(); }}),
-    removals_(io, permits, planner_,
-              {self_, how_.ttl, how_.wanted.poll, how_.random}) {
-  self_.pool = how_.wanted.name;
+    scan_(
+      io, permits,
+      {how_.holder_id, how_.idle,
+       how_.pool.poll * (is_greedy() ? greedy_takeover_polls : takeover_polls),
+       how_.random}),
+    planner_(io, permits, how_, view_poller_, track_,
+             [this] { return removals_.list(); }),
+    removals_(io, permits, planner_, how_, self_) {
+  self_.pool = how_.pool.name;
   self_.holder_id = how_.holder_id;
   self_.contact = how_.contact;
   self_.version = LEASEHOLD_VERSION;
-  self_.weight = std::max(how_.wanted.weight, 1u);
-  self_.semaphore = how_.wanted.semaphore;
-  self_.places = how_.wanted.places;
+  self_.weight = std::max(how_.pool.weight, 1u);
+  self_.semaphore = how_.pool.semaphore;
+  self_.places = how_.pool.places;
 }
 
 // -- starting and stopping the pool -------------------------------------------
@@ -257,7 +253,7 @@ void agent::review(unit& x) {
     if (x.state.waits && (permits_.limit || is_blocked()))
       orders_.emplace_back(orders::recall{x.index});
   } else if (x.state.phase == unit_phase::running && !all.wishes.empty()) {
-    auto notice = handover_poll + (store_notifies_ ? 0s : how_.wanted.poll);
+    auto notice = handover_poll + (store_notifies_ ? 0s : how_.pool.poll);
     if (auto* cause = interruption(all, *x.id, x.number,
                                    view_poller_.store_now() - notice.count()))
       interrupt(x, veto_of(cause, *x.id));
@@ -343,12 +339,12 @@ void agent::interrupt(unit& x, veto why) {
   if (permits_.step(x, unit_events::interrupt{why.code})
       == internal::unit_effect::none)
     return;
-  how_.wanted.observer->on_event({.kind = event_kind::fleet_interrupt,
-                                  .work_id = *x.id,
-                                  .result = {.detail = why.detail},
-                                  .reason = why.code == ec::paused
-                                              ? release_reason::pause
-                                              : release_reason::handover});
+  how_.pool.observer->on_event({.kind = event_kind::fleet_interrupt,
+                                .work_id = *x.id,
+                                .result = {.detail = why.detail},
+                                .reason = why.code == ec::paused
+                                            ? release_reason::pause
+                                            : release_reason::handover});
   orders_.emplace_back(
     orders::interrupt{x.index, {x.number, why.code, std::move(why.detail)}});
 }
@@ -392,7 +388,7 @@ void agent::on_read(const view_poller::news& what) {
     replan();
   }
   if (what.is_poll || what.former != nullptr)
-    how_.wanted.observer->on_event(
+    how_.pool.observer->on_event(
       {.kind = event_kind::fleet_view, .view = &view_poller_.seen()});
   tick();
 }
@@ -401,7 +397,7 @@ void agent::on_refusal(const snapshot& read) {
   auto& got = read.records;
   if (got.also == ec::schema_missing) {
     // The slots try their leases, and report what is missing.
-    if (how_.wanted.schedule)
+    if (how_.pool.schedule)
       warn("members and wishes cannot be read", got.code, got.detail);
     set_limit(std::nullopt);
   } else if (!read.has_members) {
@@ -451,7 +447,7 @@ void agent::on_membership(const backend::outcome& got) {
 
 void agent::warn(const std::string& part, ec code, const std::string& detail) {
   if (warned_.insert(part).second)
-    how_.wanted.observer->on_event(
+    how_.pool.observer->on_event(
       {.kind = event_kind::fleet_warning,
        .result = {.code = code, .detail = part + ": " + detail}});
 }
@@ -463,7 +459,7 @@ void agent::announce(const std::vector<wish>& former) {
       known.emplace(x.kind, x.subject, x.since_us);
     for (auto& x : these)
       if (!known.contains({x.kind, x.subject, x.since_us})) {
-        how_.wanted.observer->on_event(
+        how_.pool.observer->on_event(
           {.kind = event_kind::fleet_wish, .wish = &x, .in_force = in_force});
         if (in_force && x.kind == wish_kind::trigger && how_.failures)
           for (auto& each : x.units)
@@ -479,7 +475,7 @@ void agent::announce(const std::vector<wish>& former) {
 void agent::gather() {
   auto& all = view_poller_.seen();
   auto before = std::exchange(polled_us_, all.now_us);
-  auto wait = is_greedy() ? greedy_gather : gather_polls * how_.wanted.poll;
+  auto wait = is_greedy() ? greedy_gather : gather_polls * how_.pool.poll;
   if (gathering_) {
     gathering_ = gather_until_ != not_planned;
     return;
@@ -537,16 +533,16 @@ void agent::replan() {
   // `max_held`. That enlarges the shares of the others.
   self_.max_held = scan_.comes_last ? std::max(self_.held, 1u) : how_.max_held;
   auto before = std::exchange(
-    plan_, plan_share(view_poller_.seen(), self_, how_.wanted.share, gave_us_));
+    plan_, plan_share(view_poller_.seen(), self_, how_.pool.share, gave_us_));
   if (scan_.comes_last && !plan_.drained)
     plan_.limit = now - track_.failed_at() < trial_pause ? 0u : 1u;
-  planner_.head_start = plan_.members > 1 ? how_.wanted.poll + how_.idle : 0s;
+  planner_.head_start = plan_.members > 1 ? how_.pool.poll + how_.idle : 0s;
   if (plan_.epoch != before.epoch || gathering_)
     epoch_began_ = now;
   if (plan_.members != before.members || plan_.share != before.share)
-    how_.wanted.observer->on_event({.kind = event_kind::fleet_share,
-                                    .members = plan_.members,
-                                    .share = plan_.share});
+    how_.pool.observer->on_event({.kind = event_kind::fleet_share,
+                                  .members = plan_.members,
+                                  .share = plan_.share});
   if (refused_ && !plan_.drained)
     set_limit(std::nullopt);
   else if (!gathering_ || plan_.drained)
@@ -562,7 +558,7 @@ void agent::replan() {
         && (x.seen == availability::elsewhere
             || waiting <= plan_.held_by_others)
         && !std::exchange(x.told_elsewhere, true))
-      how_.wanted.observer->on_event(
+      how_.pool.observer->on_event(
         {.kind = event_kind::fleet_elsewhere, .work_id = *x.id});
 }
 
@@ -595,7 +591,7 @@ void agent::set_limit(std::optional<std::uint32_t> limit) {
 
 void agent::give_surplus() {
   if (plan_.surplus == 0 || refused_
-      || io_.now() - epoch_began_ < settle_polls * how_.wanted.poll)
+      || io_.now() - epoch_began_ < settle_polls * how_.pool.poll)
     return;
   std::vector<unit*> movable;
   for (auto& x : permits_.units)
@@ -619,11 +615,11 @@ void agent::give_surplus() {
 // -- following the timetable, handovers and triggers --------------------------
 
 void agent::follow_timetable() {
-  if (!how_.wanted.current_timetable)
+  if (!how_.pool.current_timetable)
     return;
-  auto times = how_.wanted.current_timetable();
+  auto times = how_.pool.current_timetable();
   times.rerun = rerun_in_force(times.rerun);
-  if (!apply_timetable(times, how_.wanted, how_.rerun, how_.backoff))
+  if (!apply_timetable(times, how_.pool, how_.rerun, how_.backoff))
     return;
   self_.rerun = {};
   self_.due_us = self_.next_us = self_.schedule_id = 0;

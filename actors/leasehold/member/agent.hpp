@@ -21,23 +21,7 @@ namespace leasehold::fleet {
 /// holders.
 class agent {
 public:
-  struct settings {
-    options wanted;
-    std::string holder_id;
-    std::string contact;
-    std::uint32_t max_held;
-    duration ttl;
-    duration idle;
-    duration rerun;
-    random_source_ptr random;
-    duration backoff;
-    /// Null if failures are not counted.
-    std::function<failure_policy()> failures;
-    event_stream_ptr observer;
-    bool skips_retired = false;
-  };
-
-  agent(port& io, dispatcher& permits, settings how);
+  agent(port& io, dispatcher& permits, member_settings how);
 
   // -- starting and stopping the pool -----------------------------------------
 
@@ -175,12 +159,12 @@ private:
   void warn(const std::string& part, ec code, const std::string& detail);
 
   bool is_greedy() const {
-    return how_.wanted.share == share_mode::greedy;
+    return how_.pool.share == share_mode::greedy;
   }
 
   port& io_;
   dispatcher& permits_;
-  settings how_;
+  member_settings how_;
   view_poller view_poller_;
   membership membership_;
   free_unit_scan scan_;

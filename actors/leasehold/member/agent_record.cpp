@@ -37,8 +37,8 @@ void agent::describe_problems() {
                    "history= at 2 or more",
                    self_.pool});
   removals_.is_list_in_doubt = false;
-  if (how_.wanted.current_problems)
-    for (auto& x : how_.wanted.current_problems()) {
+  if (how_.pool.current_problems)
+    for (auto& x : how_.pool.current_problems()) {
       removals_.is_list_in_doubt
         |= !x.pool.empty() && x.pool == self_.pool && x.work_id.empty();
       all.push_back(std::move(x));
@@ -50,10 +50,10 @@ void agent::describe_work() {
   auto& all = view_poller_.seen();
   self_.list = removals_.list();
   self_.removals = removals_.count();
-  self_.late_after = how_.wanted.late_after;
-  self_.only_triggered = how_.wanted.only_triggered;
+  self_.late_after = how_.pool.late_after;
+  self_.only_triggered = how_.pool.only_triggered;
   describe_problems();
-  if (auto& times = how_.wanted.schedule; !times) {
+  if (auto& times = how_.pool.schedule; !times) {
     self_.rerun = self_.only_triggered ? 0s : how_.rerun;
   } else if (all.now_us >= self_.next_us || all.now_us < self_.due_us) {
     self_.due_us = times->latest(all.now_us);
@@ -63,7 +63,7 @@ void agent::describe_work() {
   }
   auto conflict = schedule_conflict(all, self_);
   if (!std::exchange(has_conflict_, !conflict.empty()) && has_conflict_)
-    how_.wanted.observer->on_event(
+    how_.pool.observer->on_event(
       {.kind = event_kind::fleet_warning,
        .result = {.code = ec::config_invalid, .detail = conflict}});
   auto oldest = std::ranges::find_if(all.members, [this](auto& x) {

@@ -86,7 +86,8 @@ void planner::acquire_for_history_marks() {
   // pending reads are done. They may show that other units began their
   // scheduled runs in time. A late unit has then only been waiting for a
   // permit, and must still run.
-  auto awaits_reads = how_.has_queue && how_.pool.missed == missed_mode::skip
+  auto awaits_reads = how_.max_held != 0
+                      && how_.pool.missed == missed_mode::skip
                       && !reads_.empty();
   if (awaiting_history_mark_.empty() || writing_ > 0 || awaits_reads)
     return;
@@ -140,7 +141,7 @@ void planner::write_history_mark(const token& tok, const prior& found) {
       next_run plan;
       if (auto* x = permits_.find(tok.work_id()); x && record != nullptr)
         plan = plan_run(rules(), facts_of(*x, record, &grant));
-      plan.note.list = how_.list();
+      plan.note.list = list_();
       auto is_needed = plan.act == next_run::action::mark;
       execute_with_retries(
         {is_needed ? release_with_history_mark(

@@ -13,9 +13,6 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// If at most this many records are to be read, each gets a query of its own.
-// More are read in pages.
-constexpr std::size_t few_records = 8;
 // The pause between two polls of the waiting units is this long for each row
 // that was read, up to `longest_watch_pause`. It is never shorter than the
 // pool's `poll`.
@@ -65,14 +62,17 @@ void add_triggers(const view& all, std::int64_t last, unit_facts& facts) {
 
 } // namespace
 
-planner::planner(port& io, dispatcher& permits, settings how)
-  : io_(io), permits_(permits), how_(std::move(how)) {
+planner::planner(port& io, dispatcher& permits, const member_settings& how,
+                 const view_poller& poller, track_record& track,
+                 std::function<std::uint32_t()> list)
+  : io_(io), permits_(permits), how_(how), poller_(poller), track_(track),
+    list_(std::move(list)) {
   // nop
 }
 
 bool planner::needs_entries() const {
   return how_.pool.schedule || how_.pool.only_triggered
-         || how_.track.takes_work_last();
+         || track_.takes_work_last();
 }
 
 // -- calls from the agent -----------------------------------------------------
@@ -150,7 +150,7 @@ bool planner::on_sleep(const unit& x, const internal::slot_sleeps& what) {
   step(*x.id, plan_event::rest);
   // Start a read of the record, which shows whether the unit has succeeded on
   // another member after it failed here.
-  if (how_.track.follows(*x.id))
+  if (track_.follows(*x.id))
     allows(x);
   return has_failed || known.state.has_trigger;
 }
@@ -160,7 +160,7 @@ void planner::on_blocked(const unit& x) {
     step(*x.id, plan_event::block);
   else
     allows(x);
-  if (how_.pool.schedule && pause_of(how_.fleet.seen(), *x.id) != nullptr)
+  if (how_.pool.schedule && pause_of(poller_.seen(), *x.id) != nullptr)
     entries_[*x.id].paused_us = store_now();
 }
 
@@ -228,7 +228,7 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
   auto is_retired = false;
   if (record != nullptr) {
     facts.past = past_of(*record, facts.now_us);
-    how_.track.on_read(*x.id, facts.past, how_.holder_id);
+    track_.on_read(*x.id, facts.past, how_.holder_id);
     is_retired = (grant != nullptr ? record->previous_exit : record->exit)
                  == exit_mode::retired;
     if (!is_retired)
@@ -246,7 +246,7 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
       known.failed = 0;
   }
   auto last = facts.past.last ? facts.past.last->number : 0;
-  if (lacks_history_ || drops_history_) {
+  if (lacks_history()) {
     if (how_.pool.schedule || how_.pool.only_triggered
         || known.rests_until != long_ago)
       found_.misses_history = true;
@@ -257,7 +257,7 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
   // having no history. The planner then adds nothing to that history, such as a
   // skipped run, and leaves it to the unit's next attempt to find the
   // retirement.
-  facts.has_history = !lacks_history_ && !drops_history_ && !is_retired;
+  facts.has_history = !lacks_history() && !is_retired;
   if (!facts.has_history)
     facts.past = {.unfinished_us = facts.past.unfinished_us,
                   .ledger = std::move(facts.past.ledger),
@@ -269,7 +269,7 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
   facts.state = known.digest_of == last ? known.digest : 0;
   facts.owes_retry = !facts.has_history && known.rests_until != long_ago;
   facts.refused_us = known.refused_us;
-  add_triggers(how_.fleet.seen(), std::max(last, known.started), facts);
+  add_triggers(poller_.seen(), std::max(last, known.started), facts);
   add_pool_facts(x, known, facts);
   return facts;
 }
@@ -280,16 +280,16 @@ void planner::add_pool_facts(const unit& x, const entry& known,
     = [&](moment when) { return facts.now_us - (io_.now() - when).count(); };
   facts.known_us = store_time(x.added);
   facts.reachable_since_us = store_time(std::max(x.added, outage_at_));
-  facts.has_other_member = how_.track.has_other_member(*x.id);
+  facts.has_other_member = track_.has_other_member(*x.id);
   facts.has_sounder_peer
     = facts.past.has_failed_twice_on(how_.holder_id)
-      && std::ranges::any_of(how_.fleet.seen().members, [&](const member& who) {
+      && std::ranges::any_of(poller_.seen().members, [&](const member& who) {
            return who.pool == how_.pool.name && !who.drained
                   && !facts.past.has_failed_twice_on(who.holder_id);
          });
-  if (how_.track.takes_work_last())
-    facts.own_failure_us = store_time(how_.track.failed_at());
-  if (!how_.has_queue)
+  if (track_.takes_work_last())
+    facts.own_failure_us = store_time(track_.failed_at());
+  if (how_.max_held == 0)
     return;
   if (auto& last = facts.past.last;
       last && last->note.standing && !last->note.standing->is_triggered)
@@ -409,7 +409,7 @@ void planner::read_next() {
   is_reading_ = true;
   auto batch = std::make_shared<read_queue>();
   std::vector<std::string> ids;
-  for (auto most = queue.size() <= few_records ? 1 : page_rows;
+  for (auto most = records_at_once(queue.size());
        !queue.empty() && ids.size() < most;)
     ids.push_back(batch->insert(queue.extract(queue.begin()))->first);
   read_page(batch, std::make_shared<row_finder>(std::move(ids)));
@@ -417,8 +417,7 @@ void planner::read_next() {
 
 void planner::read_page(const std::shared_ptr<read_queue>& batch,
                         const std::shared_ptr<row_finder>& finder) {
-  auto query = finder->query();
-  query.with_details = query.with_history = true;
+  auto query = finder->query({.with_details = true, .with_history = true});
   io_.list(std::move(query), [this, batch, finder](backend::listing& page) {
     if (page.code == ec::none)
       note_time(page.now_us);

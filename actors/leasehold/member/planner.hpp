@@ -17,6 +17,24 @@ namespace leasehold::fleet {
 
 class row_finder;
 
+/// The settings of a pool. Its agent keeps them up to date, and shares them
+/// with its parts.
+struct member_settings {
+  options pool;
+  std::string holder_id;
+  std::string contact;
+  std::uint32_t max_held;
+  duration ttl;
+  duration idle;
+  duration rerun;
+  random_source_ptr random;
+  duration backoff;
+  /// Null if failures are not counted.
+  std::function<failure_policy()> failures;
+  event_stream_ptr observer;
+  bool skips_retired = false;
+};
+
 /// Holds back the units of a pool that are not due, are backing off or are
 /// quarantined. It reads a unit's record to learn when to try the lease. It
 /// reads the record again under the lease, where no other member can interfere.
@@ -25,25 +43,6 @@ class row_finder;
 /// failing.
 class planner {
 public:
-  struct settings {
-    const options& pool;
-    const view_poller& fleet;
-    std::string holder_id;
-    duration ttl;
-    event_stream_ptr observer;
-    random_source_ptr random;
-    const duration& rerun;
-    const duration& backoff;
-    /// Null if failures are not counted.
-    std::function<failure_policy()> failures;
-    /// The pool has max_held, so due units may have to wait for a permit.
-    bool has_queue;
-    track_record& track;
-    bool skips_retired = false;
-    /// Returns the ID of the pool's list of units: see member::list.
-    std::function<std::uint32_t()> list;
-  };
-
   /// What the planner has found out since the agent last called
   /// `take_findings`.
   struct findings {
@@ -54,7 +53,10 @@ public:
     bool misses_history = false;
   };
 
-  planner(port& io, dispatcher& permits, settings how);
+  /// `list` returns the ID of the pool's list of units: see member::list.
+  planner(port& io, dispatcher& permits, const member_settings& how,
+          const view_poller& poller, track_record& track,
+          std::function<std::uint32_t()> list);
 
   /// Whether the unit may try its lease.
   bool allows(const unit& x);
@@ -210,7 +212,10 @@ private:
 
   port& io_;
   dispatcher& permits_;
-  settings how_;
+  const member_settings& how_;
+  const view_poller& poller_;
+  track_record& track_;
+  std::function<std::uint32_t()> list_;
   findings found_;
   moment outage_at_ = long_ago;
   /// The latest scheduled time for which some unit is known to have begun a

@@ -33,15 +33,11 @@ constexpr duration audit_page_pause = 20ms;
 constexpr duration recheck_pause_per_unit = 10ms;
 constexpr std::size_t most_digests = 64;
 
-// If at most this many records are to be read, each gets a query of its own.
-// More are read in pages.
-constexpr std::size_t few_removals = 8;
-
 } // namespace
 
 removals::removals(port& io, const dispatcher& permits, planner& marks,
-                   settings how)
-  : io_(io), permits_(permits), planner_(marks), how_(std::move(how)) {
+                   const member_settings& how, const member& self)
+  : io_(io), permits_(permits), planner_(marks), how_(how), self_(self) {
   // nop
 }
 
@@ -76,28 +72,27 @@ void removals::on_removed(const std::string& work_id) {
 }
 
 void removals::on_poll(const snapshot& got) {
-  const auto& self = how_.self;
   has_finished_ = false;
-  if (digests_.empty() || digests_.back() != self.digest)
-    digests_.push_back(self.digest);
+  if (digests_.empty() || digests_.back() != self_.digest)
+    digests_.push_back(self_.digest);
   if (digests_.size() > most_digests)
     digests_.pop_front();
-  auto news = others_.update(got, self);
+  auto news = others_.update(got, self_);
   note_losses(news.gone);
   plan_audit(got.all);
   if (audit_)
     gone_.insert(gone_.end(), news.gone.begin(), news.gone.end());
   for (const auto& x : got.all.members)
-    if (x.pool == self.pool && x.digest == self.digest)
+    if (x.pool == self_.pool && x.digest == self_.digest)
       news.has_changed |= note_machine_of(x.holder_id);
   queue_unclaimed(news.has_changed);
   // Another member may have recorded the removal of a unit without knowing that
   // this member lists it. So check all listed units again.
-  needs_recheck_ |= news.has_removals && !self.roster.empty();
+  needs_recheck_ |= news.has_removals && !self_.roster.empty();
   if (needs_recheck_ && io_.now() >= recheck_at_) {
     needs_recheck_ = false;
     recheck_at_
-      = io_.now() + 5 * how_.poll + recheck_pause_per_unit * self.units;
+      = io_.now() + 5 * how_.pool.poll + recheck_pause_per_unit * self_.units;
     queue_.insert_range(std::views::keys(permits_.index_of));
   }
   queue_.merge(std::exchange(later_, {}));
@@ -127,12 +122,12 @@ void removals::finish() {
 // -- the other members --------------------------------------------------------
 
 bool removals::is_former_list(const other_list& other, const dropped& x) const {
-  if (other.pool != how_.self.pool)
+  if (other.pool != self_.pool)
     return false;
   if (x.list == 0)
     return other.lists.contains(list_)
            || std::ranges::count(digests_, other.digest) > 0;
-  return other.started_us < how_.self.started_us
+  return other.started_us < self_.started_us
          && std::ranges::any_of(other.lists, [this](auto list) {
               return predecessors_.contains(list);
             });
@@ -161,7 +156,7 @@ void removals::note_losses(const std::vector<other_list>& gone) {
       // wrote their records before this member started.
       auto is_replaced
         = (is_former_list(other, x) && (x.list == 0 || other.has_left_in_order))
-          || other.updated_us < how_.self.started_us;
+          || other.updated_us < self_.started_us;
       return !is_replaced && claim_of(other, entry.first, x) != claim::none;
     });
 }
@@ -189,7 +184,7 @@ void removals::queue_unclaimed(bool have_lists_changed) {
     auto has_waited
       = x.list == 0 && x.claimed == claim::possible && age > longest_reload;
     if ((x.claimed == claim::none || has_waited) && now >= x.read_at
-        && age >= roster_polls * how_.poll && !is_list_in_doubt)
+        && age >= roster_polls * how_.pool.poll && !is_list_in_doubt)
       queue_.insert(work_id);
     ++pos;
   }
@@ -198,31 +193,30 @@ void removals::queue_unclaimed(bool have_lists_changed) {
 // -- finding units that were removed during a restart (list_audit) ------------
 
 void removals::plan_audit(const view& all) {
-  const auto& self = how_.self;
   if (list() == 0 || std::exchange(has_planned_audit_, true))
     return;
-  auto is_needed = !self.pool.empty();
+  auto is_needed = !self_.pool.empty();
   for (const auto& x : all.members) {
     first_lists_.insert(x.list);
-    if (x.pool != self.pool || x.digest != self.digest || x.list == 0
-        || x.started_us >= self.started_us)
+    if (x.pool != self_.pool || x.digest != self_.digest || x.list == 0
+        || x.started_us >= self_.started_us)
       continue;
     // Adopt the list ID of an older member with the same units. If that member
     // has reloaded its list, its ID differs from the one computed here. This
     // member then needs no audit of its own, unless the older member is
     // stopping or has the same holder ID.
     list_ = x.list;
-    is_needed = is_needed && (x.stopping || x.holder_id == self.holder_id);
+    is_needed = is_needed && (x.stopping || x.holder_id == self_.holder_id);
   }
   if (!is_needed)
     return;
-  audit_.emplace(member{.pool = self.pool,
-                        .holder_id = self.holder_id,
-                        .started_us = self.started_us,
+  audit_.emplace(member{.pool = self_.pool,
+                        .holder_id = self_.holder_id,
+                        .started_us = self_.started_us,
                         .list = list_});
   // Start the audit one poll later: more units may be added, and their runs go
   // first.
-  io_.wake_at(audit_at_ = io_.now() + how_.poll);
+  io_.wake_at(audit_at_ = io_.now() + how_.pool.poll);
 }
 
 void removals::tick() {
@@ -239,7 +233,7 @@ void removals::read_for_audit() {
     if (!audit_)
       return;
     if (is_outage(page.code))
-      return io_.wake_at(audit_at_ = io_.now() + how_.poll);
+      return io_.wake_at(audit_at_ = io_.now() + how_.pool.poll);
     queue_.insert_range(
       audit_->take(page, std::bind_front(&removals::is_listed, this)));
     if (audit_->done())
@@ -264,7 +258,7 @@ void removals::end_audit() {
   for (const auto& x : audit_->machines())
     if (x.first != 0 && !first_lists_.contains(x.first))
       far_lists_.insert(x);
-  note_machine_of(how_.self.holder_id);
+  note_machine_of(self_.holder_id);
   for (auto& x : audit_->take_dropped_units())
     if (!is_listed(x.work_id))
       dropped_.try_emplace(std::move(x.work_id),
@@ -281,27 +275,17 @@ void removals::go_on() {
     return;
   is_working_ = true;
   std::vector<std::string> work_ids;
-  for (auto most = queue_.size() <= few_removals ? 1 : page_rows;
+  for (auto most = records_at_once(queue_.size());
        !queue_.empty() && work_ids.size() < most;)
     work_ids.push_back(std::move(queue_.extract(queue_.begin()).value()));
-  read_page(std::make_shared<row_finder>(std::move(work_ids)), {});
-}
-
-void removals::read_page(const std::shared_ptr<row_finder>& finder,
-                         rows found) {
-  auto query = finder->query();
-  query.with_details = query.with_history = true;
-  io_.list(std::move(query), [this, finder, found = std::move(found)](
-                               const backend::listing& page) mutable {
-    finder->take(page, [&](const std::string& id, const backend::row* record) {
-      if (needs_list_update(id, record, page) && record != nullptr)
-        found.push_back(*record);
-    });
-    if (finder->done())
-      acquire(std::move(found));
-    else
-      read_page(finder, std::move(found));
-  });
+  auto found = std::make_shared<rows>();
+  auto take = [this, found](auto& id, const backend::row* record, auto& page) {
+    if (needs_list_update(id, record, page) && record != nullptr)
+      found->push_back(*record);
+  };
+  find_rows(io_, row_finder{std::move(work_ids)},
+            {.with_details = true, .with_history = true}, take,
+            [this, found] { acquire(std::move(*found)); });
 }
 
 bool removals::needs_list_update(const std::string& work_id,
@@ -318,14 +302,14 @@ bool removals::needs_list_update(const std::string& work_id,
   if (is_needed && is_removed) {
     // Record no removal if another pool has taken the unit over.
     auto found = list_status_of(internal::lines_of(*record, page.now_us));
-    is_needed = !found.is_of_pool || found.pool == how_.self.pool;
+    is_needed = !found.is_of_pool || found.pool == self_.pool;
   }
   if (!is_needed) {
     dropped_.erase(work_id);
   } else if (is_held(*record, page.now_us)) {
     // Try again later, unless this member is running the unit: that run takes a
     // recorded removal back by itself.
-    if (is_removed || record->holder_id != how_.self.holder_id)
+    if (is_removed || record->holder_id != self_.holder_id)
       postpone(work_id, ec::lease_held);
     return false;
   }
@@ -353,7 +337,7 @@ void removals::acquire(rows found) {
   is_writing_ = true;
   std::vector<backend::operation> ops;
   for (auto& x : found) {
-    ops.push_back(acquire_listed(x, how_.self.holder_id, how_.ttl));
+    ops.push_back(acquire_listed(x, self_.holder_id, how_.ttl));
     ops.back().request = internal::new_request_id(*how_.random);
   }
   planner_.execute_with_retries(
@@ -368,8 +352,7 @@ void removals::write(const rows& found,
     const auto& id = found[i].work_id;
     std::optional<run_note> mark;
     if (grants[i].ok() && is_unchanged(found[i], grants[i])) {
-      mark = {
-        .pool = how_.self.pool, .list = list(), .is_removed = !is_listed(id)};
+      mark = {.pool = self_.pool, .list = list(), .is_removed = !is_listed(id)};
       if (!mark->is_removed)
         mark->detail = "it is on a list again";
       count_ += mark->is_removed ? 1u : 0u;
@@ -378,7 +361,7 @@ void removals::write(const rows& found,
       postpone(id, grants[i].ok() ? ec::lease_held : grants[i].code);
     }
     if (grants[i].ok())
-      ops.push_back(end_grant(found[i], how_.self.holder_id, grants[i], mark));
+      ops.push_back(end_grant(found[i], self_.holder_id, grants[i], mark));
   }
   auto end = [this] {
     is_working_ = is_writing_ = false;

@@ -20,16 +20,10 @@ namespace leasehold::fleet {
 /// member had an older version of this pool's list.
 class removals {
 public:
-  struct settings {
-    /// The record in which this process describes itself to the other members.
-    /// The pool's agent keeps it up to date.
-    const member& self;
-    duration ttl;
-    duration poll;
-    random_source_ptr random;
-  };
-
-  removals(port& io, const dispatcher& permits, planner& marks, settings how);
+  /// `self` is the record in which this process describes itself to the other
+  /// members. The pool's agent keeps it up to date.
+  removals(port& io, const dispatcher& permits, planner& marks,
+           const member_settings& how, const member& self);
 
   /// Returns the ID of this pool's list of units, for `member::list`. The ID is
   /// 0 until the pool has units, and then stays the same even if they change.
@@ -114,7 +108,6 @@ private:
   bool note_machine_of(std::string_view holder_id);
 
   void go_on();
-  void read_page(const std::shared_ptr<row_finder>& finder, rows found);
 
   /// Whether to write an entry into the unit's history now, saying that it was
   /// removed or is listed again.
@@ -130,7 +123,8 @@ private:
   port& io_;
   const dispatcher& permits_;
   planner& planner_;
-  settings how_;
+  const member_settings& how_;
+  const member& self_;
   other_lists others_;
   std::map<std::string, dropped> dropped_;
   /// The units whose records must be read: those in `later_` after the next

@@ -59,7 +59,7 @@ pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher,
   if (options.fleet.enabled && facts != nullptr
       && io_.emplace(this, *facts).store())
     agent_.emplace(*io_, permits_,
-                   fleet::agent::settings{
+                   fleet::member_settings{
                      std::move(options.fleet), facts->holder_id, facts->contact,
                      options.max_held, facts->ttl, shared_->timing.idle,
                      shared_->timing.rerun, shared_->random,
@@ -67,8 +67,6 @@ pool::pool(caf::actor_config& cfg, pool_options options, pool_watcher watcher,
                      shared_->observer, shared_->terms.skips_retired()});
   if (agent_)
     io_->after_answer = [this] { proceed(); };
-  if (agent_ && shared_->terms.skips_retired())
-    scan_.emplace(*io_, [this](auto& found) { on_scan(found); });
   slots_.reserve(options.work_ids.size());
   permits_.units.reserve(options.work_ids.size());
   for (auto& work_id : options.work_ids)
@@ -146,7 +144,6 @@ void pool::on_exit() {
       post_anon(io_->store(), store_request{std::move(ops)});
   if (place_request_.ticket != 0)
     post_anon(shared_->lease, cancel_acquire{place_request_.ticket});
-  scan_.reset();
   agent_.reset();
   io_.reset();
   // Send slot_stop, because an exit message would end a SLOT before its worker

@@ -5,7 +5,6 @@
 #include "leasehold/member/agent.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
-#include "leasehold/pool/retired_scan.hpp"
 #include "leasehold/protocol/alarms.hpp"
 #include "leasehold/slot/slot.hpp"
 
@@ -59,7 +58,7 @@ private:
     std::vector<std::shared_ptr<removal>> leaving;
     /// The unit was added again before its removal had ended.
     bool returns = false;
-    /// The unit gets a SLOT once `scan_` has read its record.
+    /// The unit gets a SLOT once `scan` has read its record.
     bool is_unread = false;
     /// The scan has found the unit retired.
     bool was_retired = false;
@@ -152,14 +151,22 @@ private:
   void erase(std::uint32_t index);
 
   /// Makes a unit without a SLOT take part in the pool's current run. It gets
-  /// its SLOT at once, or after `scan_` has read its record.
+  /// its SLOT at once, or after `scan` has read its record.
   void enlist(std::uint32_t index);
 
   /// Call it after a series of `enlist` calls. It starts the scan of those
   /// units.
   void end_enlisting();
 
-  void on_scan(std::vector<fleet::retired_scan::finding>& found);
+  /// Reads the records of new units in pages, so that a retired one needs no
+  /// SLOT and no acquire. This is only an optimisation: if the scan misses a
+  /// retirement, the acquire finds it.
+  void scan();
+
+  /// `retired` has the token of the last grant of each retired unit.
+  void on_scan(const std::vector<std::string>& work_ids,
+               const std::unordered_map<std::string, token>& retired);
+
   void start_agent();
   void start_slot(std::uint32_t index);
   void on_slot_down(std::uint32_t index);
@@ -168,8 +175,9 @@ private:
   std::optional<fleet::actor_port<pool_impl>> io_;
   /// Absent if the pool is no member of a fleet.
   std::optional<fleet::agent> agent_;
-  /// Absent unless the pool skips retired units and is a member of a fleet.
-  std::optional<fleet::retired_scan> scan_;
+  /// The work IDs for the next `scan`.
+  std::vector<std::string> unread_;
+  bool is_scanning_ = false;
   bool subscribed_ = false;
   /// The request for a place of the semaphore. Its ticket is 0 unless the
   /// request is in flight, or has failed and waits for its retry.
@@ -185,7 +193,7 @@ private:
   std::vector<slot_entry> slots_;
   /// Indexes without a unit.
   std::vector<std::uint32_t> vacant_;
-  /// The number of units that have a SLOT or wait for `scan_`.
+  /// The number of units that have a SLOT or wait for `scan`.
   std::uint32_t alive_ = 0;
   bool outlives_units_;
   bool running_ = false;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // How units come into a POOL and leave it, and get their SLOTs.
+#include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/pool/pool_class.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/slot/semaphore_place.hpp"
@@ -132,26 +133,42 @@ void pool::erase(std::uint32_t index) {
 
 void pool::enlist(std::uint32_t index) {
   ++alive_;
-  if (!scan_)
+  if (!agent_ || !shared_->terms.skips_retired())
     return start_slot(index);
   slots_[index].is_unread = true;
-  scan_->add(*permits_.units[index].id);
+  unread_.push_back(*permits_.units[index].id);
 }
 
 void pool::end_enlisting() {
-  if (scan_)
-    scan_->go_on();
+  if (!is_scanning_ && !unread_.empty())
+    scan();
   if (alive_ == 0 && outlives_units_)
     start_agent();
 }
 
-void pool::on_scan(std::vector<fleet::retired_scan::finding>& found) {
-  for (auto& [work_id, retired_with] : found) {
+void pool::scan() {
+  is_scanning_ = true;
+  auto work_ids = std::exchange(unread_, {});
+  auto retired = std::make_shared<std::unordered_map<std::string, token>>();
+  // A failed read returns no rows, so all remaining units count as not retired.
+  auto take = [retired](const std::string& id, const backend::row* x, auto&) {
+    if (x != nullptr && x->exit == exit_mode::retired)
+      (*retired)[id]
+        = token_access::make(id, x->holder_id, x->number, x->expires_us);
+  };
+  fleet::find_rows(*io_, fleet::row_finder{work_ids}, {}, take,
+                   [this, work_ids, retired] { on_scan(work_ids, *retired); });
+}
+
+void pool::on_scan(const std::vector<std::string>& work_ids,
+                   const std::unordered_map<std::string, token>& retired) {
+  is_scanning_ = false;
+  for (const auto& work_id : work_ids) {
     auto pos = permits_.index_of.find(work_id);
     if (pos == permits_.index_of.end()
         || !std::exchange(slots_[pos->second].is_unread, false))
       continue;
-    if (retired_with.empty()) {
+    if (!retired.contains(work_id)) {
       start_slot(pos->second);
       continue;
     }
@@ -159,7 +176,7 @@ void pool::on_scan(std::vector<fleet::retired_scan::finding>& found) {
     slots_[pos->second].was_retired = true;
     fleet::dispatcher::retire(permits_.units[pos->second]);
     shared_->observer->on_event(
-      {.kind = event_kind::slot_retired, .tok = retired_with});
+      {.kind = event_kind::slot_retired, .tok = retired.at(work_id)});
   }
   end_enlisting();
 }

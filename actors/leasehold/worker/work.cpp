@@ -69,13 +69,7 @@ work_control::work_control(lease_window_ptr window)
 bool work_control::wait_for(duration pause) {
   // The condition variable is local and not a member, because most workers
   // never wait.
-  std::condition_variable changed;
-  std::stop_callback on_stop{stop_.get_token(), [&] {
-                               // The lock prevents a lost wakeup: the waiter is
-                               // either before its check, or asleep.
-                               std::lock_guard own{mtx_};
-                               changed.notify_all();
-                             }};
+  std::condition_variable_any changed;
   std::unique_lock guard{mtx_};
   auto stopped = [this] { return stop_requested(); };
   // Wait no longer than `window_left()`, the time for which the lease is
@@ -83,7 +77,7 @@ bool work_control::wait_for(duration pause) {
   // extends it.
   while (pause > duration::zero()) {
     auto part = std::min(pause, window_left());
-    if (changed.wait_for(guard, part, stopped))
+    if (changed.wait_for(guard, stop_.get_token(), part, stopped))
       return false;
     pause -= part;
   }
