@@ -54,6 +54,8 @@ struct source_parts {
   std::shared_ptr<identity_pin> pin = {};
   /// Keeps a session for the next `open`. Only `passing_login_on` sets it.
   session_taker pass_on = {};
+  /// Whether the URL has layout=locks. `store_source::parse` sets it.
+  bool has_lock_layout = false;
 
   /// The store's seal, a word that stops all grants during an export or import
   /// (see `table_transfer`); empty if it has none. Blocks.
@@ -72,7 +74,7 @@ struct source_parts {
 
 /// False for `layout=locks`.
 inline bool has_fencing_tokens(const backend::store_source& source) {
-  return !source.display().contains("layout=locks");
+  return !source.parts().has_lock_layout;
 }
 
 } // namespace leasehold::internal

@@ -6,6 +6,7 @@
 #include "leasehold/url/default_timeout.hpp"
 #include "leasehold/url/drivers.hpp"
 #include "leasehold/url/lasting_openssl.hpp"
+#include "leasehold/url/url_login.hpp"
 #include "leasehold/url/url_reader.hpp"
 
 #include <soci/soci.h>
@@ -64,9 +65,11 @@ std::variant<store_source, failure> store_source::parse(std::string_view text,
   if (has_server)
     internal::keep_openssl_at_exit();
   try {
+    auto parts = internal::client_of(*driver).configure(url, options);
+    parts.has_lock_layout
+      = internal::parameter_of(internal::parts_of(url), "layout") == "locks";
     store_source result;
-    result.parts_ = std::make_shared<internal::source_parts>(
-      internal::client_of(*driver).configure(url, options));
+    result.parts_ = std::make_shared<internal::source_parts>(std::move(parts));
     result.kind_ = driver->scheme;
     result.single_writer_ = !has_server;
     return result;
