@@ -2,8 +2,8 @@
 #include "leasehold/input/text_file.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/support/text.hpp"
 
-#include <boost/locale/encoding_utf.hpp>
 #include <unistd.h>
 
 #include <algorithm>
@@ -104,13 +104,10 @@ std::optional<std::string> line_reader::next(std::size_t longest) {
   follows_cr_ = !has_ended_ && buffer_[start_++] == '\r';
   if (number_ == 1 && line.starts_with(byte_order_mark))
     line.erase(0, byte_order_mark.size());
-  namespace conv = boost::locale::conv;
-  try {
-    return conv::utf_to_utf<char>(line, conv::stop);
-  } catch (const conv::conversion_error&) {
+  if (!is_utf8(line))
     throw bad_text{number_, "is not UTF-8; convert the text from UTF-16 or "
                             "another encoding, for example with iconv"};
-  }
+  return line;
 }
 
 std::vector<std::string> lines_in(const std::string& origin,

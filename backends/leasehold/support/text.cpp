@@ -1,17 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/support/text.hpp"
 
+#include <boost/locale/utf.hpp>
+
 #include <cstdlib>
 
 namespace leasehold::internal {
 
-namespace {
-
-bool is_continuation(char byte) noexcept {
-  return (static_cast<unsigned char>(byte) & 0xC0) == 0x80;
-}
-
-} // namespace
+using utf8_traits = boost::locale::utf::utf_traits<char>;
 
 bool is_digits(std::string_view text) noexcept {
   return !text.empty() && std::ranges::all_of(text, is_digit);
@@ -174,25 +170,11 @@ std::string without_secret(std::string text, std::string_view secret) {
 }
 
 utf8_character decode_utf8(std::string_view text) noexcept {
-  if (text.empty())
+  const auto* next = text.begin();
+  auto value = utf8_traits::decode(next, text.end());
+  if (!boost::locale::utf::is_valid_codepoint(value))
     return {};
-  char32_t lead = static_cast<unsigned char>(text.front());
-  if (lead < 0x80)
-    return {lead, 1};
-  std::size_t size = lead < 0xE0 ? 2 : lead < 0xF0 ? 3 : 4;
-  if (lead < 0xC0 || lead > 0xF4 || text.size() < size)
-    return {};
-  char32_t value = lead & (0x7Fu >> size);
-  for (auto byte : text.substr(1, size - 1)) {
-    if (!is_continuation(byte))
-      return {};
-    value = value << 6 | (static_cast<unsigned char>(byte) & 0x3Fu);
-  }
-  constexpr char32_t smallest[]{0x80, 0x800, 0x10000};
-  if (value < smallest[size - 2] || value > 0x10FFFF
-      || (value >= 0xD800 && value < 0xE000))
-    return {};
-  return {value, size};
+  return {value, static_cast<std::size_t>(next - text.begin())};
 }
 
 bool is_utf8(std::string_view text) noexcept {
@@ -202,7 +184,7 @@ bool is_utf8(std::string_view text) noexcept {
 }
 
 std::string_view utf8_prefix(std::string_view text, std::size_t size) noexcept {
-  while (size > 0 && size < text.size() && is_continuation(text[size]))
+  while (size > 0 && size < text.size() && utf8_traits::is_trail(text[size]))
     --size;
   return text.substr(0, size);
 }
