@@ -114,12 +114,12 @@ void alarm_keeper::count_failure(std::int64_t now_us, const std::string& why) {
 }
 
 void alarm_keeper::drop(due_marker_ptr marker) {
-  if (marker)
+  if (marker) {
     plan_.set_begun(false);
-  if (marker && marker->tok.work_id() == marker_.work_id())
-    marker_ = {};
-  if (marker)
+    if (marker->tok.work_id() == marker_.work_id())
+      marker_ = {};
     old_markers_.push_back(std::move(marker));
+  }
   proceed();
 }
 
@@ -206,7 +206,7 @@ bool alarm_keeper::call_store() {
              || (intent_ == intent::let_go && times.empty())) {
     write(wanted);
   } else if (intent_ == intent::let_go) {
-    release();
+    release(std::move(wanted));
   } else {
     return false;
   }
@@ -338,11 +338,9 @@ void alarm_keeper::write(const fleet::alarm_record& wanted) {
        [this, wanted](auto&) { stored_ = wanted; });
 }
 
-void alarm_keeper::release() {
+void alarm_keeper::release(fleet::alarm_record wanted) {
   // Write a checkpoint before the release: it revives the lease, which may have
   // lapsed.
-  auto wanted = plan_.record();
-  wanted.marker = marker_;
   wanted.is_final = true;
   store_.submit(backend::operation::checkpoint(tok_, record_ttl(),
                                                encode(wanted), ++sequence_));

@@ -162,7 +162,7 @@ private:
 
   void write(const fleet::alarm_record& wanted);
 
-  void release();
+  void release(fleet::alarm_record wanted);
 
   void delete_old_markers();
 

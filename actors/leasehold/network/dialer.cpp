@@ -47,9 +47,8 @@ public:
   void sort(std::vector<internal::socket_address>& all) {
     internal::no_fork scope;
     std::lock_guard lock{mtx_};
-    std::stable_sort(all.begin(), all.end(), [this](auto& a, auto& b) {
-      return rank_of(address_text(a)) < rank_of(address_text(b));
-    });
+    std::ranges::stable_sort(
+      all, {}, [this](auto& x) { return rank_of(address_text(x)); });
   }
 
 private:

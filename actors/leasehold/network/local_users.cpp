@@ -99,27 +99,18 @@ std::string name_of_user(uid_t id) {
 
 } // namespace
 
-local_users::local_users(std::vector<std::string> named, std::string option)
-  : named_(std::move(named)), option_(std::move(option)) {
-  // nop
-}
-
-bool local_users::has_all() const {
-  return std::ranges::contains(named_, "*");
-}
-
 void local_users::require_support() const {
-  if (!has_all() && !open_socket_table())
+  if (!std::ranges::contains(named, "*") && !open_socket_table())
     throw std::runtime_error{
       "the kernel does not tell which user connects ("
       + std::generic_category().message(errno)
       + "); allow this process AF_NETLINK, use TLS, or admit every user with "
         "\"*\" in "
-      + option_};
+      + option};
 }
 
 std::string local_users::refusal_of(int fd, const std::string& we) const {
-  if (has_all())
+  if (std::ranges::contains(named, "*"))
     return {};
   auto id = user_at_other_end(fd);
   if (id == uid_t{0} || id == ::geteuid())
@@ -129,15 +120,15 @@ std::string local_users::refusal_of(int fd, const std::string& we) const {
     return rule
            + "and no process of this machine has the other end open; use TLS, "
              "or admit every user with \"*\" in "
-           + option_;
+           + option;
   // The name is looked up now, because a dynamic user of systemd exists only
   // while its service runs.
   auto name = name_of_user(*id);
-  if (std::ranges::contains(named_, name)
-      || std::ranges::contains(named_, std::to_string(*id)))
+  if (std::ranges::contains(named, name)
+      || std::ranges::contains(named, std::to_string(*id)))
     return {};
   return rule + "not to the user " + internal::printable(name)
-         + "; add that user to " + option_;
+         + "; add that user to " + option;
 }
 
 } // namespace leasehold::network

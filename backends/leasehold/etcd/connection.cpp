@@ -22,8 +22,8 @@ connection::connection(const std::shared_ptr<cluster>& to)
         std::optional<login_watch> watch;
         if (!to->has_others && to->hosts.size() == 1)
           watch.emplace(how);
-        return std::make_unique<found_member>(find_member(
-          to, to->turn + static_cast<std::size_t>(how.others), how.stop));
+        return find_member(to, to->turn + static_cast<std::size_t>(how.others),
+                           how.stop);
       },
       to->timeout, std::min<duration>(next_member_after, to->timeout / 2)) {
   // nop
@@ -34,7 +34,7 @@ void connection::begin_call() {
   patient_calls_ = std::max(patient_calls_ - 1, 0);
   if (member_
       && (has_moved() || cluster_->clock.is_unset()
-          || !member_->link->channel().is_open()))
+          || !member_->channel().is_open()))
     member_.reset();
   connect();
 }
@@ -43,8 +43,8 @@ void connection::connect() {
   if (member_)
     return;
   auto problem = opener_.connect(member_, end_, [this] {
-    return member_->link->channel().is_open() ? ok_reply<server_reply>()
-                                              : server_reply{};
+    return member_->channel().is_open() ? ok_reply<server_reply>()
+                                        : server_reply{};
   });
   if (problem.detail.ends_with("time limit"))
     problem.detail += "; `etcdctl endpoint health` shows which members work";
@@ -70,7 +70,7 @@ std::string connection::call(std::string_view method,
   for (int attempt = 1;; ++attempt) {
     connect();
     try {
-      return member_->link->call(method, request, is_write, end_of_request());
+      return member_->call(method, request, is_write, end_of_request());
     } catch (const call_failed& error) {
       auto moves_on = error.cure == remedy::other_member;
       if (!moves_on && error.cure != remedy::new_login
@@ -125,8 +125,8 @@ void connection::give_identity() {
 grpc_channel& connection::watch(const std::string& key) {
   member_.reset();
   begin_call();
-  member_->link->begin("Watch/Watch", watch_request(key), true);
-  return member_->link->channel();
+  member_->begin("Watch/Watch", watch_request(key), true);
+  return member_->channel();
 }
 
 } // namespace leasehold::internal::etcd

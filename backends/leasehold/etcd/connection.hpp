@@ -54,8 +54,8 @@ private:
                    bool is_write);
 
   const std::shared_ptr<cluster> cluster_;
-  session_opener<found_member> opener_;
-  std::unique_ptr<found_member> member_;
+  session_opener<member> opener_;
+  std::unique_ptr<member> member_;
   limit_clock::time_point end_;
   int patient_calls_ = 0;
   std::optional<window_time> denied_at_;

@@ -274,8 +274,9 @@ std::string member::call(std::string_view method, const std::string& request,
                     problem, remedy::other_member};
 }
 
-found_member find_member(const std::shared_ptr<cluster>& all, std::size_t turn,
-                         const std::stop_token& stop) {
+std::unique_ptr<member> find_member(const std::shared_ptr<cluster>& all,
+                                    std::size_t turn,
+                                    const std::stop_token& stop) {
   if (auto who = all->login->current();
       who.user.empty() != who.password.empty())
     throw mistake("a login needs both a user and a password, as in "
@@ -294,8 +295,9 @@ found_member find_member(const std::shared_ptr<cluster>& all, std::size_t turn,
         throw std::runtime_error{::gai_strerror(error)};
       count = std::max(count, hosts * addresses.size());
       all->has_others = count > 1;
-      return {open_member(all, to, addresses.front(), end, stopped.get()),
-              count > 1 ? turn : 0};
+      auto result = open_member(all, to, addresses.front(), end, stopped.get());
+      result->turn = count > 1 ? turn : 0;
+      return result;
     } catch (const std::exception& error) {
       auto* refusal = dynamic_cast<const call_failed*>(&error);
       if (refusal != nullptr && refusal->code == ec::store_failed)

@@ -111,6 +111,8 @@ public:
   void probe(socket_deadline end, int stop = -1);
 
   store_fingerprint fingerprint;
+  /// The `cluster::turn` that selects this member.
+  std::size_t turn = 0;
 
 private:
   /// Probes without a login. Returns false if the member requires one.
@@ -135,16 +137,11 @@ server_socket open_socket(const cluster& all, const host& to,
                           std::string_view protocol, socket_deadline end,
                           int stop);
 
-/// A member that works.
-struct found_member {
-  std::unique_ptr<member> link;
-  std::size_t turn = 0;
-};
-
 /// Returns the first member that works. Tries each address once, from `turn`
 /// on. Blocks.
 /// @throws call_failed
-found_member find_member(const std::shared_ptr<cluster>& all, std::size_t turn,
-                         const std::stop_token& stop);
+std::unique_ptr<member> find_member(const std::shared_ptr<cluster>& all,
+                                    std::size_t turn,
+                                    const std::stop_token& stop);
 
 } // namespace leasehold::internal::etcd

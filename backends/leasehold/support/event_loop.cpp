@@ -39,12 +39,10 @@ mailbox::mailbox()
 }
 
 bool mailbox::post(task what) {
-  std::unique_lock lock{mutex_};
-  if (closed_) {
-    // What the task holds may post from its destructor.
-    lock.unlock();
+  // A dropped task is destroyed after the lock, so its destructor may post.
+  std::lock_guard lock{mutex_};
+  if (closed_)
     return false;
-  }
   tasks_.push_back(std::move(what));
   if (tasks_.size() == 1)
     ::eventfd_write(event_.get(), 1);

@@ -35,9 +35,7 @@ std::string nearest(std::span<const std::string> candidates,
     auto shorter = std::min(typed.size(), candidate.size());
     return n < candidate.size()
            && (n < 2 || shorter > 4
-               || (typed.size() == candidate.size()
-                   && std::is_permutation(typed.begin(), typed.end(),
-                                          candidate.begin())));
+               || std::ranges::is_permutation(typed, candidate));
   };
   std::string best;
   std::size_t least = 3;

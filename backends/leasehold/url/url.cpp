@@ -153,14 +153,10 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
   text.remove_prefix(text.find(':') + 1);
   if (result.scheme == "soci")
     return parse_connection_string(text, problem);
-  if (auto hash = text.find('#'); hash != std::string_view::npos)
+  if (text.contains('#'))
     return fail("contains a #; write %23, or remove it if it starts a comment");
-  std::string_view query;
-  if (auto question_mark = text.find('?');
-      question_mark != std::string_view::npos) {
-    query = text.substr(question_mark + 1);
-    text = text.substr(0, question_mark);
-  }
+  auto query = text;
+  text = take_until(query, "?");
   std::string file;
   if (result.scheme == "sqlite") {
     if (auto why = sqlite_start_problem(text); !why.empty())
@@ -170,10 +166,8 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
   if (text.starts_with("//")) {
     result.has_authority = true;
     text.remove_prefix(2);
-    auto slash = text.find('/');
-    auto authority = text.substr(0, slash);
-    text = slash == std::string_view::npos ? std::string_view{}
-                                           : text.substr(slash);
+    auto authority = text.substr(0, text.find('/'));
+    text.remove_prefix(authority.size());
     if (auto at = authority.rfind('@'); at != std::string_view::npos) {
       auto info = authority.substr(0, at);
       authority.remove_prefix(at + 1);
@@ -187,8 +181,7 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
         return fail(bad_percent);
     }
     for (auto c : authority)
-      if (!is_alphanumeric(c)
-          && std::string_view{"-._,:[]%"}.find(c) == std::string_view::npos)
+      if (!is_alphanumeric(c) && !std::string_view{"-._,:[]%"}.contains(c))
         return fail(
           "contains a character that cannot be part of a host; percent-encode "
           "reserved characters in the user and password, such as %2F for /");
