@@ -85,10 +85,11 @@ BOOST_FIXTURE_TEST_SUITE(sqlite_fault_suite, fixture)
 BOOST_AUTO_TEST_CASE(a_file_on_a_network_file_system_is_refused) {
   std::filesystem::create_directory(path("on-nfs"));
   std::ofstream{path("on-nfs/old.db")};
-  for (const auto* name : {"on-nfs/new.db", "on-nfs/old.db"}) {
-    auto got = store_source::parse("sqlite://" + path(name));
-    BOOST_TEST(has(std::get<failure>(got).detail, "network file system"));
-  }
+  for (const auto* start : {"sqlite://", "soci:sqlite3://db="})
+    for (const auto* name : {"on-nfs/new.db", "on-nfs/old.db"}) {
+      auto got = store_source::parse(start + path(name));
+      BOOST_TEST(has(std::get<failure>(got).detail, "network file system"));
+    }
 }
 
 BOOST_AUTO_TEST_CASE(a_call_does_not_read_the_checkpoints_of_other_units) {

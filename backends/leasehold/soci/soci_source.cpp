@@ -4,6 +4,7 @@
 #include "leasehold/soci/soci_login.hpp"
 #include "leasehold/soci/soci_table.hpp"
 #include "leasehold/soci/soci_tls.hpp"
+#include "leasehold/sql/sqlite_file.hpp"
 #include "leasehold/support/full_store.hpp"
 #include "leasehold/support/loaded_function.hpp"
 #include "leasehold/support/no_fork.hpp"
@@ -141,6 +142,8 @@ source_parts configure_soci(const std::string& text,
                 + join(of.keys) + ", table or history");
   if (in.hosts == "sqlite3")
     options.file = file_in(in);
+  if (!options.file.empty())
+    refuse_network_file(in, options.file);
   if (options.file.contains('?') && ::access(options.file.c_str(), F_OK) != 0)
     in.refuse("has a ? in the name of its file; write a blank before each "
               "parameter, as in \"db=leases.db table=jobs\"");

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Reads sqlite: URLs.
+#include "leasehold/sql/sqlite_file.hpp"
 #include "leasehold/sqlite/sqlite_api.hpp"
 #include "leasehold/sqlite/sqlite_spare.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
@@ -8,29 +9,14 @@
 #include "leasehold/url/sqlite_path.hpp"
 #include "leasehold/url/url_reader.hpp"
 
-#include <linux/magic.h>
 #include <soci/soci.h>
-#include <sys/vfs.h>
 
-#include <algorithm>
-#include <array>
 #include <filesystem>
 #include <system_error>
 
 namespace leasehold::internal {
 
 namespace {
-
-bool is_on_network(const std::filesystem::path& file) {
-  struct statfs disk {};
-
-  return (statfs(file.c_str(), &disk) == 0
-          || statfs(file.parent_path().c_str(), &disk) == 0)
-         && std::ranges::contains(
-           std::to_array<std::uint32_t>({NFS_SUPER_MAGIC, CIFS_SUPER_MAGIC,
-                                         SMB2_SUPER_MAGIC, CEPH_SUPER_MAGIC}),
-           static_cast<std::uint32_t>(disk.f_type));
-}
 
 source_parts configure_sqlite(const std::string& text,
                               const backend::store_options& given) {
@@ -51,10 +37,7 @@ source_parts configure_sqlite(const std::string& text,
   if (auto why = sqlite_name_problem(in.encoded_path);
       !why.empty() && !std::filesystem::exists(options.path, failed))
     in.refuse(std::string{why});
-  if (is_on_network(options.path))
-    in.refuse("is on a network file system, where SQLite cannot keep two "
-              "holders apart; move the file to a local disk, or use a "
-              "database server");
+  refuse_network_file(in, options.path);
   if (options.path.contains('"'))
     in.refuse("has a double quote in its path, which is not supported");
   options.timeout = in.timeout();
