@@ -133,22 +133,11 @@ std::string approximate(duration x) {
     return sign + std::to_string(tenths / 10) + "."
            + std::to_string(tenths % 10) + "s";
   }
-  auto result = sign;
-  auto shown = 0;
-  for (auto& [name, micros] : units) {
-    if (micros < 1'000'000 || shown == 2)
-      break;
-    auto n = us / micros;
-    if (n == 0 && shown == 0)
-      continue;
-    if (n > 0) {
-      result += std::to_string(n);
-      result += name;
-    }
-    ++shown;
-    us %= micros;
-  }
-  return result;
+  // Keeps the two largest units, but none below a second.
+  using namespace std::chrono_literals;
+  const duration size{us};
+  const duration step = size >= 24h ? 3600s : size >= 1h ? 60s : 1s;
+  return sign + format_duration(size - size % step);
 }
 
 std::optional<std::uint64_t> parse_size(std::string_view text) {

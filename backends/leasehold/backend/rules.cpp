@@ -20,9 +20,12 @@ outcome answer(ec code, std::int64_t now, const record& rec) {
           .expires_us = rec.expires_us};
 }
 
-prior prior_of(const record& rec) {
-  return {rec.state, rec.previous_exit, rec.previous_holder_id,
-          rec.previous_reason};
+/// A success, with what the previous holder has left.
+outcome answer_with_prior(std::int64_t now, const record& rec) {
+  auto result = answer(ec::none, now, rec);
+  result.previous = {rec.state, rec.previous_exit, rec.previous_holder_id,
+                     rec.previous_reason};
+  return result;
 }
 
 row plain_row(const record& rec) {
@@ -82,11 +85,8 @@ outcome acquire(record& rec, std::int64_t& last_number, const operation& op,
   auto free_since = rec.expires_us;
   if (!fresh && rec.is_held(now)) {
     if (op.request != 0 && rec.request == op.request
-        && rec.holder_id == op.holder_id) {
-      auto result = answer(ec::none, now, rec);
-      result.previous = prior_of(rec);
-      return result;
-    }
+        && rec.holder_id == op.holder_id)
+      return answer_with_prior(now, rec);
     auto result = answer(ec::lease_held, now, rec);
     result.holder_id = rec.holder_id;
     return result;
@@ -124,8 +124,7 @@ outcome acquire(record& rec, std::int64_t& last_number, const operation& op,
   rec.acquired_us = now;
   rec.updated_us = now;
   rec.exit = exit_mode::none;
-  auto result = answer(ec::none, now, rec);
-  result.previous = prior_of(rec);
+  auto result = answer_with_prior(now, rec);
   result.free_since_us = free_since;
   return result;
 }
@@ -235,11 +234,8 @@ outcome apply_operation(record& rec, std::int64_t& last_number,
   if (!rec.exists() || rec.number != op.number || rec.holder_id != op.holder_id)
     return answer(ec::fenced, now, {});
   switch (op.kind) {
-    case op_kind::read: {
-      auto result = answer(ec::none, now, rec);
-      result.previous = prior_of(rec);
-      return result;
-    }
+    case op_kind::read:
+      return answer_with_prior(now, rec);
     case op_kind::checkpoint:
       return checkpoint(rec, op, now);
     case op_kind::renew:

@@ -12,7 +12,6 @@
 #include <sys/socket.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <charconv>
 #include <csignal>
 #include <iterator>
@@ -85,10 +84,8 @@ int on_io_wait(my_socket fd, my_bool is_read, int) {
   auto reads
     = is_read != 0 && waiting_connection->net.reading_or_writing != writing;
   auto found = wait_for_socket(fd, reads ? POLLIN : POLLOUT, wait_end);
-  if (found == readiness::late) {
-    errno = ETIMEDOUT;
+  if (found == readiness::late)
     return 0;
-  }
   return found == readiness::ready ? 1 : -1;
 }
 
@@ -132,15 +129,13 @@ mysql_rows::mysql_rows(st_mysql_res* res) : res_(res, mysql_free_result) {
 }
 
 bool mysql_rows::next() {
-  if (!res_)
-    return false;
   row_ = mysql_fetch_row(res_.get());
   lengths_ = row_ == nullptr ? nullptr : mysql_fetch_lengths(res_.get());
   return row_ != nullptr;
 }
 
 std::uint64_t mysql_rows::size() const noexcept {
-  return res_ ? mysql_num_rows(res_.get()) : 0;
+  return mysql_num_rows(res_.get());
 }
 
 bool mysql_rows::is_null(column name) const {
@@ -455,7 +450,7 @@ mysql_reply mysql_connection::run_once(std::string_view sql,
 mysql_reply mysql_connection::upload(std::string_view bytes,
                                      limit_clock::time_point end) {
   constexpr std::string_view sql = "set @lh_state = ?";
-  constexpr std::size_t piece = std::size_t{512} * 1024;
+  constexpr auto piece = 512 * 1024;
   wait_end = end;
   std::unique_ptr<MYSQL_STMT, decltype(&mysql_stmt_close)> stmt{
     mysql_stmt_init(conn()), mysql_stmt_close};
@@ -477,12 +472,9 @@ mysql_reply mysql_connection::upload(std::string_view bytes,
     return problem();
   // The state is sent in pieces, because it may exceed the size limit of a
   // packet.
-  for (auto rest = bytes; !rest.empty();) {
-    auto part = rest.substr(0, piece);
-    rest.remove_prefix(part.size());
+  for (auto part : bytes | std::views::chunk(piece))
     if (mysql_stmt_send_long_data(stmt.get(), 0, part.data(), part.size()) != 0)
       return problem();
-  }
   if (mysql_stmt_execute(stmt.get()) != 0)
     return problem();
   return ok_reply<mysql_reply>();

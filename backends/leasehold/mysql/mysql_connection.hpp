@@ -26,8 +26,6 @@ namespace leasehold::internal {
 /// The rows of one result in text format, fetched completely.
 class mysql_rows {
 public:
-  mysql_rows() = default;
-
   explicit mysql_rows(st_mysql_res* res);
 
   /// Moves to the next row, or to the first; false at the end.
@@ -55,7 +53,7 @@ public:
   std::string_view bytes(column name) const;
 
 private:
-  std::unique_ptr<st_mysql_res, void (*)(st_mysql_res*)> res_{nullptr, nullptr};
+  std::unique_ptr<st_mysql_res, void (*)(st_mysql_res*)> res_;
   column_positions positions_;
   char** row_ = nullptr;
   unsigned long* lengths_ = nullptr;

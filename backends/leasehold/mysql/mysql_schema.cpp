@@ -139,10 +139,8 @@ failure add_details(mysql_connection& connection, const mysql_options& options,
   // server allows, and a pause follows it.
   constexpr auto pause = std::chrono::seconds{1};
   auto sql = "set session lock_wait_timeout = 1; alter table "
-             + options.table.quoted(quote_of(dialect::mysql));
-  for (auto& addition : report.additions())
-    sql.append(" add column ").append(addition).append(",");
-  sql.pop_back();
+             + options.table.quoted(quote_of(dialect::mysql)) + " add column "
+             + join(report.additions(), ", add column ");
   for (;;) {
     auto res = connection.run(sql, end);
     // A duplicate column: another process has added it meanwhile.

@@ -22,7 +22,7 @@ namespace {
 constexpr chunk_limits limits{256, std::size_t{256} * 1024, 4096};
 
 /// A JSON array with one array per operation: its index, its work ID, and the
-/// values that are added.
+/// values that are added. SQL reads those that a row lacks as null.
 class json_rows {
 public:
   void begin(std::size_t index, const operation& op) {
@@ -47,10 +47,6 @@ public:
     text_ += ",\"";
     text_ += word;
     text_ += '"';
-  }
-
-  void add_null() {
-    text_ += ",null";
   }
 
   std::string finish() {
@@ -183,7 +179,7 @@ private:
       rows.add(ops_[i].ttl.count());
       rows.add(ops_[i].request);
       rows.add_hex(ops_[i].contact);
-      if (is_conditional(i)) {
+      if (has_due_rule(ops_[i])) {
         rows.add(ops_[i].due.schedule);
         rows.add(versions_[i]);
       }
@@ -304,20 +300,13 @@ private:
   // -- changing ---------------------------------------------------------------
 
   statement_fault change(op_kind kind, const indexes& chunk) override {
-    switch (kind) {
-      case op_kind::renew:
-        return renew(chunk);
-      case op_kind::checkpoint:
-        return is_large(ops_[chunk.front()], limits)
-                 ? large_checkpoint(chunk)
-                 : apply("checkpoint", chunk);
-      case op_kind::release:
-        return release(chunk);
-      case op_kind::fence:
-        return apply("fence", chunk);
-      default:
-        return apply("forget", chunk);
-    }
+    if (kind == op_kind::renew)
+      return renew(chunk);
+    if (kind == op_kind::release)
+      return release(chunk);
+    if (is_large(ops_[chunk.front()], limits))
+      return large_checkpoint(chunk);
+    return apply(to_string(kind), chunk);
   }
 
   statement_fault release(const indexes& chunk) {
@@ -381,8 +370,6 @@ private:
         rows.add(op.sequence);
         if (op.state && !op.state->empty() && !is_large(op, limits))
           rows.add_hex(*op.state);
-        else
-          rows.add_null();
       }
       if (kind == op_kind::release) {
         rows.add_word(to_string(op.exit));

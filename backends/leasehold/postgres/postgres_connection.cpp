@@ -93,7 +93,7 @@ postgres_connection::postgres_connection(connection_options options)
 postgres_connection::~postgres_connection() = default;
 
 PGconn* postgres_connection::conn() const noexcept {
-  return session_->conn();
+  return session_->handle.get();
 }
 
 void postgres_connection::drop() noexcept {
@@ -317,7 +317,7 @@ reply postgres_connection::inspect_server(limit_clock::time_point end) {
 }
 
 reply postgres_connection::start_session(limit_clock::time_point end) {
-  if (auto& why = session_->why_refused(); !why.sqlstate.empty())
+  if (auto& why = session_->refused; !why.sqlstate.empty())
     return refuse(why.sqlstate, safe_message(why.message, options_.secrets));
   if (auto found = inspect_server(end); !found.ok() || is_pooled_)
     return found;
@@ -413,7 +413,7 @@ reply postgres_connection::finish(limit_clock::time_point end,
                   : result.message;
     return lost(true, what);
   }
-  if (session_->is_unreplicated())
+  if (session_->is_unreplicated)
     return lost(true, "the wait for a synchronous standby was cancelled; look "
                       "for the standby in pg_stat_replication");
   // With these errors the server is ending the session, or does not know the

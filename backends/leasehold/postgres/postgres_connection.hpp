@@ -233,7 +233,7 @@ public:
   void drop() noexcept;
 
 private:
-  class session;
+  struct session;
 
   PGconn* conn() const noexcept;
 

@@ -76,13 +76,10 @@ public:
       return report.result();
     if (is_shared_ && report.result().also == ec::schema_outdated)
       return {};
-    std::string sql;
-    for (auto& addition : report.additions())
-      sql.append(sql.empty() ? "" : ",")
-        .append(" add column if not exists ")
-        .append(addition);
-    if (!sql.empty())
-      if (auto why = change("alter table " + options_.table.quoted() + sql);
+    const std::string add = " add column if not exists ";
+    if (!report.additions().empty())
+      if (auto why = change("alter table " + options_.table.quoted() + add
+                            + join(report.additions(), ',' + add));
           !why.ok())
         return report.not_upgraded(why);
     auto routines = create_routines();

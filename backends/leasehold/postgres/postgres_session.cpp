@@ -156,38 +156,39 @@ std::string failures_in(std::string_view text, const credentials& who) {
 postgres_connection::session::session(const connection_options& options,
                                       const credentials& who,
                                       const opening& how)
-  : conn_(start_connecting(with_login(options.uri, who), how.others),
-          PQfinish) {
-  if (!conn_)
+  : handle(start_connecting(with_login(options.uri, who), how.others),
+           PQfinish) {
+  auto* conn = handle.get();
+  if (conn == nullptr)
     throw std::bad_alloc{};
-  PQsetNoticeReceiver(conn(), read_notice, &is_unreplicated_);
+  PQsetNoticeReceiver(conn, read_notice, &is_unreplicated);
   // Verbose messages include the SQLSTATE, which `refusal_in` needs.
-  PQsetErrorVerbosity(conn(), PQERRORS_VERBOSE);
+  PQsetErrorVerbosity(conn, PQERRORS_VERBOSE);
   const login_watch watch{how};
   auto limit = std::max<duration>(options.timeout, std::chrono::seconds{2});
-  auto state = PQstatus(conn()) == CONNECTION_BAD ? PGRES_POLLING_FAILED
-                                                  : PGRES_POLLING_WRITING;
+  auto state = PQstatus(conn) == CONNECTION_BAD ? PGRES_POLLING_FAILED
+                                                : PGRES_POLLING_WRITING;
   while (state != PGRES_POLLING_OK && state != PGRES_POLLING_FAILED) {
-    if (PQstatus(conn()) == CONNECTION_STARTED) {
+    if (PQstatus(conn) == CONNECTION_STARTED) {
       login_watch::forget_answers();
-      how.progress->set_failures(failures_in(PQerrorMessage(conn()), who));
+      how.progress->set_failures(failures_in(PQerrorMessage(conn), who));
     }
-    if (!login_watch::await(PQsocket(conn()),
+    if (!login_watch::await(PQsocket(conn),
                             state == PGRES_POLLING_READING ? POLLIN : POLLOUT,
                             limit_clock::now() + limit))
       throw std::runtime_error{how.progress->explain_timeout()};
-    state = PQconnectPoll(conn());
+    state = PQconnectPoll(conn);
   }
   if (state == PGRES_POLLING_FAILED) {
-    refusal_ = refusal_in(PQerrorMessage(conn()));
-    if (refusal_.sqlstate.empty() && PQconnectionNeedsPassword(conn()) != 0)
-      refusal_ = {"28P01", "the server asks for a password"};
-    if (refusal_.sqlstate.empty())
+    refused = refusal_in(PQerrorMessage(conn));
+    if (refused.sqlstate.empty() && PQconnectionNeedsPassword(conn) != 0)
+      refused = {"28P01", "the server asks for a password"};
+    if (refused.sqlstate.empty())
       throw std::runtime_error{
-        failures_in(std::string{PQerrorMessage(conn())} + '\n', who)};
+        failures_in(std::string{PQerrorMessage(conn)} + '\n', who)};
   }
-  PQsetErrorVerbosity(conn(), PQERRORS_DEFAULT);
-  PQsetnonblocking(conn(), 1);
+  PQsetErrorVerbosity(conn, PQERRORS_DEFAULT);
+  PQsetnonblocking(conn, 1);
 }
 
 int postgres_connection::session::count_servers(

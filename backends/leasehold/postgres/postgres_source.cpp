@@ -36,21 +36,16 @@ void check_password(const url_reader& in) {
   }
 }
 
-/// A libpq parameter that takes one of a few words.
-struct libpq_words {
-  std::string_view key;
-  std::string_view words;
-};
-
-constexpr std::array known_words{
-  libpq_words{"sslmode", "disable allow prefer require verify-ca verify-full"},
-  libpq_words{"gssencmode", "disable prefer require"},
-  libpq_words{"channel_binding", "disable prefer require"},
-  libpq_words{"target_session_attrs",
-              "any read-write read-only primary standby prefer-standby"},
-  libpq_words{"keepalives", "0 1"},
-  libpq_words{"sslcompression", "0 1"},
-  libpq_words{"sslsni", "0 1"},
+/// The libpq parameters that take one of a few words, with those words.
+constexpr std::pair<std::string_view, const char*> known_words[]{
+  {"sslmode", "disable allow prefer require verify-ca verify-full"},
+  {"gssencmode", "disable prefer require"},
+  {"channel_binding", "disable prefer require"},
+  {"target_session_attrs",
+   "any read-write read-only primary standby prefer-standby"},
+  {"keepalives", "0 1"},
+  {"sslcompression", "0 1"},
+  {"sslsni", "0 1"},
 };
 
 constexpr std::array<std::string_view, 5> known_numbers{
@@ -64,13 +59,9 @@ void check_parameter(const url_reader& in, const std::string& key,
     in.refuse("has a parameter " + printable(key)
               + ", which neither leasehold nor libpq knows");
   auto label = "has " + key + "=" + printable(value);
-  for (auto& known : known_words) {
-    if (known.key != key)
-      continue;
-    if (is_one_of(value, split(known.words, ' ')))
-      return;
-    in.refuse(label + "; use one of " + std::string{known.words});
-  }
+  for (auto [name, words] : known_words)
+    if (name == key && !is_one_of(value, split(words, ' ')))
+      in.refuse(label + "; use one of " + words);
   if (is_one_of(key, known_numbers) && (!is_digits(value) || value.size() > 9))
     in.refuse(label + "; it takes a whole number");
   if (key == "port")

@@ -10,6 +10,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <ranges>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -24,7 +25,7 @@ constexpr chunk_limits limits{256, std::size_t{1024} * 1024,
                               std::size_t{64} * 1024};
 
 // A read locks nothing, so it can cover many more rows than a write.
-constexpr auto max_read_rows = std::size_t{16} * 1024;
+constexpr auto max_read_rows = 16 * 1024;
 
 /// The operation that a result row is for.
 std::size_t index_at(const indexes& chunk, const postgres_rows& row) {
@@ -126,10 +127,8 @@ private:
 
   indexes without_held(indexes all) override {
     omissions no_grants;
-    for (std::size_t first = 0; first < all.size(); first += max_read_rows) {
-      auto last = std::min(first + max_read_rows, all.size());
-      indexes part{all.begin() + static_cast<std::ptrdiff_t>(first),
-                   all.begin() + static_cast<std::ptrdiff_t>(last)};
+    for (auto some : all | std::views::chunk(max_read_rows)) {
+      const indexes part{std::from_range, some};
       auto res = run_on(part, "held",
                         array_of(part, pg_type::bigint, &operation::request));
       if (res.ok())
@@ -173,7 +172,7 @@ private:
     binary_array versions{pg_type::bigint};
     for (auto i : chunk) {
       schedules.add(ops_[i].due.schedule);
-      if (is_conditional(i))
+      if (has_due_rule(ops_[i]))
         versions.add(versions_[i]);
       else
         versions.add_null();
@@ -186,7 +185,7 @@ private:
   statement_fault claim(const indexes& chunk, bool is_first_attempt,
                         omissions& incomplete) override {
     auto has_rule = std::ranges::any_of(
-      chunk, [this](auto i) { return is_conditional(i); });
+      chunk, [this](auto i) { return has_due_rule(ops_[i]); });
     auto is_plain = !has_rule && std::ranges::all_of(chunk, [this](auto i) {
       return ops_[i].contact.empty();
     });

@@ -42,15 +42,6 @@ std::string risk_at(const redis_group_ptr& group,
            : "";
 }
 
-std::string risk_of_count(const redis_group& group, std::size_t replicas) {
-  auto wanted = group.settings.replicas;
-  if (wanted > 0 && replicas == wanted)
-    return "replicas=" + std::to_string(wanted)
-           + " needs every server, so all work stops while one is down; run "
-             "one replica more than that number";
-  return {};
-}
-
 } // namespace
 
 failure inspect_redis(const redis_group_ptr& group,
@@ -74,8 +65,10 @@ failure inspect_redis(const redis_group_ptr& group,
     if (auto risk = risk_at(group, endpoint); !risk.empty())
       warnings.push_back("the server " + endpoint.text()
                          + ", which may take over, " + risk);
-  if (auto risk = risk_of_count(*group, replicas.size()); !risk.empty())
-    warnings.push_back(risk);
+  if (!replicas.empty() && replicas.size() == group->settings.replicas)
+    warnings.push_back("replicas=" + std::to_string(replicas.size())
+                       + " needs every server, so all work stops while one is "
+                         "down; run one replica more than that number");
   return {ec::none, ec::none, join(warnings, "\n")};
 
 } catch (const redis_connect_error& e) {

@@ -46,20 +46,14 @@ public:
 
   /// The error that is most worth reporting. In an outage, it also says what
   /// the other servers have said.
-  redis_connect_error error() const {
-    std::string text = worst_.what();
+  redis_failed_round as_failure() const {
     if (worst_.cause > redis_connect_error::kind::outage)
-      return worst_;
+      return {worst_};
+    std::string text = worst_.what();
     for (const auto& x : failures_)
       if (!text.contains(x))
         text.append("; ").append(x);
-    return {worst_.cause, text, worst_.also};
-  }
-
-  /// Whether a server timed out, so that a round with a longer time limit may
-  /// succeed.
-  bool has_timed_out() const {
-    return has_timed_out_ && worst_.cause < redis_connect_error::kind::setup;
+    return {{worst_.cause, text, worst_.also}, has_timed_out_};
   }
 
 private:
@@ -262,7 +256,7 @@ redis_peer find_primary(const redis_group_ptr& group,
       search_round round{group, wait_limit, stop};
       auto found = round.run(only);
       if (!found)
-        failed = redis_failed_round{round.error(), round.has_timed_out()};
+        failed = round.as_failure();
       // A round that was cut short says nothing about the servers.
       if (is_shared && !stop.stop_requested())
         group->turns.end_round(begun, failed);

@@ -204,19 +204,19 @@ login_fault classify_soci_login(const std::exception& error) {
     return login_fault::outage;
   // Only the text is left to go by: SOCI's own errors have no code, and it
   // drops the code when libpq fails to log in.
-  auto says = [text = soci_message(error)](auto... words) {
-    return ((text.contains(words)) || ...);
-  };
+  auto text = soci_message(error);
   // The check for too many connections comes first, because such a message may
   // also report a refused login: libpq tries again without TLS, and pg_hba.conf
   // may reject that attempt.
-  if (says("too many") || says_server_is_full(soci_message(error)))
+  if (text.contains("too many") || says_server_is_full(text))
     return login_fault::outage;
-  if (says("Malformed", "invalid connection option", "Service name",
-           "does not exist", "open lib", "shared library"))
+  if (contains_any(text,
+                   {"Malformed", "invalid connection option", "Service name",
+                    "does not exist", "open lib", "shared library"}))
     return login_fault::misconfigured;
-  return says("authentication failed", "no password supplied", "pg_hba.conf",
-              "permission denied for", "not permitted to log in")
+  return contains_any(text, {"authentication failed", "no password supplied",
+                             "pg_hba.conf", "permission denied for",
+                             "not permitted to log in"})
            ? login_fault::refused
            : login_fault::outage;
 }

@@ -35,8 +35,6 @@ struct soci_server {
   std::vector<soci_finding> warnings = {};
   /// Whether the server is known to compare records and to count changed rows.
   bool counts_rows = true;
-  /// Whether one update may choose the values of many rows with CASE.
-  bool joins_updates = false;
 };
 
 /// What is known of the server behind a SOCI backend. Empty for a backend, such

@@ -128,7 +128,6 @@ void soci_session::learn_server() {
        {&known.is_replica, &known.skips_locked, &known.has_row_security})
     if (!x->empty() && !accepts(*x, x == &known.skips_locked))
       x->clear();
-  known.joins_updates = known.counts_rows && !known.skips_locked.empty();
   const std::string no_rows = "select 1 from {table} where 1 = 0";
   relies_on_locks = kind == "sqlite3"
                     || (!known.counts_rows && accepts(no_rows)

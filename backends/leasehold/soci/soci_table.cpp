@@ -282,10 +282,10 @@ void soci_table::put(const std::string& work_id, backend::record rec,
   }
   auto state = to_hex(std::exchange(rec.state, {}).value_or(""));
   auto bytes = to_hex(to_bytes(rec));
-  // Short rows share a statement, which makes up for the cost of the
-  // conditions.
-  if (!is_new && server.joins_updates && seen_.size() > 2
-      && !long_keys_.contains(key)
+  // On a known server, short rows share a statement, which makes up for the
+  // cost of the conditions.
+  auto joins_updates = server.counts_rows && !server.skips_locked.empty();
+  if (!is_new && joins_updates && seen_.size() > 2 && !long_keys_.contains(key)
       && bytes.size() + state.size()
            < std::min(dialect.piece, most_joined_bytes)
       && bytes != seen_.at(key).record) {

@@ -161,7 +161,7 @@ void batch_store::acquire(const indexes& all) {
 
 statement_fault batch_store::refuse_undue(indexes& chunk) {
   auto ruled = chunk;
-  std::erase_if(ruled, [this](auto i) { return !is_conditional(i); });
+  std::erase_if(ruled, [this](auto i) { return !has_due_rule(ops_[i]); });
   if (ruled.empty())
     return {};
   versions_.resize(ops_.size());

@@ -229,11 +229,6 @@ protected:
     }
   }
 
-  /// Whether acquire `i` has a condition for `decide_due` to check.
-  bool is_conditional(std::size_t i) const {
-    return has_due_rule(ops_[i]);
-  }
-
   /// The flags of the SQL templates for a chunk of acquires, each after a
   /// space.
   std::string flags_of(const indexes& chunk) const;

@@ -28,14 +28,6 @@ std::string_view reserved_by(std::string_view schema, std::string_view base,
   return taken ? "PostgreSQL" : std::string_view{};
 }
 
-// Names hold no quotes, see is_sql_name.
-std::string quote(std::string_view schema, std::string_view base, char mark) {
-  std::string result;
-  if (!schema.empty())
-    result.append(1, mark).append(schema).append(1, mark).append(".");
-  return result.append(1, mark).append(base).append(1, mark);
-}
-
 } // namespace
 
 bool is_sql_name(std::string_view text) {
@@ -99,12 +91,14 @@ std::string table_name::plain() const {
   return schema.empty() ? base : schema + "." + base;
 }
 
+// Names hold no quotes, see is_sql_name.
 std::string table_name::quoted(char mark) const {
-  return quote(schema, base, mark);
+  auto prefix = schema.empty() ? "" : mark + schema + mark + '.';
+  return prefix + mark + base + mark;
 }
 
 std::string table_name::quoted_sequence(char mark) const {
-  return quote(schema, sequence_base(), mark);
+  return table_name{schema, sequence_base()}.quoted(mark);
 }
 
 std::string table_name::sequence_base() const {
@@ -132,9 +126,7 @@ std::string parse_table_name(std::string_view text, dialect kind,
   if (auto owner = reserved_by(schema, base, kind); !owner.empty())
     return "table " + printable(text) + " is a name that " + std::string{owner}
            + " reserves; choose another";
-  table_name result;
-  result.schema = schema;
-  result.base = base;
+  table_name result{std::string{schema}, std::string{base}};
   if (result.quoted() == result.quoted_sequence())
     return "table " + printable(text)
            + " would have the same name as its own counter; choose a shorter "

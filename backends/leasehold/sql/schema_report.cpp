@@ -8,17 +8,6 @@
 
 namespace leasehold::internal {
 
-namespace {
-
-/// Whether every version of the lease table has this column. A table that lacks
-/// any of these columns belongs to another program.
-bool is_key_column(std::string_view name) {
-  return is_one_of(name,
-                   {"work_id", "holder_id", "fencing_token", "expires_at"});
-}
-
-} // namespace
-
 void schema_report::compare(const std::string& table,
                             std::span<const expected_column> expected,
                             const found_columns& found) {
@@ -28,7 +17,10 @@ void schema_report::compare(const std::string& table,
     auto label = "table " + table + ": column " + std::string{wanted.name};
     auto pos = found.find(wanted.name);
     if (pos == found.end()) {
-      if (is_key_column(wanted.name))
+      // Every version of the lease table has these columns, so a table that
+      // lacks one belongs to another program.
+      if (is_one_of(wanted.name,
+                    {"work_id", "holder_id", "fencing_token", "expires_at"}))
         abort(
           {ec::store_failed, ec::not_a_store, foreign_table(options_.table)});
       add_difference(label + " is missing");

@@ -67,12 +67,6 @@ schema_report check_tables(soci::session& sql, const sqlite_options& options) {
   return report;
 }
 
-schema_report check_details(soci::session& sql, const sqlite_options& options) {
-  schema_report report{options};
-  report.compare_details(dialect::sqlite, columns_of(sql, options.table.base));
-  return report;
-}
-
 bool has_routines(soci::session& sql, const table_name& table) {
   auto count = 0;
   sql << schema_sql(dialect::sqlite, table).render("check_routines"),
@@ -126,7 +120,9 @@ failure apply_sqlite_schema(const sqlite_options& options) {
     const sql_text text{dialect::sqlite, options.table};
     for (auto& stmt : text.render_all("create_tables"))
       sql << stmt;
-    auto missing = check_details(sql, options);
+    schema_report missing{options};
+    missing.compare_details(dialect::sqlite,
+                            columns_of(sql, options.table.base));
     for (auto& column : missing.additions())
       sql << "alter table " << options.table.quoted() << " add column "
           << column;

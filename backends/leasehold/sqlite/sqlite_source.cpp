@@ -47,16 +47,13 @@ source_parts configure_sqlite(const std::string& text,
   if (locks)
     return sqlite_locks(options, *locks);
   options.spare = std::make_shared<sqlite_spare>();
-  return {options.display,
-          options.table.plain(),
-          [options] { return make_sqlite_store(options); },
-          [options] { return check_sqlite_schema(options); },
-          [options] { return apply_sqlite_schema(options); },
-          schema_statements(dialect::sqlite, options.table),
-          nullptr,
-          nullptr,
-          nullptr,
-          [options] { return make_sqlite_transfer(options); }};
+  return {.display = options.display,
+          .table = options.table.plain(),
+          .open = [options] { return make_sqlite_store(options); },
+          .check_schema = [options] { return check_sqlite_schema(options); },
+          .apply_schema = [options] { return apply_sqlite_schema(options); },
+          .statements = schema_statements(dialect::sqlite, options.table),
+          .open_transfer = [options] { return make_sqlite_transfer(options); }};
 }
 
 std::string sqlite_version() {

@@ -19,8 +19,7 @@ namespace {
 constexpr auto largest_number = std::numeric_limits<std::int64_t>::max();
 
 // A transaction holds the file's only write lock, so it must be short.
-constexpr std::size_t max_rows = 1024;
-constexpr auto max_bytes = std::size_t{16} * 1024 * 1024;
+constexpr chunk_limits limits{1024, std::size_t{16} * 1024 * 1024, SIZE_MAX};
 
 outcome answer(ec code, std::int64_t now, std::int64_t number,
                std::int64_t expires) {
@@ -43,24 +42,14 @@ public:
     end_ = limit_clock::now() + options_.timeout;
     std::vector<outcome> results;
     results.reserve(ops.size());
-    std::vector<std::size_t> chunk;
-    std::size_t bytes = 0;
-    auto flush = [&] {
-      run(ops, chunk, results);
-      chunk.clear();
-      bytes = 0;
-    };
+    indexes all;
     for (std::size_t i = 0; i < ops.size(); ++i) {
       results.push_back(check(ops[i], options_.max_state_bytes));
-      if (!results[i].ok())
-        continue;
-      auto size = state_size(ops[i]);
-      if (chunk.size() == max_rows || bytes + size > max_bytes)
-        flush();
-      chunk.push_back(i);
-      bytes += size;
+      if (results[i].ok())
+        all.push_back(i);
     }
-    flush();
+    for_each_chunk(ops, all, limits,
+                   [&](const indexes& chunk) { run(ops, chunk, results); });
     return results;
   }
 
