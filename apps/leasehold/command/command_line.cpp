@@ -58,14 +58,9 @@ void hide_credentials(int argc, char** argv) {
       cover_login(word.substr(at, end - at));
       at = word.find("://", end);
     }
-    // The name of a parameter may be percent-encoded, as in pass%77ord=.
-    for (auto at = word.find('='); at != word.npos; at = word.find('=', at)) {
-      auto name = word.substr(0, at++);
-      // No spelling is longer than three bytes for each letter.
-      name.remove_prefix(name.size() - std::min<std::size_t>(name.size(), 24));
-      if (internal::percent_decode(name).ends_with("password"))
-        cover(word.substr(at, word.find('&', at) - at));
-    }
+    for (auto at = find_password(word); at != word.npos;
+         at = find_password(word, at))
+      cover(word.substr(at, word.find('&', at) - at));
   }
 }
 

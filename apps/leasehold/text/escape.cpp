@@ -93,6 +93,19 @@ std::string shell_word(const std::string& word) {
   return "'" + internal::replace_all(word, "'", "'\\''") + "'";
 }
 
+std::size_t find_password(std::string_view text, std::size_t from) {
+  // No spelling is longer than three bytes for each letter.
+  constexpr std::size_t longest_name = 24;
+  for (auto at = text.find('=', from); at != text.npos;
+       at = text.find('=', at + 1)) {
+    auto size = std::min(at, longest_name);
+    if (internal::percent_decode(text.substr(at - size, size))
+          .ends_with("password"))
+      return at + 1;
+  }
+  return text.npos;
+}
+
 std::string without_passwords(std::string text) {
   constexpr std::string_view whitespace = " \t\n";
   for (auto at = text.find("://"); at != text.npos; at = text.find("://", at)) {
@@ -110,9 +123,8 @@ std::string without_passwords(std::string text) {
              && ends_with_redis_scheme(std::string_view{text}.substr(0, at)))
       text.replace(at, stop - at, "***");
   }
-  constexpr std::string_view key = "password=";
-  for (auto at = text.find(key); at != text.npos; at = text.find(key, at)) {
-    at += key.size();
+  for (auto at = find_password(text); at != text.npos;
+       at = find_password(text, at)) {
     // Mask up to the next space or quote, and not just up to "&", which the
     // password may contain.
     auto end = std::min(text.find_first_of(" \t\n\"", at), text.size());

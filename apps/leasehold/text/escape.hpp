@@ -29,6 +29,10 @@ std::string as_name(const std::string& id);
 /// Quotes a word for the shell if necessary.
 std::string shell_word(const std::string& word);
 
+/// Where the value of the next `password=` begins, or `npos`. The name may be
+/// percent-encoded, as in pass%77ord=, or be the end of a longer one.
+std::size_t find_password(std::string_view text, std::size_t from = 0);
+
 /// Masks PASSWORD in SCHEME://USER:PASSWORD@HOST and in password=PASSWORD.
 /// Messages echo arguments, and any of them may be a misplaced URL, possibly
 /// truncated before its "@".

@@ -66,6 +66,7 @@ pools: [{name: p, work: {list: [w]}, run: {command: ["true"]}}]
         self.assertEqual(self.world.run("schema", "apply").code, 0)
         for url in (URL, URL.replace(SECRET, SECRET + "x" * 80),
                     f"postgresql://u@h/x?password={SECRET}",
+                    f"postgresql://u@h/x?pass%77ord={SECRET}",
                     f"postgresql://u@h/x?password=a&{SECRET}=b",
                     f"redis://{SECRET}@h/0"):
             for args in ([url], ["list", "a", url], ["status", "--via", url],
