@@ -103,8 +103,7 @@ void add_work_ids(candidates& to, const parsed_words& at,
     auto& first = got.rows.front().work_id;
     auto shared = std::ranges::mismatch(first, got.rows.back().work_id).in1;
     query.after = std::string{first.begin(), shared} + "\xF4\x8F\xBF\xBF";
-    for (auto& x : ask_store(at, query).rows)
-      got.rows.push_back(std::move(x));
+    got.rows.append_range(ask_store(at, query).rows);
   }
   hide_reserved(got.rows, typed);
   for (auto& x : got.rows)

@@ -56,7 +56,7 @@ constexpr synonym synonyms[] = {
   {"", "resume", {"unpause", "continue", "uncordon"}},
   {"", "members", {"fleet", "holders"}},
   {"", "checkpoint stop-reason", {"stop-reason"}},
-  {"", "forget", {"rm", "remove", "delete"}},
+  {"", "forget", {"rm", "delete"}},
   {"", "sweep", {"prune", "gc", "clean"}},
   {"", "schema apply", {"init", "migrate", "setup", "install"}},
   {"", "config check", {"validate", "lint"}},
@@ -79,8 +79,8 @@ std::string explain_unknown_command(const parsed_words& at,
                                     const std::vector<std::string>& known,
                                     const std::string& otherwise) {
   auto& typed = at.unknown_command;
-  constexpr std::string_view ends[] = {"stop", "kill", "end", "down", "cancel"};
-  if (at.path.empty() && std::ranges::count(ends, typed) > 0)
+  if (at.path.empty()
+      && internal::is_one_of(typed, {"stop", "kill", "end", "down"}))
     return "stop a pool or a run with a signal, as in kill PID; leasehold "
            "break WORK ends the lease of a holder that is gone";
   for (auto& [path, meant, names] : synonyms)
@@ -110,9 +110,7 @@ std::string explain_positional(const parsed_words& at,
 
 /// Whether `option` is an option of flock(1) that `lock` does not support.
 bool is_flock_option(const std::string& option) {
-  constexpr std::string_view names[]
-    = {"--unlock", "--shared", "--close", "--no-fork"};
-  return std::ranges::count(names, option) > 0
+  return internal::is_one_of(option, {"--unlock", "--close", "--no-fork"})
          || option.find_first_not_of("xeuoFn", 1) == std::string::npos;
 }
 

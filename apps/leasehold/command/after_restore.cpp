@@ -7,13 +7,9 @@ namespace leasehold::app {
 
 namespace {
 
-struct jump_options {
-  /// How far the counter of fencing tokens is raised. With 0, the new value is
-  /// derived from the store's clock.
-  std::int64_t by = 0;
-};
-
-int jump_tokens(const globals& flags, const jump_options& options) {
+/// Raises the counter of fencing tokens `by` so much. With 0, the new value is
+/// derived from the store's clock.
+int jump_tokens(const globals& flags, const std::int64_t& by) {
   auto source = choose_store(flags);
   return with_transfer(source, [&](internal::table_transfer& table) {
     auto first = first_record(source);
@@ -27,9 +23,9 @@ int jump_tokens(const globals& flags, const jump_options& options) {
       refuse_store(fmt::format("its counter is at {}, which is close to the "
                                "maximum; correct it if it was set by accident",
                                last));
-    auto target = options.by != 0 ? last + options.by
-                                  : internal::jump_after_restore(
-                                    last, first.now_us, table.runs_ahead());
+    auto target = by != 0 ? last + by
+                          : internal::jump_after_restore(last, first.now_us,
+                                                         table.runs_ahead());
     if (constexpr auto exact = std::int64_t{1} << 53;
         last < exact && target >= exact)
       fail(exit_code::usage,
@@ -64,9 +60,9 @@ void add_after_restore(CLI::App& app, globals& flags, chosen& run) {
               "tokens changes.\n"
               "It jumps to the store's time in microseconds, so tokens then "
               "need 64 bits.");
-  auto& options = set_action(*cmd, flags, run, jump_tokens);
+  auto& by = set_action(*cmd, flags, run, jump_tokens);
   cmd
-    ->add_option("--by", options.by,
+    ->add_option("--by", by,
                  "Jump by this much instead: more than the tokens issued since "
                  "the backup")
     ->check(CLI::Range(std::int64_t{1}, longest_jump));

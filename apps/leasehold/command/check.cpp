@@ -23,6 +23,7 @@
 #include <array>
 #include <cstdio>
 #include <mutex>
+#include <ranges>
 #include <set>
 #include <thread>
 
@@ -107,8 +108,7 @@ public:
       = !x.pool.empty()
         && std::ranges::count(all.members, x.pool, &fleet::member::pool) == 0;
     if (code == plugin_critical && has_no_members
-        && !pools_gone_.contains(x.pool)) {
-      pools_gone_.insert(x.pool);
+        && pools_gone_.insert(x.pool).second) {
       text += "; its pool is not running, so start it, or if it is gone for "
               "good, run: leasehold remove --pool "
               + shell_word(as_name(x.pool));
@@ -153,9 +153,7 @@ public:
   /// judged.
   void find_entity_types(const backend::store_source& source,
                          backend::store& from) {
-    backend::listing failure;
-    known_types_ = find_types(from, failure);
-    require_ok(source, failure);
+    known_types_ = find_types(source, from);
   }
 
   /// Checks the health of each entity type that has a shard among the units
@@ -201,12 +199,11 @@ public:
       parts.push_back(types_text_);
     if (worst_unit() != plugin_ok || (parts.empty() && problems_.empty()))
       parts.push_back(units_text());
-    for (std::size_t i = 0; i < std::min(problems_.size(), most_named); ++i)
-      parts.push_back(problems_[i]);
+    parts.append_range(problems_ | std::views::take(most_named));
     if (problems_.size() > most_named)
       parts.push_back(fmt::format("leasehold members names {} more problems",
                                   problems_.size() - most_named));
-    return fmt::format("{}{}", fmt::join(parts, "; "), warnings_);
+    return internal::join(parts, "; ") + warnings_;
   }
 
   plugin_code worst_unit() const {

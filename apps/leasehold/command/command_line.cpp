@@ -111,10 +111,8 @@ std::vector<std::string> take_command(CLI::App& app,
 
 int parse_and_run(CLI::App& app, const std::vector<std::string>& words,
                   const chosen& run) {
-  if (auto why = explain_empty_value(app, words); !why.empty()) {
-    print_diagnostic(why);
-    return exit_code::usage;
-  }
+  if (auto why = explain_empty_value(app, words); !why.empty())
+    fail(exit_code::usage, why);
   try {
     app.parse(std::vector<std::string>{words.rbegin(), words.rend()});
   } catch (const CLI::CallForHelp&) {
@@ -124,8 +122,7 @@ int parse_and_run(CLI::App& app, const std::vector<std::string>& words,
     print(std::string{x.what()} + '\n');
     return exit_code::ok;
   } catch (const CLI::ParseError& x) {
-    print_diagnostic(explain_mistake(app, words, x));
-    return exit_code::usage;
+    fail(exit_code::usage, explain_mistake(app, words, x));
   }
   if (!run) {
     print(introduction);

@@ -148,12 +148,11 @@ int explain_option(const std::string& name) {
   }
   if (found == nullptr) {
     auto near = internal::nearest(known, name);
-    print_diagnostic(
-      fmt::format("unknown option {}.{}\n  `leasehold config explain` "
-                  "lists them all",
-                  internal::printable(name),
-                  near.empty() ? "" : " Did you mean " + near + "?"));
-    return exit_code::usage;
+    fail(exit_code::usage,
+         fmt::format("unknown option {}.{}\n  `leasehold config explain` "
+                     "lists them all",
+                     internal::printable(name),
+                     near.empty() ? "" : " Did you mean " + near + "?"));
   }
   print(explain(*found));
   return exit_code::ok;

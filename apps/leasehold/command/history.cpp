@@ -132,17 +132,14 @@ int show_history(const globals& flags, const history_options& options) {
     warn_about(flags, source, got);
   }
   if (is_one_unit && got.rows.empty()) {
-    if (auto why = awaited_text(source, *session, options.work_id);
-        !why.empty())
-      fail(exit_code::no, fmt::format("{} has no history in {}; {}",
-                                      internal::printable(options.work_id),
-                                      source.display(), why));
-    fail(exit_code::no,
-         fmt::format("{} has no history in {}; it never ran, or its record was "
-                     "deleted\n  for all work that starts with it: leasehold "
-                     "history --prefix {}{}",
-                     internal::printable(options.work_id), source.display(),
-                     shell_word(as_name(options.work_id)), store_flags(flags)));
+    auto why = awaited_text(source, *session, options.work_id);
+    if (why.empty())
+      why = "it never ran, or its record was deleted\n  for all work that "
+            "starts with it: leasehold history --prefix "
+            + shell_word(as_name(options.work_id)) + store_flags(flags);
+    fail(exit_code::no, fmt::format("{} has no history in {}; {}",
+                                    internal::printable(options.work_id),
+                                    source.display(), why));
   }
   found.take(got);
   auto& runs = found.finish();

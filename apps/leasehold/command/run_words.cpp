@@ -11,6 +11,7 @@
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
+#include "leasehold/text/quantity.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fmt/format.h>
@@ -30,32 +31,6 @@ using namespace std::chrono_literals;
 
 // Anything shorter leaves no time to stop a process.
 constexpr duration shortest_ttl = 500ms;
-
-/// Parses durations; reports invalid ones and remembers that there were any.
-class duration_reader {
-public:
-  duration read(std::string_view flag, const std::string& text, duration least,
-                duration most = internal::max_duration) {
-    auto got = internal::parse_duration(text);
-    if (got && *got >= least && *got <= most)
-      return *got;
-    good_ = false;
-    print_diagnostic(fmt::format(
-      "{} {}: expected {}{}", flag, text.empty() ? "\"\"" : text,
-      internal::duration_hint,
-      got ? fmt::format(", from {} to {}", internal::format_duration(least),
-                        internal::format_duration(most))
-          : ""));
-    return least;
-  }
-
-  bool good() const {
-    return good_;
-  }
-
-private:
-  bool good_ = true;
-};
 
 /// 0 if there is no such signal.
 int signal_of(std::string_view word) {
@@ -218,19 +193,19 @@ run_settings check(const globals& flags, const run_words& words) {
                        {"/bin/sh", "-c", R"(exec "$0" "$@")"});
   if (result.holder.empty())
     result.holder = default_holder();
-  duration_reader reader;
-  result.ttl = reader.read("--ttl", words.ttl, shortest_ttl);
+  result.ttl = duration_flag("--ttl", words.ttl, shortest_ttl);
   result.renew = result.ttl / 2;
   if (!words.renew.empty())
     result.renew
-      = reader.read("--renew", words.renew, 10ms, result.ttl * 9 / 10);
+      = duration_flag("--renew", words.renew, 10ms, result.ttl * 9 / 10);
   if (!words.margin.empty())
-    result.margin = reader.read("--margin", words.margin, 0ms, result.ttl / 4);
-  result.grace = reader.read("--grace", words.grace, 0ms);
+    result.margin
+      = duration_flag("--margin", words.margin, 0ms, result.ttl / 4);
+  result.grace = duration_flag("--grace", words.grace, 0ms);
   if (!words.time_limit.empty())
-    result.time_limit = reader.read("--time-limit", words.time_limit, 1ms);
+    result.time_limit = duration_flag("--time-limit", words.time_limit, 1ms);
   if (!words.late_after.empty())
-    result.late_after = reader.read("--late-after", words.late_after, 1s);
+    result.late_after = duration_flag("--late-after", words.late_after, 1s);
   if (result.is_election || result.is_lock)
     result.wait.reset();
   if (!words.due.empty())
@@ -238,7 +213,7 @@ run_settings check(const globals& flags, const run_words& words) {
   result.is_date = internal::parse_date(words.due) != 0;
   if (!words.at_most_every.empty())
     result.at_most_every
-      = reader.read("--at-most-every", words.at_most_every, 1ms);
+      = duration_flag("--at-most-every", words.at_most_every, 1ms);
   result.called_us = system_store_clock()();
   if (!result.every.empty())
     require_period(result.every, result.called_us);
@@ -254,13 +229,11 @@ run_settings check(const globals& flags, const run_words& words) {
   if (words.has_wait_option()) {
     result.wait.reset();
     if (!words.wait.empty())
-      result.wait = reader.read(
+      result.wait = duration_flag(
         "--wait", result.is_lock ? with_seconds(words.wait) : words.wait, 0ms);
   }
   if (words.no_wait)
     result.wait = 0ms;
-  if (!reader.good())
-    throw command_failed{exit_code::usage};
   result.stop_signal = signal_of(words.stop_signal);
   result.quiet = flags.quiet;
   result.store_flags = store_flags(flags);

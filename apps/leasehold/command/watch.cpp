@@ -61,12 +61,11 @@ public:
 
 private:
   void take(const seen_row* before, const seen_row* after) {
-    now_us_ = changes_.now_us();
     if (after == nullptr) {
       auto gone = *before;
       // It has stayed held by renewals that were not read.
       if (state_seen(gone) == "held")
-        gone.row.expires_us = std::max(gone.row.expires_us, now_us_);
+        gone.row.expires_us = std::max(gone.row.expires_us, changes_.now_us());
       print_event("deleted", gone);
     } else if (before == nullptr) {
       print_event(first_                         ? "found"
@@ -80,6 +79,7 @@ private:
 
   void print_event(std::string_view event, const seen_row& what) {
     auto& x = what.row;
+    auto now_us = changes_.now_us();
     if ((first_ && quiet_)
         || (hides_reserved_ && fleet::is_fleet_record(x.work_id)))
       return;
@@ -89,10 +89,10 @@ private:
     }
     if (!wants_document(flags_)) {
       print(fmt::format("{} {:<9} {}  {}  token {}  {}\n",
-                        internal::rfc3339(now_us_), event,
+                        internal::rfc3339(now_us), event,
                         on_one_line(x.work_id),
                         holder_of(x).empty() ? "-" : on_one_line(holder_of(x)),
-                        x.number, text_of(what)));
+                        x.number, text_of(what, now_us)));
       return;
     }
     // A stream: one document a line, or YAML documents.
@@ -102,20 +102,20 @@ private:
     document_writer out{is_yaml ? "yaml" : "ndjson"};
     out.begin_object();
     out.text("event", event);
-    out.time("at", now_us_);
-    auto runs = runs_of(x, now_us_);
-    write_fields(out, x, runs.empty() ? nullptr : &runs.front(), now_us_);
+    out.time("at", now_us);
+    auto runs = runs_of(x, now_us);
+    write_fields(out, x, runs.empty() ? nullptr : &runs.front(), now_us);
     out.end();
     out.print();
   }
 
-  std::string text_of(const seen_row& what) const {
+  std::string text_of(const seen_row& what, std::int64_t now_us) const {
     auto& x = what.row;
     if (state_seen(what) == "held")
-      return fmt::format("{} left", left_of(x, now_us_));
+      return fmt::format("{} left", left_of(x, now_us));
     if (state_seen(what) == "lapsed")
       return to_text(state_cell("lapsed", canvas_), canvas_);
-    return release_word(x, now_us_);
+    return release_word(x, now_us);
   }
 
   const globals& flags_;
@@ -123,7 +123,6 @@ private:
   bool quiet_;
   bool hides_reserved_;
   bool first_ = true;
-  std::int64_t now_us_ = 0;
   change_finder changes_;
 };
 

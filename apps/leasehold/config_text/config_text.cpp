@@ -118,10 +118,7 @@ bool overrides_default(std::string_view path) {
 }
 
 std::string plain_path(std::string_view path) {
-  std::string result{path};
-  if (auto mark = result.find("[]"); mark != std::string::npos)
-    result.erase(mark, 2);
-  return result;
+  return internal::replace_all(path, "[]", "");
 }
 
 std::vector<std::vector<std::string>> option_table(std::string_view group) {

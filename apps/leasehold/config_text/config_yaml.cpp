@@ -11,7 +11,6 @@
 
 #include <algorithm>
 #include <array>
-#include <cstring>
 #include <utility>
 
 namespace leasehold::app {
@@ -19,10 +18,8 @@ namespace leasehold::app {
 namespace {
 
 bool may_be_secret(const std::string& name) {
-  for (auto* hint : {"pass", "secret", "token", "key", "credential"})
-    if (strcasestr(name.c_str(), hint) != nullptr)
-      return true;
-  return false;
+  return internal::contains_any(
+    internal::to_lower(name), {"pass", "secret", "token", "key", "credential"});
 }
 
 /// Writes options one after the other as nested YAML.

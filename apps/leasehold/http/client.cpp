@@ -51,8 +51,7 @@ std::optional<endpoint> parse_endpoint(const std::string& url) {
 
 answer get(const endpoint& where, const std::string& path, duration timeout) {
   auto until = std::chrono::steady_clock::now() + timeout;
-  auto [addresses, error] = internal::resolve_host(
-    where.host, static_cast<std::uint16_t>(where.port));
+  auto [addresses, error] = internal::resolve_host(where.host, where.port);
   if (error != 0)
     return {0, gai_strerror(error)};
   auto request = fmt::format("GET {} HTTP/1.0\r\nHost: {}\r\n"

@@ -3,6 +3,7 @@
 
 #include "leasehold/duration.hpp"
 
+#include <cstdint>
 #include <optional>
 #include <string>
 
@@ -11,7 +12,7 @@ namespace leasehold::app::http {
 /// "http://127.0.0.1:9470", or without the scheme.
 struct endpoint {
   std::string host;
-  int port = 0;
+  std::uint16_t port = 0;
 };
 
 /// Nothing if it is no such URL.

@@ -37,11 +37,9 @@ bool may_answer_to(const std::string& name, const std::string& own,
   constexpr std::array<std::string_view, 4> private_endings{
     ".localhost", ".local", ".internal", ".home.arpa"};
   return name.find('.') == std::string::npos || is_address(name) || name == own
-         || std::any_of(private_endings.begin(), private_endings.end(),
-                        [&](auto ending) { return name.ends_with(ending); })
-         || std::any_of(more.begin(), more.end(), [&](auto& each) {
-              return name == internal::to_lower(each);
-            });
+         || std::ranges::any_of(
+           private_endings, [&](auto ending) { return name.ends_with(ending); })
+         || std::ranges::contains(more, name, internal::to_lower);
 }
 
 std::string full_machine_name() {

@@ -11,7 +11,6 @@
 #include "leasehold/support/threads.hpp"
 #include "leasehold/support/transient_error.hpp"
 
-#include <fcntl.h>
 #include <fmt/format.h>
 #include <microhttpd.h>
 #include <netdb.h>
@@ -100,16 +99,6 @@ std::vector<std::string> hosts_in(MHD_Connection* link) {
       return MHD_YES;
     },
     &result);
-  return result;
-}
-
-/// Takes the numbers of standard streams that are closed: a connection that
-/// got one would be sent what is meant for the stream.
-std::vector<process::descriptor> fill_stdio() {
-  std::vector<process::descriptor> result;
-  do
-    result.emplace_back(::open("/dev/null", O_RDWR | O_CLOEXEC));
-  while (result.back() && result.back().get() < STDERR_FILENO);
   return result;
 }
 
@@ -361,7 +350,6 @@ private:
   const server_options options_;
   const handler answer_;
   const std::string own_name_ = internal::to_lower(internal::host_name());
-  const std::vector<process::descriptor> stdio_ = fill_stdio();
   MHD_Daemon* daemon_ = nullptr;
   std::string address_;
   std::mutex mtx_;

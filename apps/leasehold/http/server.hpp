@@ -46,6 +46,8 @@ struct server_options {
 /// for the same at the same time gets the same copy.
 class server {
 public:
+  /// @pre The standard streams are open, so that no connection gets their
+  /// numbers.
   /// @throws std::runtime_error that names the address and says why.
   server(server_options options, handler answer);
 

@@ -2,6 +2,7 @@
 #include "leasehold/log/log.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/process/file_id.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/runs.hpp"
@@ -11,7 +12,6 @@
 #include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include <poll.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <array>
@@ -67,10 +67,8 @@ process::descriptor reopened_stderr() {
 // device and inode that it names must match.
 bool writes_to_journal() {
   auto* named = std::getenv("JOURNAL_STREAM");
-
-  struct stat actual {};
-
-  return named != nullptr && fstat(STDERR_FILENO, &actual) == 0
+  auto actual = process::status_of(STDERR_FILENO);
+  return named != nullptr
          && fmt::format("{}:{}", actual.st_dev, actual.st_ino) == named;
 }
 

@@ -28,28 +28,25 @@ log_files::log_files() {
 
     if (!unknown && S_ISREG(process::status_of(fd).st_mode)
         && file_id::of(path) == file_id::of(fd))
-      files_.push_back({fd, path});
+      paths_[fd] = path;
   }
 }
 
 void log_files::reopen(logger& log) const {
-  for (auto& each : files_) {
-    struct stat info {};
-
-    if (file_id::of(each.path) == file_id::of(each.fd)
-        || fstat(each.fd, &info) != 0)
+  for (auto& [fd, path] : paths_) {
+    if (file_id::of(path) == file_id::of(fd))
       continue;
     auto fresh = process::above_stdio(process::descriptor{
-      open(each.path.c_str(),
+      open(path.c_str(),
            O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NOCTTY | O_CLOEXEC,
-           info.st_mode & 0777)});
-    if (!fresh || dup2(fresh.get(), each.fd) < 0)
+           process::status_of(fd).st_mode & 0777)});
+    if (!fresh || dup2(fresh.get(), fd) < 0)
       log.write(
         log_level::warning, "output_lost",
         {{"detail",
           fmt::format(
-            "{} cannot be reopened: {}; still writing to the moved file",
-            each.path, std::strerror(errno))}});
+            "{} cannot be reopened: {}; still writing to the moved file", path,
+            std::strerror(errno))}});
   }
 }
 

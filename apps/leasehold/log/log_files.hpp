@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include <map>
 #include <string>
-#include <vector>
 
 namespace leasehold::app {
 
@@ -18,12 +18,7 @@ public:
   void reopen(logger& log) const;
 
 private:
-  struct file {
-    int fd;
-    std::string path;
-  };
-
-  std::vector<file> files_;
+  std::map<int, std::string> paths_;
 };
 
 } // namespace leasehold::app

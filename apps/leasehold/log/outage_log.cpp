@@ -45,12 +45,11 @@ void outage_log::note_good_probe() {
 
 void outage_log::note_success() {
   // The common case, thousands of times a second, takes no lock.
-  if (!suspected_.load(std::memory_order_relaxed))
+  if (failures_.load(std::memory_order_relaxed) == 0)
     return;
   std::lock_guard guard{mtx_};
   if (down_ && steady_clock::now() - last_failure_ < recovery_time)
     return;
-  suspected_ = false;
   if (down_.exchange(false))
     log_.write(log_level::info, "store_up",
                {{"after", elapsed(last_failure_ - since_)},
@@ -63,7 +62,6 @@ void outage_log::note_failure(const event_view& x) {
   last_failure_ = steady_clock::now();
   if (failures_++ == 0)
     since_ = last_failure_;
-  suspected_ = true;
   // One failed checkpoint is no outage: a disk that is nearly full refuses a
   // large state and nothing else.
   if (x.kind == event_kind::checkpoint && failures_ == 1)

@@ -47,15 +47,14 @@ private:
   logger& log_;
   const duration settled_;
   std::atomic<bool> down_{false};
-  /// Calls have failed, which may be an outage.
-  std::atomic<bool> suspected_{false};
+  /// How many calls have failed, which may be an outage. Written under `mtx_`.
+  std::atomic<std::uint64_t> failures_{0};
   /// The last logged failure was a refusal, not a missing answer.
   bool refused_ = false;
   std::mutex mtx_;
   std::chrono::steady_clock::time_point since_;
   std::chrono::steady_clock::time_point last_line_;
   std::chrono::steady_clock::time_point last_failure_;
-  std::uint64_t failures_ = 0;
 };
 
 } // namespace leasehold::app

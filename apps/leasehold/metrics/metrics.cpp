@@ -136,9 +136,7 @@ void add_wishes(families& to, const fleet::view& view) {
   auto& counts = family(to, "leasehold_wishes", "Wishes in force, by kind.");
   using fleet::wish_kind;
   for (auto kind : {wish_kind::pause, wish_kind::handover, wish_kind::drain})
-    add(counts,
-
-        std::ranges::count(view.wishes, kind, &fleet::wish::kind),
+    add(counts, std::ranges::count(view.wishes, kind, &fleet::wish::kind),
         {{"kind", to_string(kind)}});
   auto& starts = family(to, "leasehold_wish_start_timestamp_seconds",
                         "When a wish was made.");
@@ -160,18 +158,16 @@ void add_wishes(families& to, const fleet::view& view) {
 
 void add_shards(families& to, const fleet::overview& all) {
   constexpr std::size_t most_shards = 4096;
-  std::vector<std::pair<std::string, fleet::shard_load>> shards;
-  for (auto& x : all.units)
-    if (x.shard && shards.size() < most_shards)
-      shards.emplace_back(on_one_line(x.work_id), *x.shard);
   auto& entities
     = family(to, "leasehold_shard_entities", "Active entities of a shard.");
-  for (auto& [id, x] : shards)
-    add(entities, x.active_entities, {{"shard", id}});
   auto& rates = family(to, "leasehold_shard_requests_per_second",
                        "Recent rate of requests to the entities of a shard.");
-  for (auto& [id, x] : shards)
-    add(rates, x.requests_per_second, {{"shard", id}});
+  for (auto& x : all.units)
+    if (x.shard && entities.metric.size() < most_shards) {
+      auto id = on_one_line(x.work_id);
+      add(entities, x.shard->active_entities, {{"shard", id}});
+      add(rates, x.shard->requests_per_second, {{"shard", id}});
+    }
 }
 
 void add_entity_types(families& to, const fleet::overview& all) {

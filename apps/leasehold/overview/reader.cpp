@@ -220,10 +220,12 @@ overview_reading read_overview(const backend::store_source& source,
     if (records.code != ec::none)
       got = std::move(records);
   }
-  if (got.code != ec::none) {
-    result.found.failure = {got.code, got.also, got.detail};
+  auto failed = [&result](const backend::listing& why) {
+    result.found.failure = {why.code, why.also, why.detail};
     return result;
-  }
+  };
+  if (got.code != ec::none)
+    return failed(got);
   auto& caveat = result.found.caveat;
   if (got.is_replica)
     caveat = "The store is a replica, and may be out of date.";
@@ -238,10 +240,8 @@ overview_reading read_overview(const backend::store_source& source,
                          std::move(view), prefix, false);
   if (auto why
       = read_units(from, all, std::move(got), rest, only_counts, result);
-      why.code != ec::none) {
-    result.found.failure = {why.code, why.also, why.detail};
-    return result;
-  }
+      why.code != ec::none)
+    return failed(why);
   std::set<std::string> types;
   for (auto& x : all.units) {
     if (x.shard)
@@ -250,10 +250,8 @@ overview_reading read_overview(const backend::store_source& source,
     name_readers(from, x);
   }
   auto health = read_type_health(from, types);
-  if (auto& why = health.failure; why.code != ec::none) {
-    result.found.failure = {why.code, why.also, why.detail};
-    return result;
-  }
+  if (health.failure.code != ec::none)
+    return failed(health.failure);
   all.types = std::move(health.types);
   result.found.all = std::make_shared<fleet::overview>(std::move(all));
   return result;

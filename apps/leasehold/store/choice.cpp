@@ -71,12 +71,13 @@ void require_same_store(const globals& flags, config::store_options store,
   auto in_file = parse_store(store, store_use::connect);
   replace_url(store, flags.store);
   auto in_variable = parse_store(store, store_use::connect);
-  store_comparison found;
+  auto is_same = false;
   auto why = prepare_within(patience, patience, flags.quiet, [&] {
-    found = compare_stores(in_file, in_variable);
-    return found.why;
+    auto found = compare_stores(in_file, in_variable);
+    is_same = found.value_or(false);
+    return found.error_or(backend::failure{});
   });
-  if (found.is_same)
+  if (is_same)
     return;
   fail(
     is_outage(why.code) ? exit_code::store_unavailable : exit_code::bad_config,

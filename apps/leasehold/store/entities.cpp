@@ -174,11 +174,11 @@ void refuse_entity(const backend::store_source& source, backend::store& from,
   fail(exit_code::usage, title);
 }
 
-std::set<std::string> find_types(backend::store& from,
-                                 backend::listing& failure) {
+std::set<std::string> find_types(const backend::store_source& source,
+                                 backend::store& from) {
   health_reader in{from};
   auto all = in.types();
-  failure = std::move(in.result.failure);
+  require_ok(source, in.result.failure);
   return all;
 }
 

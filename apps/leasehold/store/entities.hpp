@@ -21,10 +21,9 @@ struct health_reading {
 };
 
 /// Returns the entity types and singletons that have alarms or trouble reports.
-/// It costs two statements for each type. `failure` is set to the read that has
-/// failed, if any has.
-std::set<std::string> find_types(backend::store& from,
-                                 backend::listing& failure);
+/// It costs two statements for each type. Fails if the store does.
+std::set<std::string> find_types(const backend::store_source& source,
+                                 backend::store& from);
 
 /// Reads the overdue alarms and trouble reports of these types. It costs three
 /// statements for each healthy type.

@@ -87,10 +87,8 @@ for_each_unit(const backend::store_source& source, const std::string& prefix,
   backend::store_ptr second_session;
   std::optional<fleet::unit_judge> judge;
   std::optional<fleet::absent_units> absent;
-  auto take_absent = [&](const std::string& work_id) {
-    if (judge)
-      take(judge->judge_absent(work_id));
-  };
+  auto take_absent
+    = [&](const std::string& work_id) { take(judge->judge_absent(work_id)); };
   auto take_page = [&](backend::listing& page) {
     if (!judge) {
       judge.emplace(all = try_view(source, *session));

@@ -35,10 +35,10 @@ std::filesystem::path file_of(const backend::store_source& source) {
   return real.empty() ? path : real;
 }
 
-store_comparison unknown_by(const backend::store_source& source,
-                            backend::failure why) {
+std::unexpected<backend::failure>
+unknown_by(const backend::store_source& source, backend::failure why) {
   why.detail = "store " + source.display() + ": " + why.detail;
-  return {.why = std::move(why)};
+  return std::unexpected{std::move(why)};
 }
 
 } // namespace
@@ -47,11 +47,12 @@ bool is_same_url(const std::string& x, const std::string& y) {
   return plain_spelling(x) == plain_spelling(y);
 }
 
-store_comparison compare_stores(const backend::store_source& first,
-                                const backend::store_source& other) {
+std::expected<bool, backend::failure>
+compare_stores(const backend::store_source& first,
+               const backend::store_source& other) {
   // The copy of a file has the identity of its original.
   if (first.kind() == "sqlite" && other.kind() == "sqlite")
-    return {file_of(first) == file_of(other) && first.table() == other.table()};
+    return file_of(first) == file_of(other) && first.table() == other.table();
   // A store that has an identity shows it to each later read. So one that is
   // read later and has none is another store.
   auto ours = first.parts().identity(true);
@@ -61,16 +62,16 @@ store_comparison compare_stores(const backend::store_source& first,
   if (theirs.digest == 0 && !theirs.is_missing)
     return unknown_by(other, theirs.why);
   if (ours.digest == 0 && theirs.digest == 0)
-    return {.why
-            = {ec::store_failed, ec::none,
-               "neither has an identity yet, and none can be written, for "
-               "lack of a table or a right, or because of a seal; to "
-               "change that, run `schema apply` or `unseal` without the file"}};
+    return std::unexpected{backend::failure{
+      ec::store_failed, ec::none,
+      "neither has an identity yet, and none can be written, for "
+      "lack of a table or a right, or because of a seal; to "
+      "change that, run `schema apply` or `unseal` without the file"}};
   if (ours.digest == 0)
     ours = first.parts().identity(false);
   if (ours.digest == 0 && !ours.is_missing)
     return unknown_by(first, ours.why);
-  return {ours.digest == theirs.digest};
+  return ours.digest == theirs.digest;
 }
 
 } // namespace leasehold::app

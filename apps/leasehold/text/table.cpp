@@ -23,9 +23,7 @@ constexpr std::size_t gap = 2;
 bool shows_utf8() {
   for (auto name : {"LC_ALL", "LC_CTYPE", "LANG"})
     if (auto value = internal::environment_value(name); !value.empty())
-      return value.find("UTF-8") != value.npos
-             || value.find("utf8") != value.npos
-             || value.find("utf-8") != value.npos;
+      return internal::contains_any(value, {"UTF-8", "utf8", "utf-8"});
   return false;
 }
 
