@@ -58,14 +58,9 @@ void hide_credentials(int argc, char** argv) {
       cover_login(word.substr(at, end - at));
       at = word.find("://", end);
     }
-    // The name of a parameter may be percent-encoded, as in pass%77ord=.
-    for (auto at = word.find('='); at != word.npos; at = word.find('=', at)) {
-      auto name = word.substr(0, at++);
-      // No spelling is longer than three bytes for each letter.
-      name.remove_prefix(name.size() - std::min<std::size_t>(name.size(), 24));
-      if (internal::percent_decode(name).ends_with("password"))
-        cover(word.substr(at, word.find('&', at) - at));
-    }
+    for (auto at = find_password(word); at != word.npos;
+         at = find_password(word, at))
+      cover(word.substr(at, word.find('&', at) - at));
   }
 }
 
@@ -116,10 +111,8 @@ std::vector<std::string> take_command(CLI::App& app,
 
 int parse_and_run(CLI::App& app, const std::vector<std::string>& words,
                   const chosen& run) {
-  if (auto why = explain_empty_value(app, words); !why.empty()) {
-    print_diagnostic(why);
-    return exit_code::usage;
-  }
+  if (auto why = explain_empty_value(app, words); !why.empty())
+    fail(exit_code::usage, why);
   try {
     app.parse(std::vector<std::string>{words.rbegin(), words.rend()});
   } catch (const CLI::CallForHelp&) {
@@ -129,8 +122,7 @@ int parse_and_run(CLI::App& app, const std::vector<std::string>& words,
     print(std::string{x.what()} + '\n');
     return exit_code::ok;
   } catch (const CLI::ParseError& x) {
-    print_diagnostic(explain_mistake(app, words, x));
-    return exit_code::usage;
+    fail(exit_code::usage, explain_mistake(app, words, x));
   }
   if (!run) {
     print(introduction);
