@@ -8,7 +8,8 @@ target_include_directories(leasehold_process PUBLIC
   "${CMAKE_CURRENT_SOURCE_DIR}")
 target_link_libraries(leasehold_process
   PUBLIC leasehold::backends Threads::Threads
-  PRIVATE fmt::fmt nlohmann_json::nlohmann_json leasehold_warnings)
+  PRIVATE Boost::headers fmt::fmt nlohmann_json::nlohmann_json
+          leasehold_warnings)
 
 # One runs for each command, so it is small: no C++ library, and static where
 # that is possible.

@@ -2,12 +2,12 @@
 #include "leasehold/child_worker/child_environment.hpp"
 
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/support/text.hpp"
 
 #include <fnmatch.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdlib>
 #include <filesystem>
 #include <string>
@@ -26,10 +26,9 @@ bool matches(const std::string& name, const std::vector<std::string>& all) {
 /// Whether a variable reveals nothing about this process, so that a command of
 /// another user may inherit it. Those that name the user are overwritten later.
 bool is_harmless(std::string_view name) {
-  constexpr std::array<std::string_view, 8> names{
-    "PATH", "HOME", "USER", "LOGNAME", "SHELL", "LANG", "TZ", "TERM"};
   return name.starts_with("LC_")
-         || std::find(names.begin(), names.end(), name) != names.end();
+         || internal::is_one_of(name, {"PATH", "HOME", "USER", "LOGNAME",
+                                       "SHELL", "LANG", "TZ", "TERM"});
 }
 
 /// The PATH of a command, with the directory of this program appended, so that

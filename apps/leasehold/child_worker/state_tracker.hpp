@@ -58,11 +58,10 @@ public:
     return {ended_puts_, requests_};
   }
 
-  /// Takes the result of a read, and returns whether a transaction has changed
-  /// the state. A read that overlapped a put proves nothing, and returns false.
-  bool end_read(read_ticket begun, const state& found) {
+  /// Takes the result of a read. One that overlapped a put proves nothing.
+  void end_read(read_ticket begun, const state& found) {
     if (begun.ended_puts != puts_)
-      return false;
+      return;
     auto digest = digest_of(found);
     auto changed = !possible_.contains(digest);
     possible_ = {digest};
@@ -72,7 +71,6 @@ public:
       request_ = request_status::compared;
     else if (begun.requests == requests_ && changed)
       request_ = request_status::superseded;
-    return changed;
   }
 
   /// Whether the latest known state came from a transaction.

@@ -145,10 +145,7 @@ void child::fail_to_start(int code, std::string detail) {
 
 void child::tell(guard_message::kind what, int number,
                  window_time at) noexcept {
-  guard_message message;
-  message.what = what;
-  message.number = number;
-  message.time = at.count();
+  guard_message message{.time = at.count(), .number = number, .what = what};
   stop_reason_.copy(message.name, sizeof(message.name) - 1);
   // A stopped guard would not read the message.
   if (has_guard_ && what != guard_message::kill_at)
@@ -222,7 +219,10 @@ void child::kill() {
   if (phase_ < phase::leaving)
     result_.killed = true;
   note_reason("stop");
-  start_killing();
+  phase_ = phase::killing;
+  timer_.reset();
+  leftover_timer_.reset();
+  tell(guard_message::kill_now);
 }
 
 void child::signal(int number) {
@@ -329,8 +329,6 @@ void child::on_status(bool ended) {
     return;
   status_watch_.reset();
   status_.reset();
-  if (phase_ == phase::starting)
-    phase_ = phase::running;
   if (n == sizeof(message)) {
     result_.code = message.error;
     result_.step = message.step;
@@ -432,13 +430,6 @@ void child::await_leftovers() {
                           spec_.label, spec_.grace - escalation_delay);
                       });
   check();
-}
-
-void child::start_killing() {
-  phase_ = phase::killing;
-  timer_.reset();
-  leftover_timer_.reset();
-  tell(guard_message::kill_now);
 }
 
 void child::set_result(const guard_message& message) {

@@ -94,7 +94,6 @@ public:
 
 private:
   enum class phase : std::uint8_t {
-    starting,
     running,
     /// The command has ended; what it has left behind may finish.
     leaving,
@@ -123,7 +122,6 @@ private:
   void await_leftovers();
   /// Sends a signal that asks for a stop.
   void ask(int number);
-  void start_killing();
   void on_guard_gone();
   void await_strays();
   window_time guard_time() const;
@@ -136,7 +134,7 @@ private:
   child_spec spec_;
   child_events events_;
   prepared_child prepared_;
-  phase phase_ = phase::starting;
+  phase phase_ = phase::running;
   child_exit result_;
   /// The grace period of a stop has begun.
   bool is_stopping_ = false;

@@ -23,10 +23,8 @@ constexpr const char* socket_variable = "LEASEHOLD_SOCKET";
 constexpr const char* state_variable = "LEASEHOLD_STATE";
 
 child_exit failed(int code, std::string_view what) {
-  child_exit result;
-  result.code = code;
-  result.detail = fmt::format("{}: {}", what, std::strerror(code));
-  return result;
+  return {.code = code,
+          .detail = fmt::format("{}: {}", what, std::strerror(code))};
 }
 
 bool has_nul(const std::string& x) {

@@ -69,17 +69,13 @@ bool is_folder_name(std::string_view name) {
          && std::all_of(name.begin(), name.end(), internal::is_alphanumeric);
 }
 
-/// Whether a file of that name and kind is one that we make: `7.sock`,
-/// `7.state` and the lists `work-7`.
+/// Whether a file of that name and kind is one that we make: `7.sock` or
+/// `7.state`.
 bool is_made_by_us(std::string_view name, mode_t mode) {
-  constexpr std::string_view list = "work-";
   auto dot = std::min(name.find('.'), name.size());
-  if (name.substr(dot) == ".sock")
-    return internal::is_digits(name.substr(0, dot)) && S_ISSOCK(mode);
-  if (name.substr(dot) == ".state")
-    return internal::is_digits(name.substr(0, dot)) && S_ISREG(mode);
-  return name.starts_with(list) && internal::is_digits(name.substr(list.size()))
-         && S_ISREG(mode);
+  return internal::is_digits(name.substr(0, dot))
+         && ((name.substr(dot) == ".sock" && S_ISSOCK(mode))
+             || (name.substr(dot) == ".state" && S_ISREG(mode)));
 }
 
 /// All names in a folder but . and ..; nothing if it cannot be read.

@@ -15,6 +15,7 @@
 
 #include <atomic>
 #include <csignal>
+#include <list>
 #include <map>
 #include <system_error>
 #include <thread>
@@ -149,12 +150,9 @@ private:
     auto& prepared = entry.mapped();
     if (!prepared.logs.empty())
       relay_output(prepared);
-    if (is_cancelled && !prepared.failure) {
-      prepared.failure.emplace();
-      prepared.failure->code = ECANCELED;
-      prepared.failure->detail = "not started";
-      prepared.failure->stop_requested = true;
-    }
+    if (is_cancelled && !prepared.failure)
+      prepared.failure = child_exit{
+        .code = ECANCELED, .stop_requested = true, .detail = "not started"};
     auto x = std::make_unique<child>(context_, id, std::move(prepared));
     auto& ref = *x;
     children_.emplace(id, std::move(x));
@@ -175,25 +173,22 @@ private:
     });
   }
 
-  void keep(std::unique_ptr<output_pump> pump) {
-    auto* key = pump.get();
-    auto& kept = pumps_[key];
-kept.pump = std::move(pump);
-watch_pump(kept, key, loop_.now());
-  }
-
   struct kept_pump {
     std::unique_ptr<output_pump> pump;
     event_loop::timer timer;
   };
 
-  void watch_pump(kept_pump& kept, output_pump* key, window_time since) {
-    loop_.arm(kept.timer, loop_.now() + 20ms, [this, &kept, key, since] {
-      if (kept.pump->done() || loop_.now() - since >= options_.drain_limit) {
-        pumps_.erase(key);
+  void keep(std::unique_ptr<output_pump> pump) {
+    watch_pump(pumps_.emplace(pumps_.end(), std::move(pump)), loop_.now());
+  }
+
+  void watch_pump(std::list<kept_pump>::iterator at, window_time since) {
+    loop_.arm(at->timer, loop_.now() + 20ms, [this, at, since] {
+      if (at->pump->done() || loop_.now() - since >= options_.drain_limit) {
+        pumps_.erase(at);
         end_if_idle();
       } else {
-        watch_pump(kept, key, since);
+        watch_pump(at, since);
       }
     });
   }
@@ -233,7 +228,7 @@ watch_pump(kept, key, loop_.now());
   event_loop::timer start_timer_;
   std::map<child_id, std::unique_ptr<child>> children_;
   std::unordered_map<pid_t, child*> guards_;
-  std::map<output_pump*, kept_pump> pumps_;
+  std::list<kept_pump> pumps_;
   /// Tells that children have ended.
   descriptor ended_;
   event_loop::watch ended_watch_;

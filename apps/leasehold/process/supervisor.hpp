@@ -122,9 +122,9 @@ struct child_exit {
   /// Its guard got TERM, so somebody has signalled all processes of a service.
   bool is_guard_signalled = false;
   /// For people. Names no values of variables and no state.
-  std::string detail;
+  std::string detail = {};
   /// See `capture_limit`; longer than that if it is not complete. May be null.
-  std::shared_ptr<std::string> output;
+  std::shared_ptr<std::string> output = {};
   /// Set if it has exited with 0, and has said whether its work is complete.
   std::optional<bool> is_complete = {};
   /// Its process group has got INT; see `notes_interrupts`.

@@ -27,15 +27,14 @@ public:
 
   /// Any thread. Drops the task once stopped.
   void post(task what, const void* owner = nullptr) {
-    std::unique_lock lock{mutex_};
-    if (!stopped_) {
-      auto& queue = tasks_[owner];
-      if (queue.empty())
-        turns_.push_back(owner);
-      queue.push_back(std::move(what));
-      ready_.notify_one();
-    }
-    lock.unlock();
+    std::lock_guard lock{mutex_};
+    if (stopped_)
+      return;
+    auto& queue = tasks_[owner];
+    if (queue.empty())
+      turns_.push_back(owner);
+    queue.push_back(std::move(what));
+    ready_.notify_one();
   }
 
   /// Limits the large tasks in progress. Belongs to the loop's thread.

@@ -67,9 +67,8 @@ class Pool:
 
     def __init__(self, job: Job) -> None:
         self.job = job
-        # Which of the requests "fail" and "stop" the script has sent. After
-        # either, its exit code 0 does not count as a success.
-        self.endings: set[str] = set()
+        # After the request "stop", exit code 0 does not count as a success.
+        self.has_stopped = False
         # The last of the requests "complete", "incomplete" and "retract".
         self.last_word = "retract"
 
@@ -79,8 +78,8 @@ class Pool:
             run.checkpoint(binascii.a2b_base64(request["state_base64"]), None)
         elif request["op"] == "get":
             reply["state_base64"] = binascii.b2a_base64(run.read(None))
-        elif request["op"] in ("fail", "stop"):
-            self.endings.add(request["op"])
+        elif request["op"] == "stop":
+            self.has_stopped = True
         elif request["op"] != "window":
             self.last_word = request["op"]
         else:

@@ -130,12 +130,11 @@ class Store:
                     raise
                 if ending.code:
                     return job.retire()
-            if "fail" in pool.endings or (
-                    pool.last_word == "incomplete" and not job.stop_requested):
+            if pool.last_word == "incomplete" and not job.stop_requested:
                 raise SystemExit(1)
-            if pool.last_word == "complete" and not pool.endings:
+            if pool.last_word == "complete" and not pool.has_stopped:
                 return job.complete()
-            if job.stop_requested or "stop" in pool.endings:
+            if job.stop_requested or pool.has_stopped:
                 job._read_stop = job.stop_reason or "stop"
 
 

@@ -139,7 +139,6 @@ struct checkpoint_server::connection {
   std::size_t in_work = 0; // size of the line that waits for its answer
   std::string refusal;     // answer to the line that is being skipped
   bool waiting = false;
-  bool skipping = false;
   bool ended = false;
 
   std::size_t held() const noexcept {
@@ -291,7 +290,7 @@ void checkpoint_server::read_some(connection& peer) {
     peer.ended = true;
   } else {
     std::string_view bytes{block.data(), static_cast<std::size_t>(n)};
-    if (peer.skipping)
+    if (!peer.refusal.empty())
       bytes.remove_prefix(std::min(bytes.find('\n'), bytes.size()));
     peer.in.append(bytes);
     peer.received += bytes.size();
@@ -310,7 +309,7 @@ void checkpoint_server::proceed(connection& peer) {
   peer.searched = peer.in.size();
   if (peer.ended) {
     // `printf '{"op":"get"}' | socat` sends no newline.
-    if (peer.in.empty() && !peer.skipping)
+    if (peer.in.empty() && peer.refusal.empty())
       drop(peer);
     else
       take_line(peer);
@@ -335,7 +334,6 @@ void checkpoint_server::proceed(connection& peer) {
 // The rest of the line is still read, and discarded.
 void checkpoint_server::refuse(connection& peer, std::string line) {
   peer.refusal = std::move(line);
-  peer.skipping = true;
   peer.in = {};
   peer.searched = 0;
   peer.count();
@@ -356,13 +354,10 @@ void checkpoint_server::take_line(connection& peer) {
     peer.in.erase(0, peer.searched + 1);
   }
   peer.searched = 0;
-  if (peer.skipping || line.size() > max_request_bytes(max_state_bytes_)) {
-    peer.skipping = false;
-    auto refusal = std::exchange(peer.refusal, {});
-    reply_refusal(peer.id, refusal.empty() ? too_long(max_state_bytes_)
-                                           : std::move(refusal));
-    return;
-  }
+  if (!peer.refusal.empty())
+    return reply_refusal(peer.id, std::exchange(peer.refusal, {}));
+  if (line.size() > max_request_bytes(max_state_bytes_))
+    return reply_refusal(peer.id, too_long(max_state_bytes_));
   peer.in_work = line.size();
   if (peer.in.empty())
     peer.in.shrink_to_fit();

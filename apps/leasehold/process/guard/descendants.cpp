@@ -8,6 +8,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <charconv>
 #include <cstring>
 
 namespace leasehold::process {
@@ -25,13 +26,9 @@ public:
   }
 
   short_path& add(pid_t number) noexcept {
-    char digits[12];
-    auto at = sizeof(digits) - 1;
-    digits[at] = '\0';
-    do
-      digits[--at] = static_cast<char>('0' + number % 10);
-    while ((number /= 10) > 0);
-    return add(digits + at);
+    char digits[12] = {};
+    std::to_chars(digits, digits + sizeof(digits) - 1, number);
+    return add(digits);
   }
 
   const char* get() const noexcept {

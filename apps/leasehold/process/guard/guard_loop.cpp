@@ -106,10 +106,7 @@ private:
 
   void report_process(guard_message::kind what, pid_t pid,
                       int number = 0) const noexcept {
-    guard_message message;
-    message.number = number;
-    message.what = what;
-    message.pid = pid;
+    guard_message message{.pid = pid, .number = number, .what = what};
     read_name(pid, message.name);
     report(message);
   }
@@ -262,12 +259,6 @@ private:
     next_round_ = 0;
   }
 
-  static guard_message unknown_rest() noexcept {
-    guard_message message;
-    message.what = guard_message::out_of_reach;
-    return message;
-  }
-
   /// Reports the processes that a command has left behind at its exit.
   void report_leftovers() const noexcept {
     if (!has_exited_ || stop_by_ != 0)
@@ -305,7 +296,7 @@ private:
     if (children.size() == 0 && unreachable_ == 0
         && killing_since_ + kill_timeout < now() && !has_proc()) {
       unreachable_ = -1;
-      report(unknown_rest());
+      report({.what = guard_message::out_of_reach});
     }
     for (auto pid : children) {
       if (pid == stop_pid_ || is_detached(pid))
@@ -343,9 +334,7 @@ private:
   }
 
   void report_command(const siginfo_t& info) noexcept {
-    guard_message message;
-    message.number = info.si_status;
-    message.code = info.si_code;
+    guard_message message{.number = info.si_status, .code = info.si_code};
     message.what = info.si_code == CLD_STOPPED ? guard_message::stopped
                                                : guard_message::ended;
     if (message.what == guard_message::ended) {
@@ -424,9 +413,7 @@ private:
     }
     if (task_.cgroup != nullptr)
       ::rmdir(task_.cgroup);
-    guard_message message;
-    message.what = guard_message::all_gone;
-    report(message);
+    report({.what = guard_message::all_gone});
     ::_exit(0);
   }
 
@@ -467,11 +454,8 @@ private:
   }
 
   void report_stop_command(int code, int status) const noexcept {
-    guard_message message;
-    message.what = guard_message::stop_failed;
-    message.code = code;
-    message.number = status;
-    report(message);
+    report(
+      {.number = status, .code = code, .what = guard_message::stop_failed});
   }
 
   /// The deadline of the stop command. It must end with the lease at the
