@@ -52,7 +52,8 @@ std::string command_problem(const std::vector<std::string>& command) {
   if (script == nullptr)
     return {};
   if (script != &command.back() && has_placeholder(script[1])
-      && !script->contains("$0") && !script->contains("${0"))
+      && config::internal::has_dollar_zero(command) && !script->contains("$0")
+      && !script->contains("${0"))
     return "the word behind the script of a shell is its $0, so the script "
            "would not get the line; write a word before it, as in: "
            "sh -c 'gzip \"$1\"' sh {}";
@@ -67,7 +68,8 @@ std::vector<std::string> command_for(std::vector<std::string> command,
                                      std::string_view line) {
   if (std::ranges::none_of(command, has_placeholder)) {
     // The first word behind a script is its $0.
-    if (config::internal::script_in(command) == &command.back())
+    if (config::internal::script_in(command) == &command.back()
+        && config::internal::has_dollar_zero(command))
       command.emplace_back("sh");
     command.emplace_back("{}");
   }

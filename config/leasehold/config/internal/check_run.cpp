@@ -8,6 +8,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstddef>
 #include <filesystem>
@@ -28,10 +29,8 @@ std::string_view file_name(std::string_view path) {
 /// Returns an argument that only a shell would understand, such as "|", if the
 /// command runs no shell. Otherwise the result is empty.
 std::string stray_shell_syntax(const std::vector<std::string>& argv) {
-  for (auto& word : argv)
-    if (is_one_of(file_name(word),
-                  {"sh", "bash", "dash", "zsh", "ksh", "ash", "fish"}))
-      return {};
+  if (std::ranges::any_of(argv, names_shell))
+    return {};
   for (auto word = argv.begin() + 1; word != argv.end(); ++word) {
     if (word->starts_with("$LEASEHOLD_"))
       return "$LEASEHOLD_..."; // The rest may be an expanded secret.

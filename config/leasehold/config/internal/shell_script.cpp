@@ -9,10 +9,8 @@ namespace leasehold::config::internal {
 
 namespace {
 
-bool names_shell(std::string_view word) {
-  return leasehold::internal::is_one_of(
-    word.substr(word.rfind('/') + 1),
-    {"sh", "bash", "dash", "zsh", "ksh", "ash"});
+std::string_view program_name(std::string_view word) {
+  return word.substr(word.rfind('/') + 1);
 }
 
 /// Whether a word is -c, alone or among other letters as in -ec.
@@ -21,6 +19,16 @@ bool announces_script(const std::string& word) {
 }
 
 } // namespace
+
+bool names_shell(std::string_view word) {
+  return leasehold::internal::is_one_of(
+    program_name(word), {"sh", "bash", "dash", "zsh", "ksh", "ash", "fish"});
+}
+
+bool has_dollar_zero(const std::vector<std::string>& command) {
+  auto shell = std::ranges::find_if(command, names_shell);
+  return shell != command.end() && program_name(*shell) != "fish";
+}
 
 const std::string* script_in(const std::vector<std::string>& command) {
   auto word = std::ranges::find_if(command, names_shell);
