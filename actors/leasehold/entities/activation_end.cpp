@@ -6,7 +6,6 @@
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/slot.hpp"
 #include "leasehold/worker/closer.hpp"
-#include "leasehold/worker/family.hpp"
 #include "leasehold/worker/start.hpp"
 #include "leasehold/worker/stuck_work.hpp"
 

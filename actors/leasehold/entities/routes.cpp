@@ -4,7 +4,6 @@
 #include "leasehold/caf_extensions/relay.hpp"
 #include "leasehold/entities/directory.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/shards.hpp"
 
 #include <algorithm>
 #include <utility>

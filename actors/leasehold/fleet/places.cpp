@@ -3,7 +3,6 @@
 
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 

@@ -5,7 +5,6 @@
 #include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/fleet/lines.hpp"
 #include "leasehold/fleet/options.hpp"
-#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <array>

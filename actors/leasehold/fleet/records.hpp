@@ -6,7 +6,6 @@
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/fleet/view.hpp"
-#include "leasehold/identifier.hpp"
 
 #include <optional>
 #include <string>

@@ -10,7 +10,6 @@
 #include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
-#include "leasehold/fleet/wishes.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 
 namespace leasehold::fleet {

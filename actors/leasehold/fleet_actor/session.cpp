@@ -2,7 +2,6 @@
 #include "leasehold/fleet_actor/session.hpp"
 
 #include "leasehold/backend/operator_grant.hpp"
-#include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/row_finder.hpp"
@@ -10,7 +9,6 @@
 #include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/fleet/view_reading.hpp"
-#include "leasehold/fleet/wishes.hpp"
 #include "leasehold/lease/refusals.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/support/digest.hpp"

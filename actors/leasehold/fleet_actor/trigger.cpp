@@ -4,7 +4,6 @@
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/named_time.hpp"

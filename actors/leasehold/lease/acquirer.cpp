@@ -6,7 +6,6 @@
 #include "leasehold/support/request_id.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 #include <vector>
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/lease/share_calls.hpp"
 
-#include "leasehold/fleet/share_records.hpp"
 #include "leasehold/lease/outage_wait.hpp"
 
 namespace leasehold::internal {

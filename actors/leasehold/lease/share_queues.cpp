@@ -4,7 +4,6 @@
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/share_records.hpp"
 #include "leasehold/lease/refusals.hpp"
-#include "leasehold/protocol/run_end.hpp"
 
 #include <ranges>
 

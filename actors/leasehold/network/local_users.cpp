@@ -23,7 +23,6 @@
 #include <optional>
 #include <stdexcept>
 #include <system_error>
-#include <utility>
 
 namespace leasehold::network {
 

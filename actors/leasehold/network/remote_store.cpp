@@ -10,7 +10,6 @@
 #include "leasehold/session/store_threads.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <mutex>
 #include <ranges>
 #include <utility>

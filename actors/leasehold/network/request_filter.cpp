@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <iterator>
 #include <ranges>
 #include <stdexcept>
 #include <utility>

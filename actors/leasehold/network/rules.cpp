@@ -4,7 +4,6 @@
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>

@@ -4,7 +4,6 @@
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/pool/pool_class.hpp"
 #include "leasehold/protocol/invariant.hpp"
-#include "leasehold/slot/semaphore_place.hpp"
 
 #include <algorithm>
 #include <unordered_set>

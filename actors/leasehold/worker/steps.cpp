@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The worker of worker_from_steps.
-#include "leasehold/run_history.hpp"
 #include "leasehold/worker.hpp"
 
 #include <memory>

@@ -9,7 +9,6 @@
 #include "leasehold/fleet/lateness.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/unit_judge.hpp"
-#include "leasehold/session/source_parts.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/support/threads.hpp"
 #include "leasehold/text/fleet.hpp"

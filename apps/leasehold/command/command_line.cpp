@@ -7,7 +7,6 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/network/options.hpp"
 #include "leasehold/startup/startup.hpp"
-#include "leasehold/support/text.hpp"
 
 #include <algorithm>
 #include <cstdlib>

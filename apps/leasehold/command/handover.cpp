@@ -1,5 +1,4 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"

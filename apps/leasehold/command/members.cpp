@@ -6,7 +6,6 @@
 #include "leasehold/text/table.hpp"
 
 #include <algorithm>
-#include <array>
 #include <set>
 #include <tuple>
 

@@ -7,7 +7,6 @@
 #include "leasehold/daemon/reload.hpp"
 #include "leasehold/daemon/workers.hpp"
 #include "leasehold/lease_actor.hpp"
-#include "leasehold/metrics/monitor.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/vacuum.hpp"
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/page_query.hpp"
 
-#include "leasehold/overview/summary.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/runs.hpp"
 

@@ -3,7 +3,6 @@
 
 #include "leasehold/backend_actor.hpp"
 #include "leasehold/caf_extensions/callbacks.hpp"
-#include "leasehold/lease/pending_releases.hpp"
 #include "leasehold/log/supervisor_log.hpp"
 #include "leasehold/process/signals.hpp"
 #include "leasehold/text/output.hpp"

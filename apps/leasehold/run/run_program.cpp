@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/run/run_program.hpp"
 
-#include "leasehold/backend_actor.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/leader.hpp"

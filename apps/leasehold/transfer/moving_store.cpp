@@ -2,7 +2,6 @@
 #include "leasehold/transfer/moving_store.hpp"
 
 #include "leasehold/backend/catalogue.hpp"
-#include "leasehold/session/source_parts.hpp"
 #include "leasehold/session/token_jump.hpp"
 #include "leasehold/text/output.hpp"
 

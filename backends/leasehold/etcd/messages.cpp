@@ -4,8 +4,6 @@
 #include <protozero/pbf_reader.hpp>
 #include <protozero/pbf_writer.hpp>
 
-#include <utility>
-
 namespace leasehold::internal::etcd {
 
 namespace {

@@ -3,7 +3,6 @@
 // Reads kubernetes: URLs.
 #include "leasehold/kubernetes/store.hpp"
 #include "leasehold/session/first_session.hpp"
-#include "leasehold/support/socket.hpp"
 #include "leasehold/url/drivers.hpp"
 #include "leasehold/url/url_reader.hpp"
 

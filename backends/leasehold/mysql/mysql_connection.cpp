@@ -14,7 +14,6 @@
 #include <algorithm>
 #include <charconv>
 #include <csignal>
-#include <iterator>
 #include <mutex>
 #include <ranges>
 #include <utility>

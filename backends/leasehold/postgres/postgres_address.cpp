@@ -4,7 +4,6 @@
 // session.
 #include "leasehold/postgres/postgres_store.hpp"
 #include "leasehold/support/text.hpp"
-#include "leasehold/url/url.hpp"
 
 #include <soci/postgresql/soci-postgresql.h>
 #include <soci/soci.h>

@@ -4,7 +4,6 @@
 #pragma once
 
 #include "leasehold/postgres/postgres_store.hpp"
-#include "leasehold/session/store_identity.hpp"
 #include "leasehold/support/lent_call.hpp"
 
 #include <vector>

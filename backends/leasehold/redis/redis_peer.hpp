@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/redis/redis_errors.hpp"
 #include "leasehold/redis/redis_info.hpp"
 
 #include <stop_token>

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/soci/soci_session.hpp"
 
-#include "leasehold/input/text_file.hpp"
 #include "leasehold/session/kept_signals.hpp"
 #include "leasehold/sql/server_errors.hpp"
 #include "leasehold/sql/sqlite_file.hpp"

@@ -5,7 +5,6 @@
 // the rows with part 1, 2, ..., and a long state in those with part -1, -2, ...
 #include "leasehold/soci/soci_table.hpp"
 
-#include "leasehold/input/text_file.hpp"
 #include "leasehold/random.hpp"
 
 namespace leasehold::internal {

@@ -2,7 +2,6 @@
 #include "leasehold/sql/batch_store.hpp"
 
 #include "leasehold/backend/calls.hpp"
-#include "leasehold/identifier.hpp"
 #include "leasehold/sql/columns.hpp"
 
 #include <algorithm>

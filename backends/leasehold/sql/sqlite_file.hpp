@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/session/session_error.hpp"
 #include "leasehold/url/url_reader.hpp"
 
 namespace leasehold::internal {

@@ -2,7 +2,6 @@
 //
 // Reads sqlite: URLs.
 #include "leasehold/sql/sqlite_file.hpp"
-#include "leasehold/sqlite/sqlite_api.hpp"
 #include "leasehold/sqlite/sqlite_spare.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
 #include "leasehold/transaction/routines.hpp"

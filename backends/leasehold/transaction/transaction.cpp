@@ -7,7 +7,6 @@
 
 #include <soci/soci.h>
 
-#include <exception>
 #include <optional>
 
 namespace leasehold {
