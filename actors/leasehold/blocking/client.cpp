@@ -50,16 +50,13 @@ result<std::uint64_t> client::sweep(duration retention, bool include_expired) {
   auto vacuum = spawn_vacuum(owner->system(), std::move(options));
   if (!vacuum)
     return to_failure(vacuum.error());
-  caf::scoped_actor self{owner->system()};
-  result<std::uint64_t> got{failure{}};
   // The request needs no timeout, because the `vacuum` actor has one of its
   // own.
-  post(self, sweep_now{})
-    .request(*vacuum, caf::infinite)
-    .receive([&](const swept& x) { got = x.deleted; },
-             [&](const caf::error& err) { got = owner->translate(err); });
+  auto got = owner->call<swept>(*vacuum, sweep_now{});
   caf::anon_send_exit(*vacuum, caf::exit_reason::user_shutdown);
-  return got;
+  if (!got.ok())
+    return got.why();
+  return got->deleted;
 }
 
 } // namespace leasehold::blocking

@@ -37,13 +37,13 @@ public:
     std::function<void(const failure&)> notify;
     {
       std::lock_guard guard{mtx_};
-      ended_ = true;
       auto code = code_of(reason);
       if (leasehold::internal::is_loss(code) || code == ec::lease_expired) {
         why_ = to_failure(reason);
         notify = std::exchange(on_lost_, nullptr);
         notifying_ = static_cast<bool>(notify);
       }
+      ended = true;
       changed_.notify_all();
     }
     // The thread of a caller must not run the user's callbacks.
@@ -85,22 +85,11 @@ public:
     return why_;
   }
 
-  bool ended() {
-    std::lock_guard guard{mtx_};
-    return ended_;
-  }
-
   /// Waits until `done`, or for `limit`.
   template <class Predicate>
   void wait(const std::stop_token& stop, duration limit, Predicate done) {
     std::unique_lock lock{mtx_};
     changed_.wait_for(lock, stop, limit, done);
-  }
-
-  /// Like `wait`, but also returns once `end` has been called.
-  template <class Predicate>
-  void wait_end(const std::stop_token& stop, duration limit, Predicate done) {
-    wait(stop, limit, [&] { return ended_ || done(); });
   }
 
   /// Wakes the waiters, because the result of their `done` may have changed.
@@ -111,13 +100,14 @@ public:
 
   /// See held_lease::stop_token.
   std::stop_source over;
+  /// Set by `end`, which then wakes the waiters.
+  std::atomic<bool> ended{false};
 
 private:
   std::mutex mtx_;
   std::condition_variable_any changed_;
   std::function<void(const failure&)> on_lost_;
   failure why_;
-  bool ended_ = false;
   bool notifying_ = false;
 };
 
@@ -137,8 +127,8 @@ public:
       });
     // A lease that is not renewed lapses, so its own thread may wait for it.
     if (options.managed)
-      own_hold_ = owner->holds->add(
-        std::move(name), [this] { return held() && !hold->ended(); });
+      own_hold_ = owner->holds->add(std::move(name),
+                                    [this] { return held() && !hold->ended; });
   }
 
   ~impl() {
@@ -165,10 +155,10 @@ public:
     return result && !result->closed() ? result : nullptr;
   }
 
-  template <class Request>
-  result<void> confirm(Request request) {
+  template <class Answer = confirmation, class Request>
+  result<Answer> ask(Request request) {
     if (auto to = owner())
-      return to->confirm(std::move(request));
+      return to->ask<Answer>(std::move(request));
     return client_is_gone();
   }
 
@@ -241,7 +231,7 @@ failure held_lease::why_lost() const {
     return why;
   // The lease was ended on purpose, so it does not count as lost even if its
   // time has run out since.
-  if (impl_->given_up || impl_->hold->ended())
+  if (impl_->given_up || impl_->hold->ended)
     return {};
   auto code = impl_->window->why_lost();
   if (code == ec::none)
@@ -267,39 +257,35 @@ bool held_lease::wait_for(duration pause) const {
 failure held_lease::wait_lost(std::stop_token stop) const {
   if (!impl_)
     return {};
-  auto over = [this] { return !held(); };
-  while (!stop.stop_requested() && !over() && !impl_->hold->ended())
-    impl_->hold->wait_end(stop, window_left(), over);
+  auto over = [this] { return !held() || impl_->hold->ended; };
+  while (!stop.stop_requested() && !over())
+    impl_->hold->wait(stop, window_left(), over);
   return why_lost();
 }
 
 result<prior> held_lease::read() const {
-  if (!impl_)
-    return no_lease();
-  if (auto to = impl_->owner())
-    return to->ask<prior>(read_request{impl_->tok});
-  return client_is_gone();
+  return impl_ ? impl_->ask<prior>(read_request{impl_->tok}) : no_lease();
 }
 
 result<void> held_lease::checkpoint(std::optional<std::string> state) {
   if (!impl_)
     return no_lease();
-  return impl_->confirm(checkpoint_request{impl_->tok, std::move(state)});
+  return impl_->ask(checkpoint_request{impl_->tok, std::move(state)}).why();
 }
 
 result<void> held_lease::renew() {
-  return impl_ ? impl_->confirm(renew_request{impl_->tok}) : no_lease();
+  return impl_ ? impl_->ask(renew_request{impl_->tok}).why() : no_lease();
 }
 
 result<void> held_lease::keep() {
-  return impl_ ? impl_->confirm(keep_request{impl_->tok}) : no_lease();
+  return impl_ ? impl_->ask(keep_request{impl_->tok}).why() : no_lease();
 }
 
 void held_lease::stop_renewal() {
   if (!impl_)
     return;
   if (auto to = impl_->owner())
-    (void)to->stop_renewal(impl_->tok);
+    to->stop_renewal(impl_->tok);
 }
 
 result<void> held_lease::release(exit_mode mode) {
@@ -311,14 +297,14 @@ result<void> held_lease::release(exit_mode mode) {
   // Work that was asked to stop has not failed.
   if (mode == exit_mode::abandoned && impl_->stop.stop_requested())
     request.reason = release_reason::stop;
-  return impl_->confirm(std::move(request));
+  return impl_->ask(std::move(request)).why();
 }
 
 result<void> held_lease::forget() {
   if (!impl_)
     return no_lease();
   impl_->give_up();
-  return impl_->confirm(forget_request{impl_->tok});
+  return impl_->ask(forget_request{impl_->tok}).why();
 }
 
 result<held_lease> client::acquire(std::string_view work_id,
@@ -343,15 +329,10 @@ result<held_lease> client::acquire(std::string_view work_id,
   caf_scope scope;
   // No timeout: a LEASE answers each call, even when the LEASE ends, and a call
   // that waits for a lease may wait for days.
-  auto answer = host::begin_call<grant>(owner->lease(), std::move(request));
-  // Register the callback only after the acquire is sent. Otherwise a stop
-  // could send its `cancel_acquire` before there is an acquire to cancel.
-  std::stop_callback on_stop{
-    options.stop, [&] {
-      caf_scope callback_scope;
-      post_anon(owner->lease(), cancel_acquire{ticket, false});
-    }};
-  auto won = owner->end_call(*answer, leasehold::internal::max_duration);
+  auto won
+    = owner->call<grant>(owner->lease(), std::move(request), options.stop, [&] {
+        post_anon(owner->lease(), cancel_acquire{ticket, false});
+      });
   if (!won.ok())
     return won.why();
   return held_lease{std::make_unique<held_lease::impl>(

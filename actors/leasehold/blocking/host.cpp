@@ -111,14 +111,12 @@ bool host::keep_idle_lock(const lock_actor& idle) {
   return true;
 }
 
-failure host::stop_renewal(const token& tok) {
+void host::stop_renewal(const token& tok) {
   caf_scope scope;
   caf::scoped_actor self{sys_};
-  failure why;
   post(self, stop_request{tok})
     .request(lease_, std::chrono::duration_cast<caf::timespan>(answer_limit_))
-    .receive([] {}, [&](const caf::error& err) { why = to_failure(err); });
-  return why;
+    .receive([] {}, [](const caf::error&) {});
 }
 
 lease_options to_lease_options(client_options& x) {

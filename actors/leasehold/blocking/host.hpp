@@ -16,6 +16,8 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <experimental/scope>
+#include <functional>
 #include <future>
 #include <memory>
 #include <mutex>
@@ -30,20 +32,7 @@ failure cancelled(std::string detail);
 
 failure client_is_gone();
 
-template <class F>
-class scope_exit : leasehold::internal::immovable {
-public:
-  explicit scope_exit(F fn) : fn_(std::move(fn)) {
-    // nop
-  }
-
-  ~scope_exit() {
-    fn_();
-  }
-
-private:
-  F fn_;
-};
+using std::experimental::scope_exit;
 
 /// Needed wherever a user's thread uses actors, because the thread may outlive
 /// the actor system: see forget_system.
@@ -102,40 +91,37 @@ public:
     return store_;
   }
 
-  /// Sends a request to the LEASE or a LOCK, and lends the calling thread to
-  /// the actors that work on it. Needs a caf_scope.
+  /// Sends a request, lends the calling thread to the actors that work on it,
+  /// and waits for the answer. Meanwhile, `stop` triggers `cancel`. The `limit`
+  /// is not a CAF timeout, because that would wake CAF's clock thread twice.
   template <class Answer, class Handle, class Request>
-  static auto begin_call(const Handle& whom, Request request) {
+  result<Answer>
+  call(const Handle& whom, Request request, const std::stop_token& stop = {},
+       const std::function<void()>& cancel = {},
+       duration limit = leasehold::internal::max_duration) const {
+    const caf_scope scope;
     auto slot = std::make_shared<answer_slot<caf::expected<Answer>>>();
-    const leasehold::internal::lent_thread scope;
-    leasehold::internal::ask_then<Answer>(
-      whom, std::move(request),
-      [slot](auto got) { slot->set(std::move(got)); });
-    return slot;
-  }
-
-  /// Waits for the answer to `begin_call`. The timeout is not a CAF timeout,
-  /// because that would wake CAF's clock thread twice.
-  template <class Answer>
-  result<Answer> end_call(answer_slot<caf::expected<Answer>>& slot,
-                          duration limit) const {
-    auto got = slot.take(limit, caf::error{caf::sec::request_timeout});
+    {
+      const leasehold::internal::lent_thread lent;
+      leasehold::internal::ask_then<Answer>(
+        whom, std::move(request),
+        [slot](auto answer) { slot->set(std::move(answer)); });
+    }
+    // This must follow the request, or there would be nothing to cancel.
+    const std::stop_callback on_stop{stop, [&cancel] {
+                                       const caf_scope callback_scope;
+                                       cancel();
+                                     }};
+    auto got = slot->take(limit, caf::error{caf::sec::request_timeout});
     if (!got)
-      return translate(got.error());
+      return closed() ? client_is_gone() : to_failure(got.error());
     return std::move(*got);
   }
 
   /// Sends a request to the LEASE, and waits for its answer.
   template <class Answer, class Request>
   result<Answer> ask(Request request) {
-    caf_scope scope;
-    return end_call(*begin_call<Answer>(lease_, std::move(request)),
-                    answer_limit_);
-  }
-
-  template <class Request>
-  result<void> confirm(Request request) {
-    return ask<confirmation>(std::move(request)).why();
+    return call<Answer>(lease_, std::move(request), {}, {}, answer_limit_);
   }
 
   using later = std::shared_future<result<prior>>;
@@ -164,18 +150,12 @@ public:
     return answer;
   }
 
-  /// Converts `err` to a failure. Once the host is closed, every error is
-  /// reported as "the client is gone".
-  failure translate(const caf::error& err) const {
-    return closed() ? client_is_gone() : to_failure(err);
-  }
-
   std::uint64_t new_ticket() {
     return random->next() | 1;
   }
 
   /// Returns once the LEASE has stopped renewing.
-  failure stop_renewal(const token& tok);
+  void stop_renewal(const token& tok);
 
   /// Returns a LOCK that `keep_idle_lock` has got, or else null.
   lock_actor take_idle_lock();

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <bit>
 #include <condition_variable>
 #include <cstdlib>
@@ -79,14 +80,10 @@ public:
   }
 
   impl(lease_options options, std::vector<backend::store_ptr> sessions,
-       lock_options defaults)
+       lock_options for_locks)
     : host(std::move(options), std::move(sessions)),
-      defaults_(std::move(defaults)) {
+      defaults(std::move(for_locks)) {
     // nop
-  }
-
-  const lock_options& defaults() const {
-    return defaults_;
   }
 
   /// Spawns a LOCK that `close` will reach. Throws blocking::error.
@@ -152,13 +149,10 @@ public:
 
   result<void> close(std::optional<duration> limit) {
     blocking::caf_scope scope;
-    std::vector<lock_actor> all;
-    {
-      std::lock_guard guard{mtx_};
-      closed_ = true;
-      all.assign(locks_.begin(), locks_.end());
-      locks_.clear();
-    }
+    std::unique_lock guard{mtx_};
+    closed_ = true;
+    auto all = std::exchange(locks_, {});
+    guard.unlock();
     failure first;
     // Cancel the waiters first, so that none of them gets a lock that we
     // release.
@@ -172,9 +166,11 @@ public:
     return closed_;
   }
 
+  const lock_options defaults;
+
 private:
   /// Returns when each LOCK has done it; keeps the first problem.
-  void close_all(const std::vector<lock_actor>& all, close_lock what,
+  void close_all(const std::set<lock_actor>& all, close_lock what,
                  std::optional<duration> limit, failure& first) {
     caf::scoped_actor self{system()};
     auto ask = [&](const lock_actor& x) {
@@ -197,7 +193,6 @@ private:
                                 });
   }
 
-  const lock_options defaults_;
   mutable std::mutex mtx_;
   bool closed_ = false;
   std::set<lock_actor> locks_;
@@ -233,39 +228,30 @@ bool lock_manager::closed() const noexcept {
 namespace {
 
 /// Stays until the process ends: locks may be used in destructors of statics.
-struct default_slot {
-  std::mutex mtx;
-  std::optional<lock_manager> manager;
-};
-
-default_slot& the_default() {
-  static auto* place = new default_slot;
-  return *place;
-}
+std::atomic<const lock_manager*> default_manager{nullptr};
 
 } // namespace
 
 lock_manager default_lock_manager() {
-  auto& place = the_default();
-  std::lock_guard guard{place.mtx};
-  if (!place.manager)
+  const auto* known = default_manager.load();
+  if (known == nullptr)
     throw blocking::error{
       {ec::config_invalid, ec::none,
        "this lock has no store; give it a lock_manager, or call "
        "set_default_lock_manager first. A lock within one process has the "
        "store \"memory:\""}};
-  return *place.manager;
+  return *known;
 }
 
 result<void> set_default_lock_manager(lock_manager manager) {
-  auto& place = the_default();
-  std::lock_guard guard{place.mtx};
-  if (place.manager)
-    return failure{ec::config_invalid, ec::none,
-                   "the default lock manager was already set; set it "
-                   "once, first thing in main"};
-  place.manager.emplace(std::move(manager));
-  return {};
+  const auto* fresh = new lock_manager(std::move(manager));
+  if (const lock_manager* none = nullptr;
+      default_manager.compare_exchange_strong(none, fresh))
+    return {};
+  delete fresh;
+  return failure{ec::config_invalid, ec::none,
+                 "the default lock manager was already set; set it "
+                 "once, first thing in main"};
 }
 
 // -- named_lock ---------------------------------------------------------------
@@ -327,12 +313,6 @@ private:
 
 namespace {
 
-failure loss_of(const caf::error& reason) {
-  auto result = blocking::to_failure(reason);
-  result.also = ec::lost;
-  return result;
-}
-
 /// The result of a `try_lock`. Throws unless the lock was taken, or in use.
 bool is_taken(const result<void>& got) {
   if (got.ok())
@@ -351,7 +331,7 @@ public:
   impl(std::shared_ptr<lock_manager::impl> manager, std::string lock_name,
        lock_options own)
     : owner(std::move(manager)), name(std::move(lock_name)) {
-    auto options = merged(std::move(own), owner->defaults());
+    auto options = merged(std::move(own), owner->defaults);
     if (options.on_lost)
       notifier
         = std::make_shared<internal::loss_notifier>(std::move(options.on_lost));
@@ -384,8 +364,12 @@ public:
     if (notifier)
       notifier->start();
     const blocking::caf_scope scope;
-    auto won = call<lock_grant>(
-      lock_request{wait, owner->new_ticket(), owner->holds->has(name)}, stop);
+    const lock_request request{wait, owner->new_ticket(),
+                               owner->holds->has(name)};
+    // No timeout: the LOCK answers each call.
+    auto won = owner->call<lock_grant>(actor, request, stop, [&] {
+      post_anon(actor, cancel_lock{request.ticket});
+    });
     if (won.ok())
       keep(*won);
     return won.why();
@@ -405,25 +389,6 @@ public:
       ;
     if (notifier)
       watch_for_loss(won);
-  }
-
-  /// Asks the LOCK, which answers each call. `stop` cancels a lock_request.
-  template <class Answer, class Request>
-  result<Answer> call(Request request, const std::stop_token& stop) {
-    blocking::caf_scope scope;
-    auto answer = blocking::host::begin_call<Answer>(actor, request);
-    // Must follow the request, or there would be nothing to cancel.
-    std::stop_callback on_stop{stop, [&] {
-                                 blocking::caf_scope callback_scope;
-                                 if constexpr (requires { request.ticket; })
-                                   post_anon(actor,
-                                             cancel_lock{request.ticket});
-                               }};
-    auto got = answer->take(internal::max_duration,
-                            caf::error{caf::sec::request_timeout});
-    if (!got)
-      return blocking::to_failure(got.error());
-    return std::move(*got);
   }
 
   /// Releases the lock, and reports a loss to `on_lost` or else to the log.
@@ -455,7 +420,7 @@ public:
       std::lock_guard guard{mtx_};
       std::erase_if(to_unlock_, [&](auto& x) { return x.second.view == seen; });
     }
-    return call<unlocked>(unlock_request{}, {}).why();
+    return owner->call<unlocked>(actor, unlock_request{}).why();
   }
 
   result<void> take_share(std::optional<duration> wait,
@@ -536,7 +501,8 @@ private:
       [to = notifier, seen = won.view](const caf::error& reason) {
         if (internal::is_loss(code_of(reason)) && !seen->given_up()
             && seen->report_loss())
-          to->deliver(loss_of(reason));
+          to->deliver(
+            {code_of(reason), ec::lost, blocking::to_failure(reason).detail});
       });
   }
 

@@ -70,10 +70,16 @@ public:
 
   /// @pre `begin` has succeeded.
   virtual const leasehold::token& token() const noexcept = 0;
-  virtual const prior& found() const noexcept = 0;
-  virtual std::int64_t due_us() const noexcept = 0;
   virtual duration window_left() const noexcept = 0;
   virtual release_reason stop_reason() const noexcept = 0;
+
+  const prior& found() const noexcept {
+    return found_;
+  }
+
+  std::int64_t due_us() const noexcept {
+    return due_us_;
+  }
 
   /// Fails unless the work may go on at this very moment.
   virtual result<void> check() const = 0;
@@ -95,6 +101,11 @@ public:
   /// `cancelled` if the run counts as stopped although the work has not read
   /// its `stop_reason`. Call it once.
   virtual open_call_ptr finish(work_result outcome, bool has_read_stop) = 0;
+
+protected:
+  /// A run sets these in `begin`. A lock has neither.
+  prior found_;
+  std::int64_t due_us_ = 0;
 
 private:
   const job_signals& reports_;

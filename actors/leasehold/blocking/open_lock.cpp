@@ -85,14 +85,6 @@ public:
     return view().tok();
   }
 
-  const prior& found() const noexcept override {
-    return nothing_found_;
-  }
-
-  std::int64_t due_us() const noexcept override {
-    return 0;
-  }
-
   // NOLINTNEXTLINE(bugprone-exception-escape): called only after the grant
   duration window_left() const noexcept override {
     return view().left();
@@ -206,7 +198,6 @@ private:
   const std::shared_ptr<lock_signals> signals_;
   const std::shared_future<result<lock_view_ptr>> answer_
     = signals_->answer.get_future().share();
-  const prior nothing_found_{};
   std::optional<std::stop_callback<std::function<void()>>> on_stop_;
   std::atomic<bool> is_finished_{false};
 };

@@ -77,7 +77,7 @@ public:
 
   ~run_job() override {
     caf_scope scope;
-    handoff_->leave();
+    handoff_->finish(std::nullopt);
     caf::anon_send_exit(runner_, caf::exit_reason::kill);
   }
 
@@ -110,14 +110,6 @@ public:
 
   const leasehold::token& token() const noexcept override {
     return tok_;
-  }
-
-  const prior& found() const noexcept override {
-    return found_;
-  }
-
-  std::int64_t due_us() const noexcept override {
-    return due_us_;
   }
 
   duration window_left() const noexcept override {
@@ -294,8 +286,6 @@ private:
   /// the pointers in `signals_`.
   std::atomic<bool> has_begun_{false};
   leasehold::token tok_;
-  prior found_;
-  std::int64_t due_us_ = 0;
   std::optional<std::stop_callback<std::function<void()>>> on_stop_;
 };
 

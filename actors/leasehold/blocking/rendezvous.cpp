@@ -109,7 +109,7 @@ caf::actor rendezvous::offer(caf::actor_system& sys, assignment job) {
   work_ = {worker, job.slot, job.found.exit, hold::new_busy_flag(job.hold)};
   if (left_) {
     lock.unlock();
-    end_work(std::nullopt);
+    finish(std::nullopt);
     return result;
   }
   *work_->is_busy = true;
@@ -119,7 +119,7 @@ caf::actor rendezvous::offer(caf::actor_system& sys, assignment job) {
   return result;
 }
 
-void rendezvous::end_work(std::optional<work_result> got) {
+void rendezvous::finish(std::optional<work_result> got) {
   using namespace leasehold::internal;
   const caf_scope scope;
   std::unique_lock lock{mtx_};
@@ -151,27 +151,13 @@ rendezvous::wait_for_job(const std::stop_token& stop) {
   if (job_ && !stop.stop_requested())
     return std::exchange(job_, std::nullopt);
   lock.unlock();
-  leave();
+  finish(std::nullopt);
   return std::nullopt;
 }
 
 run_report rendezvous::refusal() {
   std::lock_guard guard{mtx_};
   return answer_.value_or(leasehold::internal::stopped_before_start());
-}
-
-void rendezvous::leave() {
-  end_work(std::nullopt);
-}
-
-void rendezvous::finish(work_result got) {
-  end_work(std::move(got));
-}
-
-run_report rendezvous::wait_for_answer() {
-  std::unique_lock lock{mtx_};
-  changed_.wait(lock, [this] { return answer_.has_value(); });
-  return *answer_;
 }
 
 std::optional<run_report> rendezvous::wait_for_answer(duration limit) {

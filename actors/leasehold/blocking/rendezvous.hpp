@@ -49,19 +49,16 @@ public:
   /// Why wait_for_job has returned nothing.
   run_report refusal();
 
-  /// Declines the current job and any later one.
-  void leave();
-
-  void finish(work_result got);
+  /// Ends the current job, if there is one, and declines any later one. Without
+  /// a result, the current job is declined too.
+  void finish(std::optional<work_result> got);
 
   /// Sets the report of the run. Only the first call has an effect.
   void answer(run_report got);
 
-  run_report wait_for_answer();
-
   std::optional<run_report> wait_for_answer(duration limit);
 
-  std::optional<run_report> wait_for_answer(const std::stop_token& stop);
+  std::optional<run_report> wait_for_answer(const std::stop_token& stop = {});
 
 private:
   /// The job that the SLOT waits for.
@@ -75,9 +72,6 @@ private:
 
   /// The worker factory: hands `job` to the waiting thread.
   caf::actor offer(caf::actor_system& sys, assignment job);
-
-  /// Ends the open work, if there is any. Without a result it is declined.
-  void end_work(std::optional<work_result> got);
 
   std::mutex mtx_;
   std::condition_variable_any changed_;

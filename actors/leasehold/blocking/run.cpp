@@ -72,7 +72,7 @@ run_report run_here(host& owner, std::string_view work_id,
   auto given = handoff->wait_for_job(stop);
   if (!given)
     return handoff->refusal();
-  scope_exit leave{[handoff] { handoff->leave(); }};
+  scope_exit leave{[handoff] { handoff->finish(std::nullopt); }};
   auto tok = given->tok;
   std::exception_ptr thrown;
   {
@@ -98,11 +98,11 @@ run_report run_here(host& owner, std::string_view work_id,
     job.note_stop(stop);
     handoff->finish(std::move(got));
   }
-  auto report = handoff->wait_for_answer();
+  auto report = *handoff->wait_for_answer();
   if (thrown) {
     // The SLOT stops the renewals too, but they must have stopped before the
     // caller sees the exception.
-    (void)owner.stop_renewal(tok);
+    owner.stop_renewal(tok);
     std::rethrow_exception(thrown);
   }
   return report;
@@ -220,23 +220,12 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
     caf::anon_send_exit(pool, caf::exit_reason::kill);
     shared->close();
   }};
-  caf::scoped_actor self{owner->system()};
   // No timeout, because a pool may run for days.
-  auto answer = post(self, leasehold::run_pool{}).request(pool, caf::infinite);
-  // Register the callback only after the request is sent. Otherwise a stop
-  // could reach the pool before the pool runs.
-  std::stop_callback on_stop{options.stop, [&] {
-                               caf_scope callback_scope;
-                               post_anon(pool, stop_pool{});
-                             }};
-  result<pool_outcome> got{failure{}};
-  // NOLINTNEXTLINE(performance-move-const-arg): CAF 1.x needs an rvalue.
-  std::move(answer).receive(
-    [&](const pool_result& x) {
-      got = pool_outcome{x.retired, x.dead};
-    },
-    [&](const caf::error& err) { got = owner->translate(err); });
-  return got;
+  auto got = owner->call<pool_result>(pool, leasehold::run_pool{}, options.stop,
+                                      [&] { post_anon(pool, stop_pool{}); });
+  if (!got.ok())
+    return got.why();
+  return pool_outcome{got->retired, got->dead};
 }
 
 } // namespace leasehold::blocking
