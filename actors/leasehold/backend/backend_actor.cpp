@@ -28,12 +28,6 @@ namespace internal {
 
 namespace {
 
-std::vector<backend::outcome> all_failed(std::size_t n, ec code,
-                                         std::string_view detail) {
-  return std::vector<backend::outcome>(
-    n, failed_with<backend::outcome>(code, detail));
-}
-
 /// Moves `count` items out of `all`, starting at index `next`. If that is all
 /// of them, the whole vector is moved.
 template <class T>
@@ -64,19 +58,9 @@ store_facts facts_about(backend::store& x) {
   return {!x.may_wait(), x.overlap() ? x.overlap()->timeout : duration::zero()};
 }
 
+/// Stores promise not to throw, but one that does must not end the actor, and
+/// with it every lease of the process.
 constexpr const char* threw_text = "the store threw an exception";
-
-/// Turns an exception into a failed result. Stores promise not to throw, but
-/// one that does must not end the actor, and with it every lease of the
-/// process.
-template <class Result, class Call>
-Result guarded(Call call) {
-  try {
-    return call();
-  } catch (const std::exception&) {
-    return failed_with<Result>(ec::unknown_outcome, threw_text);
-  }
-}
 
 constexpr const char* late_text
   = "the store was busy and the call timed out before it started";
@@ -128,14 +112,25 @@ const char* backend_serializer::name() const {
   return "leasehold.backend";
 }
 
-template <class Result, class Call>
-caf::result<Result> backend_serializer::query(Call call) {
+template <class Result, class Request, class Call>
+caf::result<Result> backend_serializer::query(const Request& request,
+                                              Call call) {
+  if (!is_at_home())
+    return post(this, request).delegate(backend_actor{this});
+  if (is_late(limit_here(this, request.not_after)))
+    return failed_with<Result>(ec::deadline_exceeded, late_text);
+  auto guarded = [call, wanted = request.query]() -> Result {
+    try {
+      return call(wanted);
+    } catch (const std::exception&) {
+      return failed_with<Result>(ec::unknown_outcome, threw_text);
+    }
+  };
   if (store_->overlap() == nullptr)
-    return guarded<Result>(call);
+    return guarded();
   auto promise = make_response_promise<Result>();
-  slow_.run(
-    {}, [call] { return guarded<Result>(call); },
-    [promise](Result got) mutable { promise.deliver(std::move(got)); });
+  slow_.run({}, guarded,
+            [promise](Result got) mutable { promise.deliver(std::move(got)); });
   watch_slow_calls();
   return promise;
 }
@@ -155,25 +150,16 @@ backend_serializer::behavior_type backend_serializer::make_behavior() {
       queue_.push_back({std::move(request), promise, is_urgent});
       return promise;
     },
-    [this](const list_request& request) -> caf::result<backend::listing> {
-      if (!is_at_home())
-        return post(this, request).delegate(backend_actor{this});
-      if (is_late(limit_here(this, request.not_after)))
-        return failed_with<backend::listing>(ec::deadline_exceeded, late_text);
-      return query<backend::listing>([this, request] {
-        auto page = store_->list(request.query);
+    [this](const list_request& request) {
+      return query<backend::listing>(request, [this](const auto& wanted) {
+        auto page = store_->list(wanted);
         undo_operator_lapses(page);
         return page;
       });
     },
-    [this](const sweep_request& request) -> caf::result<backend::sweep_result> {
-      if (!is_at_home())
-        return post(this, request).delegate(backend_actor{this});
-      if (is_late(limit_here(this, request.not_after)))
-        return failed_with<backend::sweep_result>(ec::deadline_exceeded,
-                                                  late_text);
+    [this](const sweep_request& request) {
       return query<backend::sweep_result>(
-        [this, request] { return store_->sweep(request.query); });
+        request, [this](const auto& wanted) { return store_->sweep(wanted); });
     },
     [this](const watch_freed& request) {
       if (is_at_home())
@@ -247,8 +233,8 @@ void backend_serializer::on_exit() {
   slow_.collect(max_duration);
   hold_back();
   for (auto& item : queue_)
-    item.promise.deliver(store_reply{all_failed(
-      item.request.ops.size(), ec::unavailable, "the store was shut down")});
+    item.promise.deliver(failed_reply(item.request.ops.size(), ec::unavailable,
+                                      "the store was shut down"));
   queue_.clear();
   listener_.reset();
   store_.reset();
@@ -307,7 +293,7 @@ backend_serializer::take_batch(std::size_t spared) {
     auto count = item.request.ops.size();
     if (is_late(item.request.not_after)) {
       item.promise.deliver(
-        store_reply{all_failed(count, ec::deadline_exceeded, late_text)});
+        failed_reply(count, ec::deadline_exceeded, late_text));
     } else if (total > 0
                && (count >= statement_rows || total >= flow_limit::most)) {
       break;
@@ -418,17 +404,17 @@ std::vector<backend::outcome>
 backend_serializer::execute(const std::vector<backend::operation>& ops) {
   if (ops.empty())
     return {};
+  const char* problem = "the store returned the wrong number of outcomes";
   try {
     auto outcomes = store_->execute(ops);
     for (auto& x : outcomes)
       undo_operator_lapse(x.previous);
     if (outcomes.size() == ops.size())
       return outcomes;
-    return all_failed(ops.size(), ec::unknown_outcome,
-                      "the store returned the wrong number of outcomes");
   } catch (const std::exception&) {
-    return all_failed(ops.size(), ec::unknown_outcome, threw_text);
+    problem = threw_text;
   }
+  return failed_reply(ops.size(), ec::unknown_outcome, problem).outcomes;
 }
 
 void backend_serializer::undo_late_grants(const store_request& request,

@@ -79,9 +79,9 @@ private:
 
   bool is_late(actor_time not_after);
 
-  /// Makes a list or a sweep.
-  template <class Result, class Call>
-  caf::result<Result> query(Call call);
+  /// Serves a list or a sweep. `call` passes its query to the store.
+  template <class Result, class Request, class Call>
+  caf::result<Result> query(const Request& request, Call call);
 
   /// Answers the slow calls that have ended, and plans a look at the others.
   void watch_slow_calls();

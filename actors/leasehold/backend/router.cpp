@@ -110,10 +110,6 @@ caf::result<store_reply> router::split(store_request& request,
   // This actor is the sender of the parts, so their deadline must be on the
   // clock of this process.
   auto not_after = limit_here(this, request.not_after);
-  auto finish_part = [whole] {
-    if (--whole->missing == 0)
-      whole->promise.deliver(std::move(whole->reply));
-  };
   // Make the response promise only after `limit_here` has read the sender,
   // because that takes the sender out of the current message.
   whole->promise = make_response_promise<store_reply>();
@@ -123,20 +119,19 @@ caf::result<store_reply> router::split(store_request& request,
     part.ops.reserve(indexes.size());
     for (auto i : indexes)
       part.ops.push_back(std::move(request.ops[i]));
+    auto gather = [whole, members = indexes](store_reply& reply) {
+      for (std::size_t i = 0; i < members.size(); ++i)
+        whole->reply.outcomes[members[i]] = std::move(reply.outcomes[i]);
+      if (--whole->missing == 0)
+        whole->promise.deliver(std::move(whole->reply));
+    };
     post(this, std::move(part))
       .request(sessions_[index], caf::infinite)
-      .then(
-        [whole, finish_part, members = indexes](store_reply& reply) {
-          for (std::size_t i = 0; i < members.size(); ++i)
-            whole->reply.outcomes[members[i]] = std::move(reply.outcomes[i]);
-          finish_part();
-        },
-        [whole, finish_part, members = indexes](caf::error&) {
-          for (auto i : members)
-            whole->reply.outcomes[i] = failed_with<backend::outcome>(
-              ec::unknown_outcome, "the store session is gone");
-          finish_part();
-        });
+      .then(gather, [gather, count = indexes.size()](caf::error&) {
+        auto none = failed_reply(count, ec::unknown_outcome,
+                                 "the store session is gone");
+        gather(none);
+      });
   }
   return whole->promise;
 }

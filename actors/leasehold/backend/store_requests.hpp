@@ -68,6 +68,12 @@ inline caf::error local_only_error(const std::string& work_id) {
                   "there, on a store that both reach");
 }
 
+/// The reply to `count` operations that have all failed.
+inline store_reply failed_reply(std::size_t count, ec code,
+                                std::string_view detail) {
+  return {std::vector(count, failed_with<backend::outcome>(code, detail))};
+}
+
 /// What the limit of the message that `self` handles is on its own clock.
 template <class Self>
 actor_time limit_here(Self* self, actor_time given) {
@@ -169,8 +175,7 @@ private:
   }
 
   static void fail(waiting& x, ec code, const std::string& detail) {
-    store_reply reply;
-    reply.outcomes.assign(x.count, failed_with<backend::outcome>(code, detail));
+    auto reply = failed_reply(x.count, code, detail);
     x.then(reply);
   }
 

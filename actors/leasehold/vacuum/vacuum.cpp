@@ -140,10 +140,7 @@ private:
     auto execute = [this](std::vector<backend::operation> ops,
                           fleet::port::on_outcomes then) {
       auto unanswered = [count = ops.size()](auto& err) {
-        store_reply none;
-        none.outcomes.assign(count, failed_with<backend::outcome>(
-                                      ec::unknown_outcome, render(err)));
-        return none;
+        return failed_reply(count, ec::unknown_outcome, render(err));
       };
       ask<store_reply>(
         store_request{std::move(ops)},
