@@ -409,9 +409,7 @@ bool acquirer::retries_without_rule(std::uint64_t id,
 
 void acquirer::give_back(backend::operation op, const unanswered& attempted,
                          std::uint64_t id) {
-  auto window = std::make_shared<lease_window>(
-    *options_.clock,
-    options_.clock->now() + (attempted.until - self_->clock().now()));
+  auto window = releases_.new_debt(attempted.until - self_->clock().now());
   auto copy = op;
   repeater_.submit(
     std::move(copy), std::move(window), terms_, nullptr,
@@ -462,8 +460,7 @@ void acquirer::abandon(std::uint64_t id, caf::error why, duration limit) {
     lost->second.debt = id;
   limit = std::min(limit, max_duration);
   // The debt comes first, because the answer may make the process exit.
-  auto& window = debts_[id] = std::make_shared<lease_window>(
-    *options_.clock, options_.clock->now() + limit);
+  auto& window = debts_[id] = releases_.new_debt(limit);
   releases_.add(window, x.request.work_id, nullptr);
   refuse(id, std::move(why));
   if (debts_.contains(id))
@@ -566,12 +563,9 @@ bool acquirer::is_first(std::uint64_t id, const acquisition& x) {
 void acquirer::arm(std::uint64_t id, const acquisition& x) {
   auto polls = !x.in_flight && !x.is_in_line && x.next_poll != time_point{}
                && is_first(id, x);
-  if (polls && x.deadline)
-    alarms_.set(id, std::min(x.next_poll, *x.deadline));
-  else if (polls)
-    alarms_.set(id, x.next_poll);
-  else if (x.deadline)
-    alarms_.set(id, *x.deadline);
+  auto when = polls ? std::min(x.next_poll, x.deadline) : x.deadline;
+  if (when != time_point::max())
+    alarms_.set(id, when);
   else
     alarms_.clear(id);
 }
@@ -589,7 +583,7 @@ void acquirer::on_wake() {
       continue;
     }
     auto& x = acquisitions_.at(*id);
-    if (x.deadline && *x.deadline <= now)
+    if (x.deadline <= now)
       on_deadline(*id, x);
     else if (!x.in_flight && is_first(*id, x))
       attempt(*id);

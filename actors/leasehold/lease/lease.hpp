@@ -198,8 +198,9 @@ private:
 
   caf::result<confirmation> release(release_request& request);
 
-  /// Makes a callback that answers the present message.
-  std::pair<caf::result<confirmation>, lock_share::on_end> answer_later();
+  /// Calls `begin` with a callback that answers the present message.
+  caf::result<confirmation>
+  answer_later(const std::function<void(const lock_share::on_end&)>& begin);
 
   using on_attempt = repeater::on_attempt;
 

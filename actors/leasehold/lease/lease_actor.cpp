@@ -73,12 +73,8 @@ lease::behavior_type lease::make_behavior() {
     [this](renew_request& x) { return renew(x); },
     [this](release_request& x) { return release(x); },
     [this](forget_request& x) { return forget(x); },
-    [this](const await_releases& x) -> caf::result<confirmation> {
-      auto promise = make_promise(nullptr);
-      // NOLINTNEXTLINE(performance-unnecessary-copy-*): deliver() changes it
-      auto result = *promise;
-      await(x, [promise] { promise->deliver(confirmation{}); });
-      return result;
+    [this](const await_releases& x) {
+      return answer_later([&](auto& then) { await(x, [then] { then({}); }); });
     },
     [this](const flush&) { outbox_.on_flush(); },
     [this](const wake&) {

@@ -31,15 +31,10 @@ void lines::close(const position_ptr& x) {
   rounds_.clear(x->key);
   open_.erase(x->key);
   if (x->is_writing)
-    releases_.add(x->debt = new_debt(), fleet::waiter_work_id(x->claim.name, 0),
-                  nullptr);
+    releases_.add(x->debt = releases_.new_debt(overtime),
+                  fleet::waiter_work_id(x->claim.name, 0), nullptr);
   for (const auto& record : std::exchange(x->records, {}))
     erase(record);
-}
-
-lease_window_ptr lines::new_debt() const {
-  const auto& clock = *calls_.options.clock;
-  return std::make_shared<lease_window>(clock, clock.now() + overtime);
 }
 
 // -- rounds -------------------------------------------------------------------
@@ -197,7 +192,7 @@ void lines::erase(const token& record) {
     return;
   leaving_.insert(record.work_id());
   repeater_.submit(
-    backend::operation::forget(record), new_debt(),
+    backend::operation::forget(record), releases_.new_debt(overtime),
     std::make_shared<lease_terms>(lease_terms{.ttl = fleet::waiter_ttl}),
     nullptr, [this, id = record.work_id()](auto&, auto& how) {
       if (how.is_last && leaving_.erase(id) > 0)

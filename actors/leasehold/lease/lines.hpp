@@ -115,8 +115,6 @@ private:
 
   void write(const position_ptr& x, std::vector<backend::operation> ops);
 
-  lease_window_ptr new_debt() const;
-
   lease_impl::base* self_;
   share_calls& calls_;
   repeater& repeater_;

@@ -41,6 +41,12 @@ public:
     // nop
   }
 
+  /// A window that stands for a release without a lease, for the time `limit`.
+  lease_window_ptr new_debt(std::chrono::nanoseconds limit) const {
+    const auto& clock = *options_.clock;
+    return std::make_shared<lease_window>(clock, clock.now() + limit);
+  }
+
   void add(const lease_window_ptr& window, const std::string& work_id,
            repeats_ptr repeats);
 

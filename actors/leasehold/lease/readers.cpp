@@ -134,8 +134,7 @@ share_calls::patience readers::await(const lease_window_ptr& debt,
 
 std::function<void()> readers::owe(const share_ptr& own,
                                    const std::string& name, duration limit) {
-  auto debt = std::make_shared<lease_window>(
-    *options_.clock, options_.clock->now() + std::min(limit, max_duration));
+  auto debt = releases_.new_debt(std::min(limit, max_duration));
   own->abandon(await(debt, name, nullptr));
   return [this, debt] { releases_.remove(debt); };
 }

@@ -168,19 +168,19 @@ void lease::record_checkpoint(const token& tok, ec code, std::uint32_t digest) {
   }
 }
 
-std::pair<caf::result<confirmation>, lock_share::on_end> lease::answer_later() {
+caf::result<confirmation> lease::answer_later(
+  const std::function<void(const lock_share::on_end&)>& begin) {
   auto promise = make_promise(nullptr);
-  return {*promise, [promise](const caf::error& why) {
-            why ? promise->deliver(why) : promise->deliver(confirmation{});
-          }};
+  caf::result<confirmation> result = *promise;
+  begin([promise](const caf::error& why) {
+    why ? promise->deliver(why) : promise->deliver(confirmation{});
+  });
+  return result;
 }
 
 caf::result<confirmation> lease::renew(renew_request& request) {
-  if (readers_.contains(request.tok)) {
-    auto [result, then] = answer_later();
-    readers_.renew(request.tok, then);
-    return std::move(result);
-  }
+  if (readers_.contains(request.tok))
+    return answer_later([&](auto& then) { readers_.renew(request.tok, then); });
   // Look the entry up only once: among thousands, each lookup is a cache
   // miss.
   auto* known = find(request.tok);
@@ -252,11 +252,10 @@ void lease::submit_end(held* entry, backend::operation op,
 }
 
 caf::result<confirmation> lease::release(release_request& request) {
-  if (readers_.contains(request.tok)) {
-    auto [result, then] = answer_later();
-    readers_.release(request.tok, request.exit, request.repeats, then);
-    return std::move(result);
-  }
+  if (readers_.contains(request.tok))
+    return answer_later([&](auto& then) {
+      readers_.release(request.tok, request.exit, request.repeats, then);
+    });
   auto* known = find(request.tok);
   auto valid = known != nullptr && is_declarable(request.exit);
   if (valid && !known->is_run) {
@@ -343,12 +342,10 @@ void lease::note_release(const token& tok, ec code, const std::string& sent) {
 }
 
 caf::result<confirmation> lease::forget(forget_request& request) {
-  if (readers_.contains(request.tok)) {
-    release_request as_release{.tok = request.tok,
-                               .exit = exit_mode::finished,
-                               .repeats = request.repeats};
-    return release(as_release);
-  }
+  if (readers_.contains(request.tok))
+    return answer_later([&](auto& then) {
+      readers_.release(request.tok, exit_mode::finished, request.repeats, then);
+    });
   auto* entry = find(request.tok);
   if (entry != nullptr)
     stop(*entry);

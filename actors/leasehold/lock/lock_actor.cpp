@@ -281,18 +281,17 @@ private:
   /// Deletes the record of `owned_`, or leaves it as it was found.
   void release() {
     auto was_held = std::exchange(phase_, phase::releasing) == phase::held;
-    auto id = ++release_;
-    deadlines_.set(id, clock().now() + settings_.release_timeout);
-    deadlines_.arm(this, lock_impl{this});
-    auto answered = [this, id, was_held](const caf::error& err) {
-      deadlines_.clear(id);
+    repeats_ = make_repeats();
+    deadline_.set(0, clock().now() + settings_.release_timeout);
+    deadline_.arm(this, lock_impl{this});
+    auto answered = [this, own = repeats_, was_held](const caf::error& err) {
       // After an outage, `fenced` may only mean that an earlier attempt has
       // succeeded, or that the record has expired since the release began.
-      if (phase_ == phase::releasing && id == release_)
+      if (phase_ == phase::releasing && own == repeats_)
         on_released(err, was_held && !repeats_->last_error());
     };
     auto ask = [&](auto request) {
-      request.repeats = repeats_ = make_repeats();
+      request.repeats = repeats_;
       post(this, std::move(request))
         .request(lease_, caf::infinite)
         .then([answered](const confirmation&) { answered({}); }, answered);
@@ -305,6 +304,7 @@ private:
 
   void on_released(const caf::error& err, bool is_first_try = false) {
     phase_ = phase::idle;
+    deadline_.clear();
     untie();
     auto problem
       = err == ec::fenced && is_first_try ? loss(ec::fenced) : caf::error{};
@@ -334,14 +334,13 @@ private:
   }
 
   void on_wake() {
-    while (auto id = deadlines_.pop_due(clock().now()))
-      if (phase_ == phase::releasing && *id == release_)
-        on_released(repeats_->last_error()
-                      ? repeats_->last_error()
-                      : fail(ec::deadline_exceeded,
-                             "no answer within "
-                               + format_duration(settings_.release_timeout)));
-    deadlines_.arm(this, lock_impl{this});
+    if (deadline_.pop_due(clock().now()))
+      on_released(repeats_->last_error()
+                    ? repeats_->last_error()
+                    : fail(ec::deadline_exceeded,
+                           "no answer within "
+                             + format_duration(settings_.release_timeout)));
+    deadline_.arm(this, lock_impl{this});
   }
 
   lease_actor lease_;
@@ -372,13 +371,12 @@ private:
   lock_view_ptr view_;
   std::uint64_t times_taken_ = 0;
 
-  /// The serial number of the latest release, which is the key of its timeout
-  /// in `deadlines_`. CAF's own request timeouts are not used, because each of
-  /// them wakes the thread of CAF's clock twice.
-  std::uint64_t release_ = 0;
-  alarms<std::uint64_t> deadlines_;
-  /// Controls the retries of the release. It is shared with the LEASE, which
-  /// keeps retrying after this actor's timeout for the release has passed.
+  /// The timeout of the release. CAF's own request timeouts are not used,
+  /// because each of them wakes the thread of CAF's clock twice.
+  alarms<int> deadline_;
+  /// Controls the retries of the latest release. It is shared with the LEASE,
+  /// which keeps retrying after this actor's timeout for the release has
+  /// passed.
   repeats_ptr repeats_;
 
   /// The callers that wait for the release.

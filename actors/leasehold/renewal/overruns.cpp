@@ -38,9 +38,10 @@ void overruns::clear() {
   alarms_.clear();
 }
 
-bool overruns::add(const keep& ended, time_point now) {
+void overruns::watch(const keep& ended) {
   if (!ended.hold || !hold::is_busy(ended.hold))
-    return false;
+    return;
+  auto now = self_->clock().now();
   // The window is the time for which the holder can be sure of its lease, and
   // ends `margin` before the lease expires. The work's stop token may fire only
   // then, and the handler needs some time to return. So report the handler only
@@ -51,21 +52,24 @@ bool overruns::add(const keep& ended, time_point now) {
     = now + std::max(ended.window->until_end(), window_time::zero()) + leeway;
   watched_.insert_or_assign(ended.hold.id(), entry{ended, limit});
   alarms_.set(ended.hold.id(), std::min(limit, now + overrun_poll));
-  return true;
+  alarms_.arm(self_, renewal_impl{self_});
 }
 
-void overruns::check(caf::actor_id id, time_point now,
-                     const lease_options& options) {
-  auto node = watched_.extract(id);
-  auto& x = node.mapped();
-  if (!hold::is_busy(x.held.hold))
-    return;
-  if (now >= x.limit) {
-    report_overrun(x.held, options);
-    return;
+void overruns::look(const lease_options& options) {
+  auto now = self_->clock().now();
+  while (auto id = alarms_.pop_due(now)) {
+    auto node = watched_.extract(*id);
+    auto& x = node.mapped();
+    if (!hold::is_busy(x.held.hold))
+      continue;
+    if (now >= x.limit) {
+      report_overrun(x.held, options);
+    } else {
+      alarms_.set(*id, std::min(x.limit, now + overrun_poll));
+      watched_.insert(std::move(node));
+    }
   }
-  alarms_.set(id, std::min(x.limit, now + overrun_poll));
-  watched_.insert(std::move(node));
+  alarms_.arm(self_, renewal_impl{self_});
 }
 
 } // namespace leasehold::internal

@@ -9,28 +9,24 @@
 
 namespace leasehold::internal {
 
+using renewal_impl
+  = actor_with<caf::result<void>(keep), caf::result<void>(drop_hold),
+               caf::result<void>(state_wait), caf::result<void>(wake)>;
+
 /// The part of a RENEWAL that reports a worker whose handler is still running
 /// when the holder can no longer be sure of its lease.
 class overruns {
 public:
-  using time_point = caf::actor_clock::time_point;
+  explicit overruns(renewal_impl::base* self) : self_(self) {
+    // nop
+  }
 
   /// Takes a lease that is no longer renewed, and watches it if one of its
   /// workers is still running a handler.
-  template <class Self, class Handle>
-  void watch(Self* self, const Handle& to, const keep& ended) {
-    if (add(ended, self->clock().now()))
-      alarms_.arm(self, to);
-  }
+  void watch(const keep& ended);
 
   /// Checks the watched leases that are due. Call it on each `wake`.
-  template <class Self, class Handle>
-  void look(Self* self, const Handle& to, const lease_options& options) {
-    auto now = self->clock().now();
-    while (auto id = alarms_.pop_due(now))
-      check(*id, now, options);
-    alarms_.arm(self, to);
-  }
+  void look(const lease_options& options);
 
   bool empty() const noexcept {
     return watched_.empty();
@@ -42,13 +38,10 @@ private:
   struct entry {
     keep held;
     /// The time by which the running handler must have returned.
-    time_point limit;
+    caf::actor_clock::time_point limit;
   };
 
-  bool add(const keep& ended, time_point now);
-
-  void check(caf::actor_id id, time_point now, const lease_options& options);
-
+  renewal_impl::base* self_;
   /// The watched leases, by the ID of their HOLD: the actor that lives while
   /// the lease is held.
   std::unordered_map<caf::actor_id, entry> watched_;

@@ -18,16 +18,11 @@ namespace {
 /// The alarm of notice_suspend.
 constexpr caf::actor_id clocks = 0;
 
-/// Fine enough to lose little of a window, coarse enough that thousands of
-/// leases make tens of requests per interval.
+/// Leases due within so long of each other share a request. It is fine enough
+/// to lose little of a window, and coarse enough that thousands of leases make
+/// tens of requests per interval.
 duration quantum_of(duration renew) {
   return renew / 64;
-}
-
-const backend::outcome& worse_of(const backend::outcome& x,
-                                 const backend::outcome& y) {
-  // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): no temporaries
-  return x.ok() ? y : x;
 }
 
 } // namespace
@@ -38,7 +33,6 @@ renewal::renewal(caf::actor_config& cfg, backend_actor store,
     store_(std::move(store), options.store_timeout.value()),
     lease_(std::move(lease)), options_(std::move(options)),
     slowest_call_(slowest_call_of(store_.store())),
-    quantum_(quantum_of(options_.renew)),
     flow_(options_.store_timeout.value(), statement_rows) {
   // nop
 }
@@ -63,7 +57,7 @@ void renewal::wind_down(caf::error reason) {
   if (!reason)
     return;
   for (auto& [id, x] : std::exchange(entries_, {}))
-    overruns_.watch(this, renewal_impl{this}, x.held);
+    overruns_.watch(x.held);
   alarms_.clear();
   busy_lease_ = nullptr;
   if (overruns_.empty())
@@ -148,7 +142,8 @@ void renewal::warn_if_low(entry& x) {
 
 duration renewal::pulse() const {
   // After a suspend the end of a lease goes unnoticed for so long.
-  return std::clamp<duration>(quantum_ * 4, std::chrono::milliseconds{100},
+  return std::clamp<duration>(quantum_of(options_.renew) * 4,
+                              std::chrono::milliseconds{100},
                               std::chrono::seconds{1});
 }
 
@@ -195,7 +190,7 @@ void renewal::look() {
     woken.push_back(*id);
     if (!must_send && x.next_attempt() <= now) {
       must_send = true;
-      soon += std::min(quantum_, quantum_of(x.held.terms->renew));
+      soon += quantum_of(std::min(options_.renew, x.held.terms->renew));
     }
   }
   // What is due soon goes along with what is due, but does not go early for
@@ -214,7 +209,7 @@ void renewal::look() {
     alarms_.set(clocks, seen_ + pulse());
   check_alarms();
   alarms_.arm(this, renewal_impl{this});
-  overruns_.look(this, renewal_impl{this}, options_);
+  overruns_.look(options_);
   store_.look(this, renewal_impl{this});
   if (ending_self_ && overruns_.empty())
     quit();
@@ -258,8 +253,10 @@ void renewal::send_due() {
                 for (std::size_t i = 0; i < ids.size(); ++i) {
                   const auto* got = &reply.outcomes[i];
                   // The share of a lock needs both of its renewals.
-                  if (i + 1 < ids.size() && ids[i + 1] == ids[i])
-                    got = &worse_of(*got, reply.outcomes[++i]);
+                  if (i + 1 < ids.size() && ids[i + 1] == ids[i]) {
+                    ++i;
+                    got = got->ok() ? &reply.outcomes[i] : got;
+                  }
                   settle(ids[i], sent, began, *got);
                 }
                 alarms_.arm(this, renewal_impl{this});
@@ -337,7 +334,7 @@ void renewal::forget(const drop_hold& what) {
   if (pos == entries_.end())
     return; // Found out here, too, or stopped before.
   if (what.cause == ec::none) {
-    overruns_.watch(this, renewal_impl{this}, pos->second.held);
+    overruns_.watch(pos->second.held);
     pos->second.held.hold = nullptr;
     pos->second.held.managed = false;
     // A release may need the time that a renewal on its way still adds.
@@ -389,7 +386,7 @@ void renewal::end(lease_id id, ec cause, ec also) {
   auto silence = duration_cast<duration>(options_.clock->now() - confirmed);
   auto bad = x.bad ? std::move(*x.bad) : trouble{};
   send_exit(x.held.hold, fail(cause, bad.last_error, also));
-  overruns_.watch(this, renewal_impl{this}, x.held);
+  overruns_.watch(x.held);
   if (x.held.managed)
     report(x.held, {.kind = event_kind::lost,
                     .tok = x.held.tok,

@@ -16,10 +16,6 @@
 
 namespace leasehold::internal {
 
-using renewal_impl
-  = actor_with<caf::result<void>(keep), caf::result<void>(drop_hold),
-               caf::result<void>(state_wait), caf::result<void>(wake)>;
-
 /// Keeps every lease of one LEASE alive with one timer and, for all leases due
 /// at about the same time, one request.
 ///
@@ -155,9 +151,6 @@ private:
   lease_options options_;
   /// See store_facts.
   duration slowest_call_;
-  /// Leases due within so long of each other share a request. The span is
-  /// shorter if the first of them has a shorter interval than the default.
-  duration quantum_;
   std::unordered_map<lease_id, entry> entries_;
   /// The attempts that wait their turn; they count as in flight. The window
   /// that ends first is on top.
@@ -165,7 +158,7 @@ private:
   flow_limit flow_;
   /// 0 is the next look at both clocks.
   alarms<lease_id> alarms_;
-  overruns overruns_;
+  overruns overruns_{this};
   /// Keeps this actor alive while it winds down.
   caf::strong_actor_ptr ending_self_;
   /// At the last look.

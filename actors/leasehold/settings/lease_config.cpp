@@ -49,8 +49,7 @@ constexpr setting all_settings[] = {
 };
 
 const setting* find_setting(std::string_view name) {
-  const auto* pos = std::ranges::find_if(
-    all_settings, [name](const setting& x) { return x.name == name; });
+  const auto* pos = std::ranges::find(all_settings, name, &setting::name);
   return pos != std::end(all_settings) ? pos : nullptr;
 }
 
@@ -86,14 +85,6 @@ std::string setting_problem(const std::string& name,
                + " is invalid; use " + wanted;
 }
 
-template <class Texts>
-std::string first_setting_problem(const Texts& given) {
-  for (auto& [name, value] : given)
-    if (auto problem = setting_problem(name, value); !problem.empty())
-      return problem;
-  return {};
-}
-
 void set_field(std::string* field, const std::string& text) {
   *field = text;
 }
@@ -115,7 +106,10 @@ detail::lease_settings::lease_settings(caf::config_option_set& options) {
 }
 
 std::string internal::settings_problem(const caf::actor_system_config& cfg) {
-  return first_setting_problem(texts_in(cfg, settings_group));
+  for (const auto& [name, value] : texts_in(cfg, settings_group))
+    if (auto problem = setting_problem(name, value); !problem.empty())
+      return problem;
+  return {};
 }
 
 std::string internal::option_problem(const std::string& name) {
@@ -132,9 +126,9 @@ internal::apply_overrides(const caf::actor_system& sys,
   // configuration may use a group named `leasehold` for its own purposes.
   if (dynamic_cast<const detail::lease_settings*>(&sys.config()) == nullptr)
     return {};
-  auto given = texts_in(sys.config(), settings_group);
-  if (auto problem = first_setting_problem(given); !problem.empty())
+  if (auto problem = settings_problem(sys.config()); !problem.empty())
     return fail(ec::config_invalid, std::move(problem));
+  auto given = texts_in(sys.config(), settings_group);
   for (const auto& x : fields)
     if (auto& text = given[x.name])
       std::visit([&](auto* field) { set_field(field, *text); }, x.field);
