@@ -109,6 +109,18 @@ BOOST_AUTO_TEST_CASE(a_member_that_is_alone_waits_for_nobody) {
 }
 
 // contract 484
+BOOST_AUTO_TEST_CASE(nobody_waits_for_an_unnamed_pool_with_other_units) {
+  next.fleet.name = "";
+  join_by_weight("ab");
+  heirs(6, 12s);
+  auto usual = waited;
+  next.work_ids = {"other"};
+  join("c");
+  heirs(2, 12s);
+  BOOST_TEST(waited == usual);
+}
+
+// contract 484
 BOOST_AUTO_TEST_CASE(the_chance_of_the_others_begins_when_the_lease_lapses) {
   join_by_weight("ab");
   for (const auto* heir : {"a", "b"}) {

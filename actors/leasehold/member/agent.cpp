@@ -79,7 +79,7 @@ agent::agent(port& io, dispatcher& permits, member_settings how)
       {how_.holder_id, how_.idle,
        how_.pool.poll * (is_greedy() ? greedy_takeover_polls : takeover_polls),
        how_.random}),
-    planner_(io, permits, how_, view_poller_, track_,
+    planner_(io, permits, how_, self_, view_poller_, track_,
              [this] { return removals_.list(); }),
     removals_(io, permits, planner_, how_, self_) {
   self_.pool = how_.pool.name;

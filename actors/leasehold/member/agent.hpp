@@ -169,8 +169,8 @@ private:
   membership membership_;
   free_unit_scan scan_;
   track_record track_;
-  planner planner_;
   member self_;
+  planner planner_;
   removals removals_;
   std::vector<orders::any> orders_;
   share_plan plan_;

@@ -63,10 +63,10 @@ void add_triggers(const view& all, std::int64_t last, unit_facts& facts) {
 } // namespace
 
 planner::planner(port& io, dispatcher& permits, const member_settings& how,
-                 const view_poller& poller, track_record& track,
-                 std::function<std::uint32_t()> list)
-  : io_(io), permits_(permits), how_(how), poller_(poller), track_(track),
-    list_(std::move(list)) {
+                 const member& self, const view_poller& poller,
+                 track_record& track, std::function<std::uint32_t()> list)
+  : io_(io), permits_(permits), how_(how), self_(self), poller_(poller),
+    track_(track), list_(std::move(list)) {
   // nop
 }
 
@@ -284,7 +284,7 @@ void planner::add_pool_facts(const unit& x, const entry& known,
   facts.has_sounder_peer
     = facts.past.has_failed_twice_on(how_.holder_id)
       && std::ranges::any_of(poller_.seen().members, [&](const member& who) {
-           return who.pool == how_.pool.name && !who.drained
+           return are_peers(who, self_) && !who.drained
                   && !facts.past.has_failed_twice_on(who.holder_id);
          });
   if (track_.takes_work_last())

@@ -55,7 +55,7 @@ public:
 
   /// `list` returns the ID of the pool's list of units: see member::list.
   planner(port& io, dispatcher& permits, const member_settings& how,
-          const view_poller& poller, track_record& track,
+          const member& self, const view_poller& poller, track_record& track,
           std::function<std::uint32_t()> list);
 
   /// Whether the unit may try its lease.
@@ -213,6 +213,7 @@ private:
   port& io_;
   dispatcher& permits_;
   const member_settings& how_;
+  const member& self_;
   const view_poller& poller_;
   track_record& track_;
   std::function<std::uint32_t()> list_;
