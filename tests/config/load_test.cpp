@@ -806,6 +806,8 @@ BOOST_AUTO_TEST_CASE(a_work_id_in_the_script_of_a_shell_is_refused) {
   };
   for (const auto* bad :
        {"[sh, -c, 'rm {work}']", "[env, fish, -c, 'rm {work}']",
+        "[env, fish, --command, 'rm {work}']",
+        "[env, sudo, -u, ash, sh, -c, 'rm {work}']",
         "[env, bash, -o, pipefail, -ec, 'rm \"{work}\"']"})
     BOOST_TEST(with(bad).at(0).text.contains("run a work ID as code"));
   BOOST_TEST(with("[sh, -c, 'rm \"$$1\"', sh, '{work}']").empty());

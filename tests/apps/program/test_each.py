@@ -105,6 +105,10 @@ class OnOneStore(EachTest):
                          "x a b\n")
         got = self.each(["c d"], command=["sh", "-ec", 'echo "$1"'])
         self.assertEqual(got.out, "c d\n")
+        # The word behind a script of fish is its first argument.
+        fish = self.world.script('echo "$@"', "fish")
+        self.assertEqual(self.each(["e"], command=[fish, "-c", "x"]).out,
+                         "-c x e\n")
 
     # contract 535
     def test_mistakes_are_refused_before_any_work(self):

@@ -13,9 +13,11 @@ std::string_view program_name(std::string_view word) {
   return word.substr(word.rfind('/') + 1);
 }
 
-/// Whether a word is -c, alone or among other letters as in -ec.
+/// Whether a word is -c, alone or among other letters as in -ec, or its long
+/// form.
 bool announces_script(const std::string& word) {
-  return word.starts_with('-') && !word.starts_with("--") && word.contains('c');
+  return word.starts_with("--") ? word == "--command"
+                                : word.starts_with('-') && word.contains('c');
 }
 
 } // namespace
@@ -26,16 +28,21 @@ bool names_shell(std::string_view word) {
 }
 
 bool has_dollar_zero(const std::vector<std::string>& command) {
-  auto shell = std::ranges::find_if(command, names_shell);
-  return shell != command.end() && program_name(*shell) != "fish";
+  return !std::ranges::contains(command, std::string_view{"fish"},
+                                program_name);
 }
 
 const std::string* script_in(const std::vector<std::string>& command) {
   auto word = std::ranges::find_if(command, names_shell);
   auto has_script = false;
   while (word != command.end() && ++word != command.end()) {
-    if (!word->starts_with('-') && !word->starts_with('+'))
-      return has_script ? &*word : nullptr;
+    if (!word->starts_with('-') && !word->starts_with('+')) {
+      if (has_script)
+        return &*word;
+      // The name was no shell with a script, as in sudo -u ash sh -c.
+      word = std::find_if(word, command.end(), names_shell);
+      continue;
+    }
     has_script = has_script || announces_script(*word);
     // As in -o pipefail.
     if (word->ends_with('o') || word->ends_with('O'))
