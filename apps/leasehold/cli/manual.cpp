@@ -17,7 +17,7 @@ namespace {
 
 using entry = std::pair<std::string_view, std::string_view>;
 
-constexpr std::array<entry, 15> exit_codes{{
+constexpr std::array<entry, 16> exit_codes{{
   {"0", "Success, or a graceful stop."},
   {"1", "The answer is \"no\"; a pool failed or was stopped twice."},
   {"64", "Usage error."},
@@ -36,6 +36,7 @@ constexpr std::array<entry, 15> exit_codes{{
   {"79", "The lease is lost, or the run is over. A successor has it."},
   {"80", "The work is paused. Try again after it is resumed."},
   {"81", "The command was stopped for a handover."},
+  {"124", "The command was stopped at its time limit."},
   {"126, 127", "A command could not be executed, or was not found."},
 }};
 

@@ -151,8 +151,7 @@ std::string explain_mistake(CLI::App& app,
   auto hint = fmt::format("see leasehold {}--help", at.path);
   if (!at.unknown_option.empty()) {
     if (at.command->get_name() == "lock" && is_flock_option(at.unknown_option))
-      hint
-        = "lock supports only flock's -w, -n and -E, and is always exclusive";
+      hint = "lock has only flock's -w, -n, -E and --shared";
     else if (internal::is_one_of(at.path, {"lock ", "lead "})
              && internal::is_one_of(at.unknown_option,
                                     {"--time-limit", "--afresh", "--due",

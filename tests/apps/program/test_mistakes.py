@@ -134,8 +134,8 @@ class CommandLine(worlds.ProgramTest):
             self.assertEqual(got.err.count("\n"), 1)
 
     def test_options_of_flock_that_lock_does_not_have(self):
-        for args, why in ((("-F", "w", "--", "true"), "always exclusive"),
-                          (("--unlock", "w"), "always exclusive"),
+        for args, why in ((("-F", "w", "--", "true"), "has only flock's"),
+                          (("--unlock", "w"), "has only flock's"),
                           (("w", "-c", "echo it's"),
                            "-- \"$SHELL\" -c 'echo it'\\''s'"),
                           (("-s", "w", "--", "true"), "write --shared"),
