@@ -20,7 +20,7 @@ THIRD_PARTY = {
     "sqlite3.h": (["backends"], False),
     "hiredis/": (["backends"], False),
     "nghttp2/": (["backends"], False),
-    "boost/beast/": (["backends"], False),
+    "boost/beast/": (["backends", "apps"], False),
     "protozero/": (["backends"], False),
     "yaml-cpp/": (["config"], False),
     "CLI/": (["apps"], True),

@@ -4,13 +4,12 @@
 #include "leasehold/soci/soci_login.hpp"
 #include "leasehold/soci/soci_table.hpp"
 #include "leasehold/soci/soci_tls.hpp"
-#include "leasehold/sql/sqlite_file.hpp"
 #include "leasehold/support/full_store.hpp"
 #include "leasehold/support/loaded_function.hpp"
 #include "leasehold/support/no_fork.hpp"
 #include "leasehold/url/connection_string.hpp"
 #include "leasehold/url/drivers.hpp"
-#include "leasehold/url/url_reader.hpp"
+#include "leasehold/url/sqlite_path.hpp"
 
 #include <soci/version.h>
 #include <unistd.h>

@@ -1,15 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/sql/sqlite_file.hpp"
 
+#include "leasehold/session/session_error.hpp"
 #include "leasehold/sql/schema.hpp"
-#include "leasehold/support/text.hpp"
 
-#include <linux/magic.h>
 #include <sys/stat.h>
-#include <sys/vfs.h>
 #include <unistd.h>
 
-#include <array>
 #include <cstring>
 #include <filesystem>
 
@@ -43,20 +40,6 @@ ec cause_of(int error) {
 std::string directory_of(const std::string& path) {
   auto slash = path.rfind('/');
   return slash == path.npos ? "." : slash == 0 ? "/" : path.substr(0, slash);
-}
-
-void refuse_network_file(const url_reader& in, const std::string& path) {
-  constexpr std::array<std::uint32_t, 4> remote{
-    NFS_SUPER_MAGIC, CIFS_SUPER_MAGIC, SMB2_SUPER_MAGIC, CEPH_SUPER_MAGIC};
-
-  struct statfs disk {};
-
-  if ((::statfs(path.c_str(), &disk) == 0
-       || ::statfs(directory_of(path).c_str(), &disk) == 0)
-      && is_one_of(static_cast<std::uint32_t>(disk.f_type), remote))
-    in.refuse("is on a network file system, where SQLite cannot keep two "
-              "holders apart; move the file to a local disk, or use a "
-              "database server");
 }
 
 void prepare_sqlite_file(const std::string& path, bool create,

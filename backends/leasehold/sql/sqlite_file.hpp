@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/url/url_reader.hpp"
+#include <string>
 
 namespace leasehold::internal {
 
 std::string directory_of(const std::string& path);
-
-/// Refuses the URL if its file, which need not exist, is on NFS, SMB or Ceph.
-void refuse_network_file(const url_reader& in, const std::string& path);
 
 /// Checks the path, and creates a missing file if `create` is set. Call this
 /// before SQLite opens the file, because SQLite would create it readable for

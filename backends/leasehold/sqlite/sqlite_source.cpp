@@ -1,12 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Reads sqlite: URLs.
-#include "leasehold/sql/sqlite_file.hpp"
 #include "leasehold/sqlite/sqlite_spare.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
 #include "leasehold/transaction/routines.hpp"
 #include "leasehold/url/sqlite_path.hpp"
-#include "leasehold/url/url_reader.hpp"
 
 #include <soci/soci.h>
 

@@ -2,7 +2,11 @@
 #include "leasehold/url/sqlite_path.hpp"
 
 #include "leasehold/input/text_file.hpp"
+#include "leasehold/sql/sqlite_file.hpp"
 #include "leasehold/support/text.hpp"
+
+#include <linux/magic.h>
+#include <sys/vfs.h>
 
 #include <algorithm>
 #include <array>
@@ -79,6 +83,20 @@ std::string_view sqlite_name_problem(std::string_view path) {
            "stray "
            "punctuation, or percent-encode those that are part of the name";
   return {};
+}
+
+void refuse_network_file(const url_reader& in, const std::string& path) {
+  constexpr std::array<std::uint32_t, 4> remote{
+    NFS_SUPER_MAGIC, CIFS_SUPER_MAGIC, SMB2_SUPER_MAGIC, CEPH_SUPER_MAGIC};
+
+  struct statfs disk {};
+
+  if ((::statfs(path.c_str(), &disk) == 0
+       || ::statfs(directory_of(path).c_str(), &disk) == 0)
+      && is_one_of(static_cast<std::uint32_t>(disk.f_type), remote))
+    in.refuse("is on a network file system, where SQLite cannot keep two "
+              "holders apart; move the file to a local disk, or use a "
+              "database server");
 }
 
 } // namespace leasehold::internal

@@ -5,8 +5,7 @@
 // typos are refused.
 #pragma once
 
-#include <string>
-#include <string_view>
+#include "leasehold/url/url_reader.hpp"
 
 namespace leasehold::internal {
 
@@ -19,5 +18,8 @@ std::string with_home_folder(std::string_view path);
 
 /// Why no new file should get the name at the end of `path`; empty if it may.
 std::string_view sqlite_name_problem(std::string_view path);
+
+/// Refuses the URL if its file, which need not exist, is on NFS, SMB or Ceph.
+void refuse_network_file(const url_reader& in, const std::string& path);
 
 } // namespace leasehold::internal
