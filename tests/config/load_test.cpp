@@ -822,7 +822,7 @@ BOOST_AUTO_TEST_CASE(no_name_becomes_a_part_of_a_script) {
                   "    run: {command: \"echo {work} >> out.txt\"}\n");
   BOOST_TEST_REQUIRE(!got.problems.empty());
   auto& text = got.problems.at(0).text;
-  BOOST_TEST(text.find("$$LEASEHOLD_WORK_ID") != std::string::npos, text);
+  BOOST_TEST(text.contains(R"(echo \"$$LEASEHOLD_WORK_ID\" >>)"), text);
   BOOST_TEST(text.find("{work}") == std::string::npos, text);
 }
 

@@ -156,7 +156,8 @@ void check_command(const scope& options, std::string_view key,
            script != nullptr && contains(*script, "{work}"))
     options.error(key, key,
                   ": {work} stands in the script of a shell, which would run a "
-                  "work ID as code; write \"$$LEASEHOLD_WORK_ID\" there");
+                  "work ID as code; pass it behind the script, as in: "
+                  "[sh, -c, 'gzip \"$$1\"', sh, \"{work}\"]");
   else if (auto word = stray_shell_syntax(argv); !word.empty())
     options.warning(
       key, key, ": ", printable(word),

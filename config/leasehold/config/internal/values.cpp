@@ -58,9 +58,9 @@ std::string advise_quotes(const YAML::Node& node) {
 /// Suggests a shell command for `line`. The work ID is passed in a variable,
 /// because the shell would run it as code if it were part of the script.
 std::string as_shell_command(std::string_view line) {
-  auto script = replace_all(line, "\"{work}", "\"$$LEASEHOLD_WORK_ID");
-  script = replace_all(script, "{work}", "\"$$LEASEHOLD_WORK_ID\"");
-  return concat("[sh, -c, ", yaml_text(script), "]");
+  auto script = replace_all(line, "\"{work}", "\"$LEASEHOLD_WORK_ID");
+  script = replace_all(script, "{work}", "\"$LEASEHOLD_WORK_ID\"");
+  return concat("[sh, -c, ", yaml_text(replace_all(script, "$$", "$")), "]");
 }
 
 bool is_variable_name(std::string_view text) {
