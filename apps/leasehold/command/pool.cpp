@@ -92,6 +92,11 @@ int run_service(const globals& flags,
     return got;
   };
   auto source = internal::passing_login_on(open_store(settings));
+  if (!settings.network.listen.empty() && source.kind() == "leasehold"
+      && store_origin(flags) == "LEASEHOLD_STORE" && !url_in_file.empty()
+      && !is_same_url(url_in_file, settings.store.url))
+    fail(exit_code::bad_config, "LEASEHOLD_STORE names nodes, which would "
+                                "replace the database of this node; unset it");
   auto policy = settings.store.schema;
   std::string clock_problem;
   auto ready = run_interruptibly([&] {

@@ -3,6 +3,7 @@
 
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -79,6 +80,20 @@ class UnknownStores(worlds.ProgramTest):
         shutil.copy(self.world.path("leases.db"), self.world.path("copy.db"))
         path = self.world.config(command=["true"], url="sqlite:copy.db")
         self.assertEqual(self.world.run("list", "-c", path).code, 78)
+
+    def test_a_node_does_not_take_nodes_for_its_database(self):
+        path = self.world.write("node.yaml", json.dumps({
+            "version": 1, "store": {"url": self.world.url, "schema": "apply"},
+            "network": {"listen": "127.0.0.1:0"}}))
+        with open(self.world.path("log"), "w") as log:
+            self.world.spawn([worlds.PROGRAM, "node", "-c", path], stderr=log)
+        address = worlds.wait_for(lambda: re.search(
+            r"node_listening.*?(127.0.0.1:\d+)\D",
+            self.world.read("log").decode()), 6, "the node")[1]
+        got = self.world.run("node", "-c", path, env={
+            "LEASEHOLD_STORE": f"leasehold://{address}"})
+        self.assertEqual(got.code, 78, got.err)
+        self.assertIn("replace the database", got.err)
 
     def test_a_reload_tells_that_the_file_names_another_store(self):
         path = self.world.config(command=["true"], name="pool.yaml")
