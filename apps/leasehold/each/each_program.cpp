@@ -10,6 +10,7 @@
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/fleet/standing.hpp"
+#include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/log/outage_log.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
@@ -49,10 +50,8 @@ void remove_done(std::vector<std::string>& work_ids, std::int64_t due_us,
                  backend::store& from) {
   std::unordered_set<std::string> done;
   for (fleet::row_finder finder{work_ids}; !finder.done();) {
-    auto query = finder.query();
-    query.with_details = true;
-    query.with_history = due_us != 0;
-    auto page = from.list(query);
+    auto page = from.list(
+      finder.query({.with_details = true, .with_history = due_us != 0}));
     if (page.code != ec::none)
       break;
     finder.take(page, [&](const std::string& id, const backend::row* record) {
@@ -82,7 +81,12 @@ public:
   }
 
   int run() {
-    remove_done(untried_, due_us_, *source_.open());
+    auto store = source_.open();
+    auto wishes = fleet::to_view(store->list(fleet::view_query()));
+    if (const auto* pause = fleet::pause_of(wishes, settings_.work_id))
+      fail(exit_code::paused, fleet::veto_of(pause, settings_.work_id).detail);
+    remove_done(untried_, due_us_, *store);
+    store.reset();
     counts_.done = counts_.total - untried_.size();
     spawn_runner();
     loop_.post([this] { go_on(); });

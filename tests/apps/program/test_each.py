@@ -177,6 +177,11 @@ class OnOneStore(EachTest):
         self.assertIn("paused", self.each(["x", "y"], code=1).err)
         self.assertEqual(self.take_done(), ["y"])
 
+    def test_a_batch_whose_name_is_paused_does_not_start(self):
+        self.call("pause", "b")
+        self.assertIn("paused", self.each(["x"], code=80).err)
+        self.assertEqual(self.take_done(), [])
+
     # contract 537
     def test_each_day_runs_all_lines_and_only_the_batch_is_late(self):
         found = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
