@@ -140,6 +140,11 @@ network::deadline soon() {
   return network::limit_clock::now() + 30s;
 }
 
+internal::descriptor dial(const network::endpoint& to) {
+  auto end = soon();
+  return network::dialer{to}.dial(end, -1);
+}
+
 network::descriptor accept_next(const network::descriptor& listener) {
   network::endpoint from;
   internal::wait_for_socket(listener.get(), POLLIN, soon());
@@ -158,9 +163,8 @@ BOOST_AUTO_TEST_CASE(a_peer_greets_another_user_only_if_told_so,
   auto greets = [&](peer_options how) {
     how.listen = "127.0.0.1:0";
     const process server{*this, "server", how};
-    auto fd = as_nobody([&] {
-      return network::dial(network::parse_endpoint(server.contact), soon(), -1);
-    });
+    auto fd = as_nobody(
+      [&] { return dial(network::parse_endpoint(server.contact)); });
     internal::wait_for_socket(fd.get(), POLLIN, soon());
     char first = 0;
     return ::recv(fd.get(), &first, 1, 0) == 1;
@@ -187,7 +191,7 @@ BOOST_AUTO_TEST_CASE(a_port_that_another_user_has_taken_is_no_peer,
 BOOST_AUTO_TEST_CASE(a_socket_that_was_closed_is_not_taken_for_root) {
   network::endpoint where{"127.0.0.1", 0};
   auto listener = network::listen_on(where);
-  auto theirs = network::dial(where, soon(), -1);
+  auto theirs = dial(where);
   auto ours = accept_next(listener);
   const network::local_users users{{}, "users"};
   BOOST_TEST(users.refusal_of(ours.get(), "we") == "");
@@ -283,8 +287,9 @@ BOOST_AUTO_TEST_CASE(strangers_and_silent_peers_keep_nobody_out) {
   auto theirs = certificate("theirs");
   const process server{*this, "server", {"127.0.0.1:0", ours}};
   auto address = server.network->contact("").value();
-  auto silent_client = network::dial(network::parse_endpoint(address),
-                                     network::limit_clock::now() + 60s, -1);
+  auto end = network::limit_clock::now() + 60s;
+  auto silent_client
+    = network::dialer{network::parse_endpoint(address)}.dial(end, -1);
   network::endpoint silent{"127.0.0.1", 0};
   auto silent_server = network::listen_on(silent);
   process client{*this, "client", {"", ours}};

@@ -21,10 +21,15 @@ inline deadline soon() {
   return limit_clock::now() + std::chrono::minutes{1};
 }
 
+inline descriptor dial(const std::string& address) {
+  auto end = soon();
+  return dialer{parse_endpoint(address)}.dial(end, -1);
+}
+
 /// A client that can send any bytes after its handshake.
 struct raw_client {
   explicit raw_client(const node& to, const std::string& version = our_version)
-    : fd(dial(parse_endpoint(to.address()), soon(), -1)) {
+    : fd(dial(to.address())) {
     ::fcntl(fd.get(), F_SETFL, 0);
     write(internal::replace_all(session.take_output(),
                                 "leasehold " + our_version,

@@ -121,8 +121,4 @@ std::string dialer::describe() const {
   return to_string(name_) + (has_several() ? " at " + current_address_ : "");
 }
 
-descriptor dial(const endpoint& to, deadline end, int stop) {
-  return dialer{to}.dial(end, stop);
-}
-
 } // namespace leasehold::network

@@ -58,7 +58,4 @@ private:
   std::string current_address_;
 };
 
-/// Connects to `to`. Gives up at `end`, or when `stop` becomes readable.
-descriptor dial(const endpoint& to, deadline end, int stop);
-
 } // namespace leasehold::network
