@@ -272,7 +272,7 @@ void add_period_options(CLI::App& cmd, run_words& words) {
     ->type_name("PERIOD");
   cmd
     .add_flag("--once", words.settings.once,
-              "Succeed one time, also across sweeps")
+              "Succeed one time, also across ordinary sweeps")
     ->excludes("--every");
 }
 
