@@ -30,8 +30,8 @@ MIB = 2 ** 20
 class LoadTest(NodeTest):
     def watched_node(self, url=None, **network):
         node = self.world.pool(self.node_file(**network), prefix=AS_NODE,
-                               args=["--http", "0"],
-                               env={"LEASEHOLD_STORE": url or self.world.url})
+                               args=["--http", "0",
+                                     "--store", url or self.world.url])
         node.address = node.await_event("node_listening")["address"]
         node.url = "leasehold://" + node.address
         return node
