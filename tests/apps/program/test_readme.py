@@ -8,6 +8,14 @@ import sys
 import worlds
 
 CHECKPOINTS = "docs/reference/processes.md"
+TIMELESS = """timeout() {{
+  shift 4
+  PATH={folder}:$PATH sh -c 'VICTIM=$$ exec "$@"' - "$@"
+}}
+"""
+KILLING_SLEEP = """echo >>"$0.calls"
+[ "$(wc -l <"$0.calls")" != 3 ] || kill -KILL "$VICTIM"
+"""
 
 
 def samples(page, language):
@@ -21,6 +29,10 @@ class Readme(worlds.ProgramTest):
         # The first line selects the store, and each test has its own.
         export, script = samples("README.md", "sh")[1].split("\n", 1)
         self.assertIn("LEASEHOLD_STORE=", export)
+        # The sample's timer strikes another line on a busy machine, so here
+        # the third line's `sleep` does the killing.
+        self.world.script(KILLING_SLEEP, "sleep")
+        script = TIMELESS.format(folder=self.world.path("")) + script
 
         def output():
             # Inside a run, the program is on the PATH.
@@ -35,8 +47,7 @@ class Readme(worlds.ProgramTest):
             return [int(x) for x in re.findall(r"invoice (\d+)", text)]
 
         first = output()
-        self.assertEqual(sorted(set(invoices(first))), [1, 2, 3, 4, 5])
-        self.assertLessEqual(len(invoices(first)), 6)
+        self.assertEqual(sorted(invoices(first)), [1, 2, 3, 3, 4, 5])
         self.assertRegex(first, r"(?s)succeeded +b.*crashed +a")
         self.assertIn("backing up", first)
         self.assertEqual(invoices(again := output()), [])
