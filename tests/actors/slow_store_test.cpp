@@ -93,13 +93,14 @@ BOOST_AUTO_TEST_CASE(nor_does_it_hold_up_calls_that_arrive_with_those) {
   auto lease
     = *spawn_lease(sys, spawn_backend(sys, std::make_unique<slow_store>(this)),
                    {.holder_id = "a", .ttl = 1h, .observer = observer});
-  auto token_from = [](auto request) {
+  auto token_from = [](auto& request) {
     token result;
     std::move(request).receive([&](const grant& x) { result = x.tok; },
                                [](const caf::error&) {});
     return result;
   };
-  auto tok = token_from(post(self, acquire_request{"w"}).request(lease, 1min));
+  auto first = post(self, acquire_request{"w"}).request(lease, 1min);
+  auto tok = token_from(first);
   post_anon(lease, checkpoint_request{tok, "1"});
   hangs.wait();
   post_anon(lease, acquire_request{"busy"});
@@ -107,7 +108,7 @@ BOOST_AUTO_TEST_CASE(nor_does_it_hold_up_calls_that_arrive_with_those) {
   post_anon(lease, checkpoint_request{tok, "2"});
   auto other = post(self, acquire_request{"u"}).request(lease, 1min);
   both_are_sent.count_down();
-  BOOST_TEST(token_from(std::move(other)).work_id() == "u");
+  BOOST_TEST(token_from(other).work_id() == "u");
   goes_on.count_down();
   caf::anon_send_exit(lease, caf::exit_reason::user_shutdown);
 }

@@ -102,11 +102,10 @@ pid_t read_parent(pid_t pid) noexcept {
 }
 
 bool has_proc() noexcept {
-  char text[16];
-  auto n = ::readlink("/proc/self", text, sizeof(text) - 1);
-  text[n < 0 ? 0 : n] = '\0';
+  char text[16] = {};
   const char* at = text;
-  return take_number(at) == ::getpid();
+  return ::readlink("/proc/self", text, sizeof(text) - 1) > 0
+         && take_number(at) == ::getpid();
 }
 
 pid_list::~pid_list() {
