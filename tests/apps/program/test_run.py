@@ -34,7 +34,11 @@ class RunTest(worlds.ProgramTest):
                                 env=environment, **more)
 
     def await_file(self, name):
-        return wait_for(lambda: self.world.read(name), 10, name)
+        def what():
+            codes = [x.poll() for x in self.world.processes]
+            return f"{name}; the exit codes so far are {codes}"
+
+        return wait_for(lambda: self.world.read(name), 10, what)
 
     def end_of(self, process, limit=10):
         out, err = process.communicate(timeout=limit * worlds.PATIENCE)
