@@ -4,23 +4,20 @@
 import asyncio
 import inspect
 import os
-import queue
-import sys
 import threading
 import weakref
-from contextlib import (ExitStack, asynccontextmanager, contextmanager,
-                        nullcontext)
+from contextlib import ExitStack, asynccontextmanager, contextmanager
 from datetime import timedelta
 from typing import (TYPE_CHECKING, Any, AsyncIterable, AsyncIterator, Callable,
                     Coroutine, Iterable, Iterator, Literal)
 
 from ._awaiting import (Done, Pending, await_event, is_on_event_loop,
-                        is_unstarted, mark_as_coroutine, on_own_thread,
-                        shield_from_anyio, watching)
+                        is_unstarted, mark_as_coroutine, watching)
 from ._errors import LeaseLost, error
 from ._job import ENDED, BaseJob, T, encode
 from ._library import in_seconds
 from ._log import WARNING, log
+from ._off_loop import CallQueue
 from ._run import (ON_ANSWER, ON_LOSS, ON_STOP, ON_TIME_LIMIT, Grant, Patience,
                    Request, Run)
 from ._term import holds
@@ -45,24 +42,20 @@ class AsyncJob(BaseJob):
     """The lease of an `async with` block. A loss cancels the task, and the
     block then raises LeaseLost. The calls are those of Job."""
 
-    def __init__(self, request: Request, run: Run, grant: Grant) -> None:
+    def __init__(self, request: Request, run: Run, grant: Grant,
+                 calls: CallQueue) -> None:
         super().__init__(request, run, grant)
         self._loop = asyncio.get_running_loop()
         # The task that a loss cancels; None once it has been cancelled.
         self._task = asyncio.current_task()
         self._cancels: list[tuple[str, str]] = []
         self._timer: asyncio.TimerHandle | None = None
-        # All calls run on one thread, so that none overtakes an earlier call
-        # whose caller was cancelled. An executor cannot be used: it would
-        # refuse the release once the main thread has ended.
-        self._calls: queue.SimpleQueue[Any] = queue.SimpleQueue()
-        self._unanswered: set[Patience] = set()
+        self._calls = calls
         # The last checkpoint call, which the user has yet to await.
         self._last_call: Pending | None = None
         self._has_warned_of_await = False
         # The calls of `each` and `step` that may not have ended.
         self._works: list[Coroutine[Any, Any, Any]] = []
-        threading.Thread(target=self._serve, daemon=True).start()
 
     def each(self, items: Iterable[T] | AsyncIterable[T],
              fn: Callable[[Any], object], *,
@@ -97,11 +90,8 @@ class AsyncJob(BaseJob):
                 self._checkpoint_in(driver, state, table))
         if self._has_cancelled_call():
             is_over = threading.Event()
-            self._calls.put(([], [], lambda: None, is_over.set))
-            # The thread that serves `_calls` ends with the job's block, and
-            # would then never set `is_over`.
-            if not self._loss:
-                is_over.wait()
+            self._calls.put(is_over.set)
+            is_over.wait()
         self._replace_last_call(None)
         with self._cancelling_at_once():
             self._store_in(driver, encode(state), table)
@@ -167,7 +157,7 @@ class AsyncJob(BaseJob):
         """Whether a cancelled call is still in flight. If it is a checkpoint,
         it could overwrite the next one."""
         return not self._loss and any(
-            x.is_over for x in list(self._unanswered))
+            x.is_over for x in list(self._calls.unanswered))
 
     def _is_on_loop(self) -> bool:
         return is_on_event_loop()
@@ -302,71 +292,26 @@ class AsyncJob(BaseJob):
         if self._loss or not patience.is_over:
             self._store(data, patience)
 
-    def _serve(self) -> None:
-        while asked := self._calls.get():
-            results, problems, on_done, call, *arguments = asked
-            try:
-                results.append(call(*arguments))
-            except Exception as problem:
-                problems.append(problem)
-            self._loop.call_soon_threadsafe(on_done)
-
     async def _ask(self, *call: Any, is_last: bool = False) -> Any:
-        """Runs a call on the job's thread. A cancellation ends the call's
-        retries, and waits for its result only if `is_last`."""
         if self._loss is ENDED:
             raise error(*ENDED)
-        results: list[Any] = []
-        problems: list[BaseException] = []
-        is_done, patience = asyncio.Event(), Patience()
-
-        def on_done() -> None:
-            self._unanswered.discard(patience)
-            is_done.set()
-
-        def note_interrupt() -> None:
-            """Detects a second Ctrl-C. asyncio.run then cancels its tasks
-            again while it handles KeyboardInterrupt, which only a callback can
-            see."""
-            if sys.exc_info()[0] is KeyboardInterrupt:
-                patience.is_hurried = True
-                patience.end()
-
-        self._calls.put((results, problems, on_done, *call, patience))
         if is_last:
             self._loss = ENDED
-            self._calls.put(None)
-            for earlier in self._unanswered:
-                earlier.end()
-        self._unanswered.add(patience)
-        while not is_done.is_set() and (is_last or not problems):
-            try:
-                with shield_from_anyio() if problems else nullcontext():
-                    await is_done.wait()
-            except asyncio.CancelledError as cancelled:
-                # Check for a second Ctrl-C if this is a second cancellation:
-                # an earlier one has ended the retries, or is the cause of this
-                # release, which the thread may not have begun yet.
-                if patience.is_over or isinstance(call[-1], type(cancelled)):
-                    self._loop.call_soon(note_interrupt)
-                patience.end()
-                problems[:] = [cancelled]
-        if problems:
-            raise problems[0]
-        return results[0]
+        return await self._calls.ask(*call, is_last=is_last)
 
 
 @asynccontextmanager
 async def async_block(request: Request) -> AsyncIterator[AsyncJob]:
+    calls = CallQueue()
     if not request.is_prepared():
-        await on_own_thread(request.prepare)
+        await calls.ask(request.prepare)
     with request.begin(asyncio.current_task()) as run:
         await await_event(run, ON_ANSWER)
         # Under a pool, `grant` blocks while the pool reads the state from its
         # store.
-        grant = (await on_own_thread(lambda _: run.grant())
+        grant = (await calls.ask(lambda _: run.grant())
                  if request.is_pooled else run.grant())
-        job, process = AsyncJob(request, run, grant), os.getpid()
+        job, process = AsyncJob(request, run, grant, calls), os.getpid()
         try:
             job.check()
             with job._cancelled_by_loss(request.has_time_limit):

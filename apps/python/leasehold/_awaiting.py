@@ -4,9 +4,7 @@
 import asyncio
 import inspect
 import os
-import sys
-import threading
-from contextlib import contextmanager, nullcontext, suppress
+from contextlib import contextmanager, suppress
 from ctypes import byref
 from functools import partial
 from typing import Any, Callable, ContextManager, Coroutine, Iterator
@@ -14,7 +12,7 @@ from typing import Any, Callable, ContextManager, Coroutine, Iterator
 from . import _library as c
 from ._events import Events, Key
 from ._own_run import OwnRun, leave_release, without_steps
-from ._run import ON_ANSWER, Patience, Run
+from ._run import ON_ANSWER, Run
 
 Pending = Coroutine[Any, Any, None]
 
@@ -98,38 +96,6 @@ async def await_release(run: OwnRun) -> None:
                 c.call("leasehold_continue", byref(call))
     finally:
         leave_release(call)
-
-
-def shield_from_anyio() -> Any:
-    """Returns a scope in which anyio does not cancel the task. It would
-    otherwise cancel it again in each turn of the loop."""
-    anyio = sys.modules.get("anyio")
-    return anyio.CancelScope(shield=True) if anyio else nullcontext()
-
-
-async def on_own_thread(function: Callable[[Patience], Any]) -> Any:
-    """Runs `function` on a new thread. In the loop's executor, calls that wait
-    for the end of an outage would use up all threads."""
-    loop, patience = asyncio.get_running_loop(), Patience()
-    is_done, results, problems = asyncio.Event(), [], []
-
-    def work() -> None:
-        try:
-            results.append(function(patience))
-        except Exception as problem:
-            problems.append(problem)
-        # RuntimeError means that the loop has been closed.
-        with suppress(RuntimeError):
-            loop.call_soon_threadsafe(is_done.set)
-
-    threading.Thread(target=work, daemon=True).start()
-    try:
-        await is_done.wait()
-    finally:
-        patience.end()
-    if problems:
-        raise problems[0]
-    return results[0]
 
 
 def is_on_event_loop() -> bool:

@@ -123,10 +123,11 @@ class Lock:
             turn._run.release(FINISHED, None, patience)
 
     async def __aenter__(self) -> "Lock":
-        from ._awaiting import await_event, on_own_thread
+        from ._awaiting import await_event
+        from ._off_loop import CallQueue
         request = self._request()
         if not request.is_prepared():
-            await on_own_thread(request.prepare)
+            await CallQueue().ask(request.prepare)
         with ExitStack() as cleanup:
             run = cleanup.enter_context(request.begin(caller()))
             try:

@@ -5,8 +5,8 @@ import asyncio
 from collections import deque
 from contextlib import suppress
 
-from ._awaiting import shield_from_anyio
 from ._crews import Crew, Outcome, Part, Work, attempt
+from ._off_loop import shield_from_anyio
 
 
 class Tasks(Crew):

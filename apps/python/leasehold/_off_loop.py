@@ -1,0 +1,138 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the blocking calls of event loops on threads that they all share."""
+
+import asyncio
+import functools
+import os
+import queue
+import sys
+from collections import deque
+from contextlib import nullcontext, suppress
+from threading import Lock, Thread
+from typing import Any, Callable
+
+from ._green import patcher
+from ._run import Patience
+
+#: A thread ends when it has had no call for this long.
+IDLE_SECONDS = 1
+
+
+class CallThreads:
+    """Has a thread for each call that runs. An executor would refuse a release
+    once the main thread has ended, and an outage would use up its threads."""
+
+    def __init__(self) -> None:
+        # eventlet does not patch the faster queue.
+        self._calls: Any = queue.Queue() if patcher() else queue.SimpleQueue()
+        # The number of threads, less that of the calls that have not ended.
+        self._spare, self._counting = 0, Lock()
+        # The first thread stays. If no other can start, calls wait for it.
+        self._add_thread(None)
+
+    def run(self, call: Callable[[], None]) -> None:
+        spare = self._count(-1)
+        self._calls.put(call)
+        if spare < 0:
+            with suppress(RuntimeError):
+                self._add_thread(IDLE_SECONDS)
+
+    def _count(self, change: int) -> int:
+        with self._counting:
+            self._spare += change
+            return self._spare
+
+    def _add_thread(self, idle_seconds: float | None) -> None:
+        Thread(target=self._serve, args=[idle_seconds], daemon=True).start()
+
+    def _serve(self, idle_seconds: float | None) -> None:
+        while True:
+            self._count(+1)
+            try:
+                self._calls.get(timeout=idle_seconds)()
+            except queue.Empty:
+                if self._count(-1) >= 0:
+                    return
+
+
+@functools.cache
+def threads_of(process: int) -> CallThreads:
+    return CallThreads()
+
+
+class CallQueue:
+    """Runs calls one at a time, so that none overtakes an earlier call whose
+    caller was cancelled."""
+
+    def __init__(self) -> None:
+        self._threads = threads_of(os.getpid())
+        self._calls: deque[Callable[[], object]] = deque()
+        self._serving = Lock()
+        self.unanswered: set[Patience] = set()
+
+    def put(self, call: Callable[[], object]) -> None:
+        self._calls.append(call)
+        if not self._serving.locked():
+            self._threads.run(self._serve)
+
+    def _serve(self) -> None:
+        while self._calls and self._serving.acquire(blocking=False):
+            try:
+                if self._calls:
+                    self._calls.popleft()()
+            finally:
+                self._serving.release()
+
+    async def ask(self, function: Callable[..., Any], *arguments: object,
+                  is_last: bool = False) -> Any:
+        """Calls `function` with a Patience as its last argument. Cancelling
+        ends its retries, and waits for its result only if `is_last`."""
+        results: list[Any] = []
+        problems: list[BaseException] = []
+        loop = asyncio.get_running_loop()
+        is_done, patience = asyncio.Event(), Patience()
+
+        def call() -> None:
+            try:
+                results.append(function(*arguments, patience))
+            except Exception as problem:
+                problems.append(problem)
+            self.unanswered.discard(patience)
+            # RuntimeError means that the loop has been closed.
+            with suppress(RuntimeError):
+                loop.call_soon_threadsafe(is_done.set)
+
+        def note_interrupt() -> None:
+            """Detects a second Ctrl-C. asyncio.run then cancels its tasks
+            again while it handles KeyboardInterrupt, which only a callback can
+            see."""
+            if sys.exc_info()[0] is KeyboardInterrupt:
+                patience.is_hurried = True
+                patience.end()
+
+        for earlier in list(self.unanswered) if is_last else ():
+            earlier.end()
+        self.unanswered.add(patience)
+        self.put(call)
+        while not is_done.is_set() and (is_last or not problems):
+            try:
+                with shield_from_anyio() if problems else nullcontext():
+                    await is_done.wait()
+            except asyncio.CancelledError as cancelled:
+                # Check for a second Ctrl-C if this is a second cancellation:
+                # an earlier one has ended the retries, or is the cause of this
+                # release, which the thread may not have begun yet.
+                if patience.is_over or type(cancelled) in map(type, arguments):
+                    loop.call_soon(note_interrupt)
+                patience.end()
+                problems[:] = [cancelled]
+        if problems:
+            raise problems[0]
+        return results[0]
+
+
+def shield_from_anyio() -> Any:
+    """Returns a scope in which anyio does not cancel the task. It would
+    otherwise cancel it again in each turn of the loop."""
+    anyio = sys.modules.get("anyio")
+    return anyio.CancelScope(shield=True) if anyio else nullcontext()
