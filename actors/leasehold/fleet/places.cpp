@@ -2,24 +2,17 @@
 #include "leasehold/fleet/places.hpp"
 
 #include "leasehold/fleet/options.hpp"
-#include "leasehold/fleet/records.hpp"
 
 #include <algorithm>
 
 namespace leasehold::fleet {
 
 std::string semaphore_problem(const std::string& name, std::uint32_t places) {
-  constexpr auto longest = internal::max_identifier_bytes - mark_suffix_bytes;
-  auto title = "the name " + internal::printable(name) + " of a semaphore ";
-  if (auto problem = work_id_problem(name); !problem.empty())
-    return title.append(problem);
-  if (name.size() > longest)
-    return title + "is too long; use at most " + std::to_string(longest)
-           + " bytes";
-  if (places > internal::max_places)
+  auto problem = marked_name_problem(name, "semaphore");
+  if (problem.empty() && places > internal::max_places)
     return "a semaphore cannot have " + std::to_string(places)
            + " places; use 1 to " + std::to_string(internal::max_places);
-  return {};
+  return problem;
 }
 
 std::string own_semaphore_problem(const std::string& name) {

@@ -84,12 +84,6 @@ void each_key(transfer& x, F&& f) {
 
 } // namespace
 
-std::string_view work_id_problem(std::string_view id) noexcept {
-  if (is_fleet_record(id))
-    return "begins with \"leasehold:\", which is reserved; choose another name";
-  return internal::identifier_problem(id);
-}
-
 std::string record_id(const wish& x) {
   auto names_time = !x.units.empty() && x.units.begin()->second.due_us != 0;
   return wish_work_id(names_time ? timed_trigger_name : to_string(x.kind),

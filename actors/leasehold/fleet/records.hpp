@@ -21,9 +21,6 @@ inline constexpr duration writer_ttl = std::chrono::seconds{5};
 /// while the store's clock was wrong.
 inline constexpr duration clock_tolerance = std::chrono::minutes{1};
 
-/// As identifier_problem, and refuses reserved names.
-std::string_view work_id_problem(std::string_view id) noexcept;
-
 std::string record_id(const wish& x);
 
 /// The name that the history shows for the operator `by`.

@@ -13,17 +13,6 @@ constexpr std::uint32_t share_page_rows = 1000;
 
 } // namespace
 
-std::string shared_name_problem(const std::string& name) {
-  constexpr auto longest = max_identifier_bytes - fleet::mark_suffix_bytes;
-  auto title = "the name " + printable(name) + " of a shared lock ";
-  if (auto problem = fleet::work_id_problem(name); !problem.empty())
-    return title.append(problem);
-  if (name.size() > longest)
-    return title + "is too long; use at most " + std::to_string(longest)
-           + " bytes";
-  return {};
-}
-
 backend::list_query share_query(std::string_view name) {
   return {.prefix = fleet::share_prefix(name), .limit = share_page_rows};
 }

@@ -9,9 +9,6 @@
 
 namespace leasehold::internal {
 
-/// Why `name` cannot be that of a shared lock; empty if it can.
-std::string shared_name_problem(const std::string& name);
-
 /// Selects the marks of a lock, as one page.
 backend::list_query share_query(std::string_view name);
 

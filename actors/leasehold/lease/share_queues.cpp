@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 std::string problem_of_call(const grant_call& x) {
   const auto& wanted = x.request;
   if (x.is_reader)
-    return shared_name_problem(wanted.work_id);
+    return fleet::marked_name_problem(wanted.work_id, "shared lock");
   if (wanted.due != backend::due_rule{})
     return "a place of " + printable(wanted.work_id)
            + " keeps no past runs, so it cannot tell when work is due; hold "

@@ -142,7 +142,7 @@ private:
   void add_prefix(config::unit_list& got) const {
     for (auto& id : got.units) {
       id.insert(0, pool_.source.prefix);
-      if (auto why = config::work_id_problem(id); !why.empty())
+      if (auto why = fleet::work_id_problem(id); !why.empty())
         got.problem = fmt::format("with work.prefix, work {} {}",
                                   internal::printable(id), why);
       if (pool_.places != 0

@@ -111,22 +111,20 @@ std::string clock_warning(const backend::store_source& source) {
 }
 
 void require_work_id(const std::string& text) {
-  if (auto problem = internal::identifier_problem(text); !problem.empty())
-    fail(exit_code::usage,
-         fmt::format("work ID {} {}", internal::printable(text), problem));
+  if (auto why = internal::identifier_complaint("work ID", text))
+    fail(exit_code::usage, *why);
 }
 
 void require_unit(const std::string& text) {
-  if (auto problem = config::work_id_problem(text); !problem.empty())
+  if (auto problem = fleet::work_id_problem(text); !problem.empty())
     fail(exit_code::usage,
          fmt::format("work ID {} {}", internal::printable(text), problem));
 }
 
 void require_text(std::string_view flag, const std::string& text) {
-  if (auto problem = internal::identifier_problem(text);
-      !text.empty() && !problem.empty())
-    fail(exit_code::usage,
-         fmt::format("{} {} {}", flag, internal::printable(text), problem));
+  if (auto why = internal::identifier_complaint(flag, text);
+      why && !text.empty())
+    fail(exit_code::usage, *why);
 }
 
 void print_diagnostic(const backend::store_source& source,

@@ -66,14 +66,6 @@ kind_tag kind_tag_in(std::string_view work_id) noexcept {
   return {{}, record_kind::unknown};
 }
 
-/// Parses a number only in the form that `std::to_string` writes, so without
-/// leading zeros.
-std::optional<std::uint32_t> plain_number(std::string_view digits) noexcept {
-  if (digits.size() > 1 && digits.front() == '0')
-    return std::nullopt;
-  return internal::parse_number<std::uint32_t>(digits);
-}
-
 bool has_history_of_place(const backend::row& record) {
   if (!record.history)
     return false;
@@ -97,6 +89,12 @@ bool has_history_of_place(const backend::row& record) {
 }
 
 } // namespace
+
+std::string_view work_id_problem(std::string_view id) noexcept {
+  if (is_fleet_record(id))
+    return "begins with \"leasehold:\", which is reserved; choose another name";
+  return internal::identifier_problem(id);
+}
 
 record_kind kind_of(std::string_view work_id) noexcept {
   if (is_entity_record(work_id))
@@ -159,7 +157,8 @@ place_name place_in(std::string_view work_id) noexcept {
   if (end == 0 || end == std::string_view::npos)
     return {};
   return {work_id.substr(0, end),
-          plain_number(work_id.substr(end + 1)).value_or(0)};
+          internal::parse_decimal<std::uint32_t>(work_id.substr(end + 1))
+            .value_or(0)};
 }
 
 bool is_place_of(const semaphore_sizes& all, std::string_view work_id) {
@@ -202,6 +201,18 @@ std::string holder_in_words(std::string_view holder_id) {
   return internal::is_shared_holder(holder_id)
            ? internal::as_shared_holder("readers")
            : internal::printable(holder_id);
+}
+
+std::string marked_name_problem(const std::string& name, const char* kind) {
+  // The work ID of a mark adds at most 48 bytes to the name.
+  constexpr auto longest = internal::max_identifier_bytes - 48;
+  auto title = "the name " + internal::printable(name) + " of a " + kind + " ";
+  if (auto problem = work_id_problem(name); !problem.empty())
+    return title.append(problem);
+  if (name.size() > longest)
+    return title + "is too long; use at most " + std::to_string(longest)
+           + " bytes";
+  return {};
 }
 
 std::string share_prefix(std::string_view name) {
@@ -307,7 +318,8 @@ std::optional<std::uint32_t> shard_index_in(std::string_view work_id,
                                             std::string_view type) noexcept {
   if (!work_id.starts_with(type) || work_id.substr(type.size(), 1) != "#")
     return std::nullopt;
-  return plain_number(work_id.substr(type.size() + 1));
+  return internal::parse_decimal<std::uint32_t>(
+    work_id.substr(type.size() + 1));
 }
 
 std::string alarm_work_id(std::string_view type, std::string_view id) {

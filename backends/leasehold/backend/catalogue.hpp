@@ -65,6 +65,9 @@ inline bool is_fleet_record(std::string_view work_id) noexcept {
   return work_id.starts_with(internal::reserved_prefix);
 }
 
+/// As identifier_problem, and refuses reserved names.
+std::string_view work_id_problem(std::string_view id) noexcept;
+
 inline bool is_member_record(std::string_view work_id) noexcept {
   return work_id.starts_with(internal::member_prefix);
 }
@@ -117,8 +120,8 @@ bool is_waiter(const backend::row& record);
 /// the reader that its record names may have left.
 std::string holder_in_words(std::string_view holder_id);
 
-/// The most that the work ID of a mark adds to the name of its lock.
-inline constexpr std::size_t mark_suffix_bytes = 48;
+/// Why `name` cannot be that of a `kind` of lock with marks; empty if it can.
+std::string marked_name_problem(const std::string& name, const char* kind);
 
 /// The prefix of the work IDs of a lock's marks, such as
 /// "backup#share#".

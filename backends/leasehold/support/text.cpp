@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/support/text.hpp"
 
+#include <boost/algorithm/string.hpp>
 #include <boost/locale/utf.hpp>
 
 #include <cstdlib>
@@ -14,19 +15,11 @@ bool is_digits(std::string_view text) noexcept {
 }
 
 std::string to_lower(std::string_view text) {
-  std::string result{text};
-  for (auto& c : result)
-    if (c >= 'A' && c <= 'Z')
-      c = static_cast<char>(c - 'A' + 'a');
-  return result;
+  return boost::to_lower_copy(std::string{text}, std::locale::classic());
 }
 
 std::string to_upper(std::string_view text) {
-  std::string result{text};
-  for (auto& c : result)
-    if (c >= 'a' && c <= 'z')
-      c = static_cast<char>(c - 'a' + 'A');
-  return result;
+  return boost::to_upper_copy(std::string{text}, std::locale::classic());
 }
 
 std::string environment_value(const char* name) {
@@ -57,10 +50,7 @@ std::string_view take_until(std::string_view& text,
 
 std::string join(const std::vector<std::string>& parts,
                  std::string_view separator) {
-  std::string result;
-  for (auto& part : parts)
-    result.append(&part == parts.data() ? "" : separator).append(part);
-  return result;
+  return boost::join(parts, separator);
 }
 
 void append_hex(std::string& to, std::string_view bytes) {

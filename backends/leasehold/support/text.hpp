@@ -58,6 +58,14 @@ std::optional<T> parse_number(std::string_view text, Base... base) noexcept {
   return result;
 }
 
+/// Refuses a leading zero, which `std::to_string` never writes, and with which
+/// YAML would read the number as octal.
+template <class T = std::uint64_t>
+std::optional<T> parse_decimal(std::string_view text) noexcept {
+  return text.size() > 1 && text[0] == '0' ? std::nullopt
+                                           : parse_number<T>(text);
+}
+
 /// Empty if the variable is not set.
 std::string environment_value(const char* name);
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/config/load.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/config/internal/check.hpp"
 #include "leasehold/config/internal/plain_text.hpp"
 #include "leasehold/config/internal/reader.hpp"
-#include "leasehold/identifier.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
@@ -116,7 +116,7 @@ unit_list parse_units(const std::string& text) {
     std::set<std::string_view> known;
     for (auto& [number, work_id, untrimmed] : found) {
       auto why = known.insert(work_id).second
-                   ? std::string{work_id_problem(work_id)}
+                   ? std::string{fleet::work_id_problem(work_id)}
                    : "is listed twice; remove this line";
       if (!why.empty()) {
         result.problem = "line " + std::to_string(number) + ": work "

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/config/options.hpp"
 
-#include "leasehold/backend/catalogue.hpp"
-#include "leasehold/identifier.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
@@ -399,12 +397,6 @@ const option* find_option(std::string_view path) {
   auto pos = std::find_if(options.begin(), options.end(),
                           [&](auto& x) { return x.path == path; });
   return pos == options.end() ? nullptr : &*pos;
-}
-
-std::string_view work_id_problem(std::string_view id) {
-  if (fleet::is_fleet_record(id))
-    return "starts with \"leasehold:\", which is reserved; choose another name";
-  return leasehold::internal::identifier_problem(id);
 }
 
 } // namespace leasehold::config

@@ -305,7 +305,4 @@ std::span<const option> all_options();
 /// The declaration of a path, or null.
 const option* find_option(std::string_view path);
 
-/// What is wrong with the ID of a unit of work; empty if it may be run.
-std::string_view work_id_problem(std::string_view id);
-
 } // namespace leasehold::config

@@ -33,8 +33,8 @@ void check_schedule(const scope& options, const schedule_options& x) {
                   ") would pass before some units of ", options.title,
                   " start; make it longer than schedule.jitter (", x.jitter,
                   ")");
-  if (contains(x.cron, "TZ=") && options.has("schedule.timezone")
-      && !contains(x.cron, x.timezone))
+  if (x.cron.contains("TZ=") && options.has("schedule.timezone")
+      && !x.cron.contains(x.timezone))
     options.error("schedule.timezone", "schedule.cron of ", options.title,
                   " names another zone than its timezone ",
                   printable(x.timezone), "; keep one");
@@ -106,19 +106,15 @@ void check_only_triggered(const scope& options) {
 }
 
 void check_semaphore(const scope& options, const pool& x) {
-  constexpr std::size_t longest_name = 464;
   if (options.has("semaphore.name") && options.is_missing("semaphore.places"))
     options.error("semaphore.name",
                   "semaphore.name requires semaphore.places, which ",
                   options.title, " does not have");
   auto& name = x.semaphore.empty() ? x.name : x.semaphore;
-  auto why = name.size() > longest_name ? "is longer than 464 bytes; shorten it"
-                                        : work_id_problem(name);
-  if (x.places != 0 && !why.empty())
-    options.error("semaphore.places", "the name ", printable(name),
-                  " of a semaphore ", why);
   if (x.places == 0)
     return;
+  if (auto why = fleet::marked_name_problem(name, "semaphore"); !why.empty())
+    options.error("semaphore.places", why);
   if (std::ranges::find(x.work, name) != x.work.end())
     options.error("semaphore.places", "work ", printable(name),
                   " has the name of its pool's semaphore, so it would wait for "

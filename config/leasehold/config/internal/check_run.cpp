@@ -44,9 +44,9 @@ std::string stray_shell_syntax(const std::vector<std::string>& argv) {
 std::string program_problem(const std::string& program,
                             const std::string& directory,
                             const environment& env) {
-  if (contains(program, "{work}"))
+  if (program.contains("{work}"))
     return {};
-  if (!contains(program, '/')) {
+  if (!program.contains('/')) {
     auto path = env("PATH").value_or("/usr/bin:/bin");
     for (auto& each : leasehold::internal::split_list(path, ':'))
       if (access((std::filesystem::path{each} / program).c_str(), X_OK) == 0)
@@ -79,7 +79,7 @@ void check_user(const scope& options, const std::string& name) {
   if (user == no_user)
     options.error(
       "run.user", "run.user: there is no user ", printable(name),
-      contains(name, ':') ? "; omit the group, the user's own is used" : "");
+      name.contains(':') ? "; omit the group, the user's own is used" : "");
   else if (geteuid() != 0 && user != geteuid())
     options.error("run.user", "run.user ", printable(name),
                   ": only root may run commands as another user");
@@ -95,7 +95,7 @@ void check_output_files(const scope& options, const pool& x) {
     reject(who, " would share the file ", printable(path),
            "; put {work} in its name");
   };
-  if (!x.source.command.empty() && !contains(x.run.output_file, "{work}"))
+  if (!x.source.command.empty() && !x.run.output_file.contains("{work}"))
     return reject_shared("all units of work", x.run.output_file);
   for (auto& id : x.work) {
     auto path = output_file_of(x.run, id);
@@ -144,16 +144,16 @@ void check_command(const scope& options, std::string_view key,
   if (argv.empty() || argv.front().empty())
     return options.error(key, key, " is empty");
   auto& program = argv.front();
-  if (contains(program, '/') && directory.empty())
+  if (program.contains('/') && directory.empty())
     program = options.context.resolve(program);
   auto why = program_problem(program, directory, options.context.env);
   if (!why.empty())
     options.error(key, key, ": ", why,
-                  contains(program, ' ')
+                  program.contains(' ')
                     ? "; write a shell command as [sh, -c, \"...\"]"
                     : "");
   else if (const auto* script = script_in(argv);
-           script != nullptr && contains(*script, "{work}"))
+           script != nullptr && script->contains("{work}"))
     options.error(key, key,
                   ": {work} stands in the script of a shell, which would run a "
                   "work ID as code; pass it behind the script, as in: "

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/config/internal/check.hpp"
 #include "leasehold/config/internal/plain_text.hpp"
 #include "leasehold/config/load.hpp"
-#include "leasehold/identifier.hpp"
 
 #include <algorithm>
 #include <cstddef>
@@ -53,7 +53,7 @@ void add_unit(const scope& options, pool& x, std::string id, position where,
     options.context.report.error(where, line_prefix(x, line), "work ",
                                  printable(id), " ", parts...);
   };
-  if (auto reason = work_id_problem(id); !reason.empty())
+  if (auto reason = fleet::work_id_problem(id); !reason.empty())
     return reject(reason);
   auto [owner, is_new] = options.context.work_owners.emplace(id, options.title);
   if (is_new)
@@ -99,7 +99,7 @@ void warn_about_format(const scope& options, const pool& x,
   // A work ID may contain a comma, but one on every line suggests a table.
   auto is_on_every_line = [&](char c) {
     return std::ranges::all_of(
-      units, [c](auto& unit) { return contains(unit.work_id, c); });
+      units, [c](auto& unit) { return unit.work_id.contains(c); });
   };
   if (units.size() > 1
       && std::ranges::any_of(std::string_view{",;\t"}, is_on_every_line))
@@ -136,7 +136,7 @@ void check_work(const scope& options, pool& x) {
   if (options.has("work.every") && options.is_missing("work.command"))
     options.error("work.every", "work.every requires work.command, which ",
                   options.title, " does not have");
-  if (auto why = work_id_problem(x.source.prefix);
+  if (auto why = fleet::work_id_problem(x.source.prefix);
       !x.source.prefix.empty() && !why.empty())
     options.error("work.prefix", "work.prefix ",
                   printable(std::exchange(x.source.prefix, {})), " ", why);

@@ -71,7 +71,7 @@ std::optional<std::string> proper_group(const std::string& group,
       nearby.push_back(candidate);
     // A group inside a pool is not suggested from outside, since we could not
     // say which pool.
-    else if (!contains(candidate, "[]"))
+    else if (!candidate.contains("[]"))
       elsewhere.push_back(candidate);
   }
   if (auto run = top + ".run"; is_one_of(run, nearby))
@@ -92,7 +92,8 @@ std::string_view last_key(std::string_view path) {
 
 std::string folded(std::string_view key) {
   auto result = leasehold::internal::to_lower(trimmed(key));
-  std::erase_if(result, [](char c) { return contains("-_ ", c); });
+  std::erase_if(result,
+                [](char c) { return std::string_view{"-_ "}.contains(c); });
   return result;
 }
 

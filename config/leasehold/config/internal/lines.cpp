@@ -49,7 +49,7 @@ std::string redacted(std::string_view line) {
                  && std::ranges::none_of(line, is_control);
   for (const auto* hint :
        {"pass", "pwd", "secret", "token", "key", "credential", "url", "://"})
-    is_safe = is_safe && !contains(folded(line), hint);
+    is_safe = is_safe && !folded(line).contains(hint);
   return is_safe ? std::string{line} : without_value(line);
 }
 
@@ -57,8 +57,8 @@ std::string redacted_line(std::string_view line) {
   line = trimmed(line);
   auto begin = skip(line, "- ");
   auto key = line.substr(begin, skip(line, key_characters, begin) - begin);
-  return is_key(key) && !contains(folded(line), "env") ? redacted(line)
-                                                       : without_value(line);
+  return is_key(key) && !folded(line).contains("env") ? redacted(line)
+                                                      : without_value(line);
 }
 
 std::string suggest_line(std::string_view line) {

@@ -24,12 +24,14 @@ bool has_curly_quotes(std::string_view text, bool is_plain) {
     if (!is_curly_quote(text, at))
       continue;
     auto after = skip(text, " ", at + quote_size);
-    if (is_open && after < text.size() && contains("]},:#", text[after]))
+    if (is_open && after < text.size()
+        && std::string_view{"]},:#"}.contains(text[after]))
       return true;
     auto before = text.substr(0, at).find_last_not_of(' ');
     is_open |= before == npos
                  ? is_plain
-                 : contains(before + 1 == at ? "[{" : "[{,:-", text[before]);
+                 : std::string_view{before + 1 == at ? "[{" : "[{,:-"}.contains(
+                   text[before]);
   }
   return is_open && is_plain;
 }
@@ -41,9 +43,9 @@ std::string_view lookalike_problem(std::string_view scalar, bool is_plain) {
   if (has_curly_quotes(text, is_plain))
     return "has curly quotes, which are no quotes in YAML; use straight ones, "
            "or put a name that has them in straight ones";
-  if (is_plain && (contains(text, " \u00a0") || contains(text, ":\u00a0")))
+  if (is_plain && (text.contains(" \u00a0") || text.contains(":\u00a0")))
     return "has a no-break space, which is no space in YAML; use a plain one";
-  if (is_plain && (contains(text, " ```") || contains(text, " ~~~")))
+  if (is_plain && (text.contains(" ```") || text.contains(" ~~~")))
     return "has a Markdown fence; remove it";
   return {};
 }

@@ -38,8 +38,8 @@ const option* shorthand_option(const std::string& group,
   for (auto& [name, key] : shorthands) {
     if (name != last_key(group))
       continue;
-    auto is_range = name == "work" && contains(node.Scalar(), "..")
-                    && contains(node.Scalar(), '{');
+    auto is_range = name == "work" && node.Scalar().contains("..")
+                    && node.Scalar().contains('{');
     auto* decl = find_option(path_of(group, is_range ? "range" : key));
     if (node.IsScalar()
         || (node.IsSequence()
@@ -50,8 +50,7 @@ const option* shorthand_option(const std::string& group,
 }
 
 bool looks_like_file(std::string_view text) {
-  return contains(text, '/') || text.ends_with(".txt")
-         || text.ends_with(".csv");
+  return text.contains('/') || text.ends_with(".txt") || text.ends_with(".csv");
 }
 
 /// What to write instead of a single value for a group.
@@ -100,7 +99,7 @@ struct tree_reader {
       }
       // A dotted path, as the reference writes it.
       if (auto* decl = find_option(path_of(group, typed));
-          decl != nullptr && contains(typed, '.')) {
+          decl != nullptr && typed.contains('.')) {
         read_option(node, *decl, into);
         continue;
       }

@@ -32,7 +32,7 @@ std::string match_choice(const std::vector<std::string>& words,
 
 value to_choice(const option& decl, std::string_view text) {
   auto is_output = decl.kind == option_kind::output;
-  if (is_output && contains(text, '/'))
+  if (is_output && text.contains('/'))
     return concat("file:", text);
   auto words = split(decl.bounds, ' ');
   if (auto word = match_choice(words, text); !word.empty())
@@ -73,7 +73,7 @@ value to_bounded(const option& decl, std::string_view text, auto parse) {
 
 value to_count(const option& decl, std::string_view text) {
   if (parse_decimal(trimmed(text)))
-    return to_bounded(decl, trimmed(text), parse_decimal);
+    return to_bounded(decl, trimmed(text), parse_decimal<>);
   // Suggest the plain form of "010", "1_000", "5.0" and "off".
   std::string digits{text.substr(0, text.find(".0"))};
   std::erase(digits, '_');
@@ -109,12 +109,6 @@ value to_ratio(const std::string& text) {
 }
 
 } // namespace
-
-std::optional<std::uint64_t> parse_decimal(std::string_view text) {
-  if (text.size() > 1 && text.front() == '0')
-    return std::nullopt;
-  return parse_number<std::uint64_t>(text);
-}
 
 value parse_scalar(const option& decl, std::string text) {
   switch (decl.kind) {

@@ -15,6 +15,7 @@ namespace leasehold::config::internal {
 
 using leasehold::internal::is_one_of;
 using leasehold::internal::join;
+using leasehold::internal::parse_decimal;
 using leasehold::internal::parse_number;
 using leasehold::internal::printable;
 using leasehold::internal::split;
@@ -34,10 +35,6 @@ std::string concat(const auto&... parts) {
   };
   (add(parts), ...);
   return result;
-}
-
-bool contains(std::string_view text, const auto& part) {
-  return text.contains(part);
 }
 
 /// The first position from `at` that has none of `characters`, or the end.

@@ -20,14 +20,14 @@ constexpr auto* unclosed_quote = "a closing quote is missing";
 /// Whether the file is UTF-16 or UTF-32 by YAML's rule. yaml-cpp decodes those.
 bool is_wide(std::string_view bytes) {
   return bytes.starts_with("\xff\xfe") || bytes.starts_with("\xfe\xff")
-         || contains(bytes.substr(0, 2), '\0');
+         || bytes.substr(0, 2).contains('\0');
 }
 
 /// The text with LF for each line end, as YAML defines it. yaml-cpp checks no
 /// UTF-8, and takes a lone CR for a letter.
 std::string text_of(std::string_view bytes) {
   if (is_wide(bytes)) {
-    if (contains(bytes, '\r') && !contains(bytes, '\n'))
+    if (bytes.contains('\r') && !bytes.contains('\n'))
       throw bad_text{1, "ends with a lone CR, which is supported only in "
                         "UTF-8; save the file as UTF-8"};
     return std::string{bytes};
@@ -105,9 +105,9 @@ bool ends_in_quotes(const std::string& text) {
 std::string_view advise_on_line(std::string_view line) {
   if (is_one_of(trimmed(line).substr(0, 3), {"```", "~~~"}))
     return "remove the Markdown fence";
-  if (contains(line.substr(0, skip(line, " \t")), '\t'))
+  if (line.substr(0, skip(line, " \t")).contains('\t'))
     return "replace the tab with spaces";
-  if (contains(line, "\u00a0"))
+  if (line.contains("\u00a0"))
     return "replace the no-break space with a space";
   return {};
 }

@@ -67,7 +67,7 @@ bool is_variable_name(std::string_view text) {
   constexpr std::string_view allowed
     = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_0123456789";
   return !text.empty() && skip(text, allowed) == text.size()
-         && !contains("0123456789", text.front());
+         && !std::string_view{"0123456789"}.contains(text.front());
 }
 
 /// Reads one option. Continues after an error, to report all of them.
@@ -149,9 +149,9 @@ private:
       return {};
     }
     std::string advice;
-    if (!contains(*text, ',') && contains(trimmed(*text), ' '))
+    if (!text->contains(',') && trimmed(*text).contains(' '))
       advice = concat("[\"", typed, "\"], or separate them with commas");
-    else if (contains(*text, ',') && contains(typed, ',') && !is_unquoted(node)
+    else if (text->contains(',') && typed.contains(',') && !is_unquoted(node)
              && decl.kind == option_kind::words)
       advice = concat("[", typed, "], or [\"", typed, "\"] for one");
     else
@@ -213,7 +213,7 @@ private:
       auto subject = "variable " + printable(name);
       if (auto why = lookalike_problem(name, true); !why.empty())
         fail(at, "this variable ", why);
-      else if (name.empty() || contains(name, '='))
+      else if (name.empty() || name.contains('='))
         fail(at, "a variable name must be a string without =");
       else if (name.starts_with("LEASEHOLD_"))
         fail(at, subject,
@@ -287,7 +287,7 @@ private:
                                      std::string_view reference) {
     auto separator = reference.find(":-");
     std::string name{reference.substr(0, separator)};
-    if (!is_variable_name(name) || contains(reference, "${")) {
+    if (!is_variable_name(name) || reference.contains("${")) {
       // The message does not quote the reference, because a mistyped default
       // may be a secret.
       fail(node, "invalid variable reference; write ${NAME} or "

@@ -7,8 +7,6 @@
 
 #include <yaml-cpp/yaml.h>
 
-#include <cstdint>
-#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -17,10 +15,6 @@ namespace leasehold::config::internal {
 
 /// Names the kind of a YAML node for a message, such as "a list".
 std::string_view describe(const YAML::Node& node);
-
-/// Parses plain decimal digits. A leading zero is refused, because YAML would
-/// read the number as octal.
-std::optional<std::uint64_t> parse_decimal(std::string_view text);
 
 /// The value of an option that is neither a list nor a map, or `invalid` with
 /// the reason. A signal becomes its number, an output file "file:PATH".
