@@ -22,7 +22,7 @@ bool is_plain(std::string_view text) {
     return false;
   auto simple = [](char c) {
     return leasehold::internal::is_alphanumeric(c)
-           || internal::contains("_./-+=@", c);
+           || std::string_view{"_./-+=@"}.contains(c);
   };
   return text.front() != '-' && text.front() != '@' && text.front() != '='
          && std::all_of(text.begin(), text.end(), simple);

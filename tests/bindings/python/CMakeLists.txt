@@ -23,7 +23,8 @@ endfunction()
 leasehold_test_python(main sqlite test_arguments test_blocks test_pool
   test_package test_turns)
 leasehold_test_python(sqlite sqlite test_asyncio test_forks test_guide
-  test_transactions test_db_clients test_unstored test_testing test_endings)
+  test_transactions test_db_clients test_unstored test_testing test_endings
+  test_off_loop)
 leasehold_test_python(each sqlite test_run test_each test_each_checkpoints
   test_each_processes test_each_transactions)
 leasehold_test_python(outages sqlite test_outages test_time_limits)
