@@ -5,6 +5,7 @@
 #include <boost/locale/utf.hpp>
 
 #include <cstdlib>
+#include <format>
 
 namespace leasehold::internal {
 
@@ -80,10 +81,7 @@ std::string from_hex(std::string_view digits) {
 }
 
 std::string hex_digits(std::uint64_t value) {
-  std::string bytes;
-  for (auto shift = 56; shift >= 0; shift -= 8)
-    bytes += static_cast<char>(value >> shift);
-  return to_hex(bytes);
+  return std::format("{:016x}", value);
 }
 
 std::string percent_escape(char byte) {

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/guard/descendants.hpp"
 
-#include "leasehold/support/text.hpp"
-
 #include <dirent.h>
 #include <fcntl.h>
 #include <linux/close_range.h>
@@ -42,10 +40,14 @@ private:
   std::size_t size_ = 0;
 };
 
+bool is_digit(char c) noexcept {
+  return c >= '0' && c <= '9';
+}
+
 /// Parses a number, and advances `at` past it.
 int take_number(const char*& at) noexcept {
   auto result = 0;
-  while (internal::is_digit(*at))
+  while (is_digit(*at))
     result = 10 * result + (*at++ - '0');
   return result;
 }
@@ -67,7 +69,7 @@ void for_each_number(const char* folder, Visit visit) noexcept {
       auto* entry = reinterpret_cast<dirent64*>(buffer + at);
       at += entry->d_reclen;
       const char* name = entry->d_name;
-      if (internal::is_digit(*name))
+      if (is_digit(*name))
         visit(take_number(name), fd);
     }
   ::close(fd);
@@ -140,7 +142,7 @@ bool pid_list::add_listed(const char* path) noexcept {
   auto pid = 0;
   for (long n; (n = ::read(fd, text, sizeof(text))) > 0;)
     for (long i = 0; i < n; ++i)
-      if (internal::is_digit(text[i]))
+      if (is_digit(text[i]))
         pid = 10 * pid + (text[i] - '0');
       else if (pid != 0) {
         add(pid);
