@@ -42,15 +42,14 @@ class AsyncJob(BaseJob):
     """The lease of an `async with` block. A loss cancels the task, and the
     block then raises LeaseLost. The calls are those of Job."""
 
-    def __init__(self, request: Request, run: Run, grant: Grant,
-                 calls: CallQueue) -> None:
+    def __init__(self, request: Request, run: Run, grant: Grant) -> None:
         super().__init__(request, run, grant)
         self._loop = asyncio.get_running_loop()
         # The task that a loss cancels; None once it has been cancelled.
         self._task = asyncio.current_task()
         self._cancels: list[tuple[str, str]] = []
         self._timer: asyncio.TimerHandle | None = None
-        self._calls = calls
+        self._calls = CallQueue()
         # The last checkpoint call, which the user has yet to await.
         self._last_call: Pending | None = None
         self._has_warned_of_await = False
@@ -302,16 +301,15 @@ class AsyncJob(BaseJob):
 
 @asynccontextmanager
 async def async_block(request: Request) -> AsyncIterator[AsyncJob]:
-    calls = CallQueue()
     if not request.is_prepared():
-        await calls.ask(request.prepare)
+        await CallQueue().ask(request.prepare)
     with request.begin(asyncio.current_task()) as run:
         await await_event(run, ON_ANSWER)
         # Under a pool, `grant` blocks while the pool reads the state from its
         # store.
-        grant = (await calls.ask(lambda _: run.grant())
+        grant = (await CallQueue().ask(lambda _: run.grant())
                  if request.is_pooled else run.grant())
-        job, process = AsyncJob(request, run, grant, calls), os.getpid()
+        job, process = AsyncJob(request, run, grant), os.getpid()
         try:
             job.check()
             with job._cancelled_by_loss(request.has_time_limit):

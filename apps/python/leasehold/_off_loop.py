@@ -8,14 +8,19 @@ import queue
 import sys
 from collections import deque
 from contextlib import nullcontext, suppress
-from threading import Lock, Thread
+from threading import TIMEOUT_MAX, Lock, Thread
+from time import monotonic
 from typing import Any, Callable
 
 from ._green import patcher
 from ._run import Patience
 
-#: A thread ends when it has had no call for this long.
-IDLE_SECONDS = 1
+#: After this long, a further thread ends as soon as it finds no call.
+THREAD_SECONDS = 1
+
+
+def start_thread(function: Callable[..., None], *arguments: object) -> None:
+    Thread(target=function, args=arguments, daemon=True).start()
 
 
 class CallThreads:
@@ -23,36 +28,34 @@ class CallThreads:
     once the main thread has ended, and an outage would use up its threads."""
 
     def __init__(self) -> None:
-        # eventlet does not patch the faster queue.
-        self._calls: Any = queue.Queue() if patcher() else queue.SimpleQueue()
+        self._calls = queue.SimpleQueue[Callable[[], None]]()
         # The number of threads, less that of the calls that have not ended.
         self._spare, self._counting = 0, Lock()
         # The first thread stays. If no other can start, calls wait for it.
-        self._add_thread(None)
+        start_thread(self._serve, TIMEOUT_MAX / 2)
 
     def run(self, call: Callable[[], None]) -> None:
         spare = self._count(-1)
         self._calls.put(call)
         if spare < 0:
             with suppress(RuntimeError):
-                self._add_thread(IDLE_SECONDS)
+                start_thread(self._serve, THREAD_SECONDS)
 
     def _count(self, change: int) -> int:
         with self._counting:
             self._spare += change
             return self._spare
 
-    def _add_thread(self, idle_seconds: float | None) -> None:
-        Thread(target=self._serve, args=[idle_seconds], daemon=True).start()
-
-    def _serve(self, idle_seconds: float | None) -> None:
+    def _serve(self, seconds: float) -> None:
+        end = monotonic() + seconds
         while True:
             self._count(+1)
             try:
-                self._calls.get(timeout=idle_seconds)()
+                self._calls.get(timeout=max(end - monotonic(), 0))()
             except queue.Empty:
                 if self._count(-1) >= 0:
                     return
+                end = monotonic() + seconds
 
 
 @functools.cache
@@ -60,12 +63,17 @@ def threads_of(process: int) -> CallThreads:
     return CallThreads()
 
 
+def starter() -> Callable[[Callable[[], None]], None]:
+    """Green threads are not shared, since only one real thread runs each."""
+    return start_thread if patcher() else threads_of(os.getpid()).run
+
+
 class CallQueue:
     """Runs calls one at a time, so that none overtakes an earlier call whose
     caller was cancelled."""
 
     def __init__(self) -> None:
-        self._threads = threads_of(os.getpid())
+        starter()  # Without any thread, fail before the work begins.
         self._calls: deque[Callable[[], object]] = deque()
         self._serving = Lock()
         self.unanswered: set[Patience] = set()
@@ -73,7 +81,7 @@ class CallQueue:
     def put(self, call: Callable[[], object]) -> None:
         self._calls.append(call)
         if not self._serving.locked():
-            self._threads.run(self._serve)
+            starter()(self._serve)
 
     def _serve(self) -> None:
         while self._calls and self._serving.acquire(blocking=False):

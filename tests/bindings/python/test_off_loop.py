@@ -50,8 +50,9 @@ class Jobs(HolderTest):
                     for x in range({CALLS}):
                         group.create_task(work(str(x)))
                     await all_hold.wait()
-                    while threading.active_count() > 2:
-                        await asyncio.sleep(0.05)
+                    async with leases.hold("busy") as job:
+                        while threading.active_count() > 5:
+                            await job.checkpoint(1)
                     await all_hold.wait()
             asyncio.run(main(leasehold.open(ttl=600)))
             """), "")
@@ -85,3 +86,29 @@ class Jobs(HolderTest):
                 asyncio.run(work("child"))
             """), "")
         self.assertEqual(self.last_run("child")["ending"], "succeeded")
+
+    def test_a_forked_child_is_refused_the_job_of_its_parent(self):
+        self.assertEqual(self.output_of("""
+            async def main():
+                async with leasehold.open().hold("w") as job:
+                    if os.fork():
+                        return os.wait()
+                    try:
+                        asyncio.run(job.checkpoint(1))
+                    except leasehold.Error:
+                        print("refused")
+                    os._exit(0)
+            asyncio.run(main())
+            """), "refused\n")
+
+    def test_green_threads_serve_the_loops_of_several_real_threads(self):
+        self.assertEqual(self.output_of("""
+            import gevent.monkey
+            gevent.monkey.patch_all(ssl=False)
+            async def work(name):
+                async with leasehold.open().hold(name) as job:
+                    await job.checkpoint(1)
+            gevent.get_hub().threadpool.apply(asyncio.run, [work("other")])
+            asyncio.run(work("w"))
+            """), "")
+        self.assertEqual(self.last_run()["ending"], "succeeded")
