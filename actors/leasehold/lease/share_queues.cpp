@@ -2,7 +2,6 @@
 #include "leasehold/lease/share_queues.hpp"
 
 #include "leasehold/fleet/places.hpp"
-#include "leasehold/fleet/share_records.hpp"
 #include "leasehold/lease/refusals.hpp"
 
 #include <ranges>

@@ -65,7 +65,9 @@ def threads_of(process: int) -> CallThreads:
 
 def starter() -> Callable[[Callable[[], None]], None]:
     """Green threads are not shared, since only one real thread runs each."""
-    return start_thread if patcher() else threads_of(os.getpid()).run
+    if patcher():
+        return start_thread
+    return threads_of(os.getpid()).run
 
 
 class CallQueue:

@@ -112,8 +112,7 @@ std::string percent_decode(std::string_view text) {
 }
 
 std::string unicode_escape(char32_t value) {
-  const char bytes[]{static_cast<char>(value >> 8), static_cast<char>(value)};
-  return "\\u" + to_hex({bytes, 2});
+  return std::format("\\u{:04x}", static_cast<std::uint16_t>(value));
 }
 
 std::string replace_all(std::string_view text, std::string_view from,

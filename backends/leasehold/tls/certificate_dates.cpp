@@ -6,9 +6,10 @@
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <array>
+#include <chrono>
 #include <cstdio>
 #include <filesystem>
+#include <format>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -74,11 +75,8 @@ const dated* best_of(const std::vector<dated>& all, std::time_t now,
 }
 
 std::string date_text(std::time_t x) {
-  std::tm parts{};
-  ::gmtime_r(&x, &parts);
-  std::array<char, 32> text{};
-  return {text.data(),
-          std::strftime(text.data(), text.size(), "%F %T UTC", &parts)};
+  using namespace std::chrono;
+  return std::format("{:%F %T} UTC", sys_seconds{seconds{x}});
 }
 
 std::string verdict_on(const dated& x, validity state) {
