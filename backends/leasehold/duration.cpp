@@ -5,8 +5,8 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdio>
 #include <ctime>
-#include <format>
 
 namespace leasehold::internal {
 
@@ -197,11 +197,13 @@ std::string rfc3339(std::int64_t epoch_us) {
   if (seconds >= 0 && seconds < year_10000)
     return rfc3339_by_digits(seconds, micros / 1000);
   std::tm parts{};
-  if (gmtime_r(&seconds, &parts) == nullptr)
-    return "out of range";
-  return std::format("{:04}-{:02}-{:02}T{:02}:{:02}:{:02}.{:03}Z",
-                     parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday,
-                     parts.tm_hour, parts.tm_min, parts.tm_sec, micros / 1000);
+  gmtime_r(&seconds, &parts);
+  std::array<char, 80> buf{};
+  std::snprintf(buf.data(), buf.size(), "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ",
+                parts.tm_year + 1900, parts.tm_mon + 1, parts.tm_mday,
+                parts.tm_hour, parts.tm_min, parts.tm_sec,
+                static_cast<int>(micros / 1000));
+  return buf.data();
 }
 
 } // namespace leasehold::internal

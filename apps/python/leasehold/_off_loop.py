@@ -19,8 +19,8 @@ from ._run import Patience
 THREAD_SECONDS = 1
 
 
-def start_thread(function: Callable[..., None], *arguments: object) -> None:
-    Thread(target=function, args=arguments, daemon=True).start()
+def start_thread(call: Callable[[], None]) -> None:
+    Thread(target=call, daemon=True).start()
 
 
 class CallThreads:
@@ -32,14 +32,14 @@ class CallThreads:
         # The number of threads, less that of the calls that have not ended.
         self._spare, self._counting = 0, Lock()
         # The first thread stays. If no other can start, calls wait for it.
-        start_thread(self._serve, TIMEOUT_MAX / 2)
+        start_thread(lambda: self._serve(TIMEOUT_MAX / 2))
 
     def run(self, call: Callable[[], None]) -> None:
         spare = self._count(-1)
         self._calls.put(call)
         if spare < 0:
             with suppress(RuntimeError):
-                start_thread(self._serve, THREAD_SECONDS)
+                start_thread(lambda: self._serve(THREAD_SECONDS))
 
     def _count(self, change: int) -> int:
         with self._counting:
@@ -65,9 +65,7 @@ def threads_of(process: int) -> CallThreads:
 
 def starter() -> Callable[[Callable[[], None]], None]:
     """Green threads are not shared, since only one real thread runs each."""
-    if patcher():
-        return start_thread
-    return threads_of(os.getpid()).run
+    return start_thread if patcher() else threads_of(os.getpid()).run
 
 
 class CallQueue:

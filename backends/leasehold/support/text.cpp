@@ -3,9 +3,9 @@
 
 #include <boost/algorithm/string.hpp>
 #include <boost/locale/utf.hpp>
+#include <endian.h>
 
 #include <cstdlib>
-#include <format>
 
 namespace leasehold::internal {
 
@@ -81,7 +81,8 @@ std::string from_hex(std::string_view digits) {
 }
 
 std::string hex_digits(std::uint64_t value) {
-  return std::format("{:016x}", value);
+  auto bytes = htobe64(value);
+  return to_hex({reinterpret_cast<const char*>(&bytes), sizeof(bytes)});
 }
 
 std::string percent_escape(char byte) {
@@ -112,7 +113,7 @@ std::string percent_decode(std::string_view text) {
 }
 
 std::string unicode_escape(char32_t value) {
-  return std::format("\\u{:04x}", static_cast<std::uint16_t>(value));
+  return "\\u" + hex_digits(value).substr(12);
 }
 
 std::string replace_all(std::string_view text, std::string_view from,

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/tls/certificate_dates.hpp"
 
+#include "leasehold/duration.hpp"
+
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <sys/stat.h>
 
 #include <algorithm>
-#include <chrono>
 #include <cstdio>
 #include <filesystem>
-#include <format>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -75,8 +75,8 @@ const dated* best_of(const std::vector<dated>& all, std::time_t now,
 }
 
 std::string date_text(std::time_t x) {
-  using namespace std::chrono;
-  return std::format("{:%F %T} UTC", sys_seconds{seconds{x}});
+  auto text = rfc3339(x * 1'000'000);
+  return text.substr(0, 10) + ' ' + text.substr(11, 8) + " UTC";
 }
 
 std::string verdict_on(const dated& x, validity state) {
