@@ -131,8 +131,7 @@ class AsyncJob(BaseJob):
         if self._state.is_pretended:
             return self.raw_state
         async with self._cancelling_first():
-            state: bytes = await self._ask(self._state.read)
-            return state
+            return bytes(await self._ask(self._state.read))
 
     async def _checkpoint(self, state: object) -> None:
         data = encode(state)
