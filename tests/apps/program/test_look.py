@@ -3,10 +3,10 @@
 
 import base64
 import json
-import os
 import subprocess
 
 import worlds
+from terminals import Terminal
 
 ODD = ["plain", 'say "hi"', "two\nlines", "tab\there", "caf\u00e9 \U0001f600",
        "back\\slash", "-dash", "--help", "a=b", "'", "%s{}", " blank ",
@@ -131,15 +131,10 @@ class Look(worlds.ProgramTest):
     def test_a_narrow_terminal_leaves_out_what_matters_least(self):
         names = ["reports-of-all-european-subsidiaries", "b"]
         self.fill(names)
-        outer, inner = os.openpty()
-        got = subprocess.run(
-            [worlds.PROGRAM, "list"], stdout=inner, stderr=subprocess.DEVNULL,
-            env=self.world.environment({"LEASEHOLD_STORE": self.world.url,
-                                        "COLUMNS": "80", "NO_COLOR": "1"}))
-        os.close(inner)
-        text = os.read(outer, 100000).decode()
-        os.close(outer)
-        self.assertEqual(got.returncode, 0)
+        code, text = Terminal(self.world, "list", "-q",
+                              env={"COLUMNS": "80", "NO_COLOR": "1"},
+                              columns=200).end()
+        self.assertEqual(code, 0)
         lines = text.splitlines()
         self.assertTrue(all(len(x) <= 80 for x in lines), text)
         self.assertTrue(any(names[0] + " " in x for x in lines), text)

@@ -12,6 +12,7 @@ import socket
 import subprocess
 
 import worlds
+from terminals import Terminal
 from worlds import descendants, now, wait_for
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(worlds.HERE)))
@@ -576,16 +577,10 @@ class Logs(MonitorTest):
         for env, expected in (({"TERM": "xterm"}, rb"\x1b\[3[1-6]mp/w \| \x1b\[0mhello"),
                               ({"TERM": "xterm", "NO_COLOR": "1"}, rb"^p/w \| hello"),
                               ({"TERM": "dumb"}, rb"^p/w \| hello")):
-            ours, theirs = os.openpty()
-            process = self.world.spawn(
-                [worlds.PROGRAM, "pool", "-c", path], stdout=theirs,
-                stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                env=self.world.environment(env))
-            os.close(theirs)
-            self.assertRegex(os.read(ours, 4096), expected)
-            process.send_signal(signal.SIGTERM)
-            process.wait(10 * worlds.PATIENCE)
-            os.close(ours)
+            terminal = Terminal(self.world, "pool", "-q", "-c", path, env=env)
+            self.assertRegex(terminal.read(until="hello").encode(), expected)
+            terminal.process.send_signal(signal.SIGTERM)
+            terminal.end()
 
 
 class Secrets(MonitorTest):
