@@ -11,13 +11,14 @@ from datetime import timedelta
 from typing import (TYPE_CHECKING, Any, AsyncIterable, AsyncIterator, Callable,
                     Coroutine, Iterable, Iterator, Literal)
 
-from ._awaiting import (Done, Pending, await_event, is_on_event_loop,
-                        is_unstarted, mark_as_coroutine, watching)
+from ._awaiting import (Done, Pending, await_event, is_unstarted,
+                        mark_as_coroutine, watching)
 from ._errors import LeaseLost, error
 from ._job import ENDED, BaseJob, T, encode
 from ._library import in_seconds
 from ._log import WARNING, log
 from ._off_loop import CallQueue
+from ._request import is_on_event_loop
 from ._run import (ON_ANSWER, ON_LOSS, ON_STOP, ON_TIME_LIMIT, Grant, Patience,
                    Request, Run)
 from ._term import holds

@@ -98,12 +98,6 @@ async def await_release(run: OwnRun) -> None:
         leave_release(call)
 
 
-def is_on_event_loop() -> bool:
-    with suppress(RuntimeError):
-        return asyncio.get_running_loop() is not None
-    return False
-
-
 def is_unstarted(call: Pending) -> bool:
     """Whether the call was never awaited, cancelled or closed."""
     return inspect.getcoroutinestate(call) == inspect.CORO_CREATED

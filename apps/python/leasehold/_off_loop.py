@@ -74,11 +74,13 @@ class CallQueue:
 
     def __init__(self) -> None:
         starter()  # Without any thread, fail before the work begins.
-        self._calls: deque[Callable[[], object]] = deque()
-        self._serving = Lock()
+        self._calls: deque[Callable[[], None]] = deque()
+        self._serving, self._process = Lock(), os.getpid()
         self.unanswered: set[Patience] = set()
 
-    def put(self, call: Callable[[], object]) -> None:
+    def put(self, call: Callable[[], None]) -> None:
+        if os.getpid() != self._process:  # The queue is that of the parent.
+            return starter()(call)
         self._calls.append(call)
         if not self._serving.locked():
             starter()(self._serve)

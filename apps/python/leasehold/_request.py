@@ -40,12 +40,15 @@ class Link:
 begun: ContextVar[Link | None] = ContextVar("begun", default=None)
 
 
+def is_on_event_loop() -> bool:
+    running = getattr(sys.modules.get("asyncio"), "_get_running_loop", None)
+    return bool(running and running())
+
+
 def caller() -> object:
     """The task that calls, or else its thread."""
-    running = getattr(sys.modules.get("asyncio"), "_get_running_loop", None)
-    if running and running():
-        return sys.modules["asyncio"].current_task() or _thread.get_ident()
-    return _thread.get_ident()
+    task = is_on_event_loop() and sys.modules["asyncio"].current_task()
+    return task or _thread.get_ident()
 
 
 class OwnRequest(Request):

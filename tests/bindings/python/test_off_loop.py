@@ -101,6 +101,27 @@ class Jobs(HolderTest):
             asyncio.run(main())
             """), "refused\n")
 
+    def test_a_child_that_is_forked_during_a_call_is_refused_too(self):
+        self.assertEqual(self.output_of("""
+            import threading
+            async def main():
+                async with leasehold.open().hold("w") as job:
+                    has_begun, may_end = threading.Event(), threading.Event()
+                    job._calls.put(lambda: (has_begun.set(), may_end.wait()))
+                    job._calls.put(lambda: print("once", flush=True))
+                    has_begun.wait()
+                    if os.fork():
+                        os.wait()
+                        return may_end.set()
+                    try:
+                        asyncio.run(asyncio.wait_for(job.checkpoint(1), 20))
+                    except leasehold.Error:
+                        print("refused", flush=True)
+                    finally:
+                        os._exit(0)
+            asyncio.run(main())
+            """), "refused\nonce\n")
+
     def test_green_threads_serve_the_loops_of_several_real_threads(self):
         self.assertEqual(self.output_of("""
             import gevent.monkey
