@@ -20,6 +20,10 @@ HERE = Path(__file__).resolve().parent
 MOST_GROWTH = 15
 HOLD_SECONDS = 3
 
+#: Seconds between renewals: the default, and an interval that shows their cost
+#: within HOLD_SECONDS.
+USUAL_RENEW, BRISK_RENEW = 15, 1
+
 #: The figures, each with its unit and with the least value that is more than
 #: noise.
 FIGURES = {"start": ("s", 0.02), "hold": ("s", 0.02), "stop": ("s", 0.02),
@@ -44,9 +48,10 @@ class Trial(contextlib.ExitStack):
     """One kind at one size. Each kind is a generator, which yields when it is
     ready, has started and has stopped."""
 
-    def __init__(self, build, kind, count):
+    def __init__(self, build, kind, count, renew):
         super().__init__()
         self.build, self.kind, self.count = build, kind, count
+        self.renew = renew
         self.folder = Path(self.enter_context(tempfile.TemporaryDirectory()))
         self.processes = []
 
@@ -63,7 +68,7 @@ class Trial(contextlib.ExitStack):
         return process
 
     def in_phases(self, *argv):
-        self.processes = process, = [self.spawn(*argv, str(self.count))]
+        self.processes = process, = [self.spawn(*map(str, argv))]
         for phase in "ready", "started", "stopped":
             assert process.stdout.readline() == f"{phase}\n", self.kind
             yield
@@ -71,10 +76,12 @@ class Trial(contextlib.ExitStack):
 
     def actors(self):
         return self.in_phases(
-            self.build / "tests/bench/growth/growth_subject", self.kind)
+            self.build / "tests/bench/growth/growth_subject", self.kind,
+            self.count, self.renew)
 
     def jobs(self):
-        return self.in_phases(sys.executable, "-B", HERE / "jobs.py")
+        return self.in_phases(sys.executable, "-B", HERE / "jobs.py",
+                              self.count)
 
     def programs(self, processes, pools):
         """Each pool has one unit for each process."""
@@ -137,14 +144,27 @@ KINDS = {
 }
 
 
+def figures_of(build, kind, count):
+    """For actors, a second trial measures the holding. Its brisk renewals
+    would count up to a hundredfold in a start or stop of ten times the
+    length."""
+    play = KINDS[kind][0]
+    with Trial(build, kind, count, USUAL_RENEW) as trial:
+        figures = trial.measure(play)
+    if play is Trial.actors:
+        with Trial(build, kind, count, BRISK_RENEW) as trial:
+            brisk = trial.measure(play)
+        figures.update(hold=brisk["hold"], memory=brisk["memory"])
+    return figures
+
+
 def judge(how, kind):
     """Prints the figures of a kind, and returns whether all are within the
     limit. The sizes take turns, so that other load hits both."""
-    play, size = KINDS[kind]
+    size = KINDS[kind][1]
     results = {size: [], 10 * size: []}
     for count in [*results] * how.rounds:
-        with Trial(how.build, kind, count) as trial:
-            results[count].append(trial.measure(play))
+        results[count].append(figures_of(how.build, kind, count))
     verdicts = []
     for figure, (unit, least) in FIGURES.items():
         small, large = (statistics.median(x[figure] for x in rounds)

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// `growth_subject KIND COUNT` starts and stops so many things of one kind on
-// the memory store, for run.py. It waits for a line of input after each phase.
+// `growth_subject KIND COUNT RENEW_SECONDS` starts and stops so many things of
+// one kind on the memory store, for run.py. It waits for a line of input after
+// each phase.
 #include "leasehold/leasehold.hpp"
 
 #include <iostream>
@@ -29,7 +30,8 @@ std::string name_of(std::uint32_t i) {
 
 class subject {
 public:
-  explicit subject(std::uint32_t count) : count_(count), started_(count) {
+  subject(std::uint32_t count, std::chrono::seconds renew)
+    : count_(count), renew_(renew), started_(count) {
     // nop
   }
 
@@ -147,11 +149,12 @@ private:
   }
 
   const std::uint32_t count_;
+  const std::chrono::seconds renew_;
   std::latch started_;
   lease_system<> sys_;
   caf::scoped_actor self_{sys_};
   lease_actor lease_
-    = *open_lease(sys_, "memory:", {.holder_id = "growth", .renew = 1s});
+    = *open_lease(sys_, "memory:", {.holder_id = "growth", .renew = renew_});
 };
 
 } // namespace
@@ -165,9 +168,10 @@ int main(int argc, char** argv) try {
     {"runs", &subject::runs},
     {"units", &subject::units},
     {"entities", &subject::entities}};
-  if (argc != 3)
+  if (argc != 4)
     return 64;
-  subject own{static_cast<std::uint32_t>(std::stoul(argv[2]))};
+  subject own{static_cast<std::uint32_t>(std::stoul(argv[2])),
+              std::chrono::seconds{std::stoul(argv[3])}};
   end_phase("ready");
   (own.*kinds.at(argv[1]))();
   end_phase("stopped");
