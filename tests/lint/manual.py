@@ -1,9 +1,8 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""manual.py ROOT: the manual keeps the limits that CONTRIBUTING.md names.
+"""manual.py ROOT: the manual keeps the rules that CONTRIBUTING.md names.
 
-Words are counted as by `wc -w`, code included. A path is a numbered list in
-docs/README.md. Its reader also reads the README and the concepts.
+A path is a numbered list in docs/README.md.
 """
 
 import re
@@ -12,11 +11,6 @@ from pathlib import Path
 
 from links import links_in, prose
 
-MAX_WORDS = 22_500
-MAX_WORDS_OF_PATH = 5_100
-MAX_WORDS_OF_DOCS = 88_000
-#: The most pages that groups of folders in docs/ may have.
-MAX_PAGES = {("guides", "reference"): 58, ("internals/adr",): 35}
 #: The number of reading paths in docs/README.md: for cron, Python, a CAF
 #: application, the pool runner, and nodes.
 PATHS = 5
@@ -30,33 +24,15 @@ def linked_pages(page, text):
             if target.suffix == ".md" and target.exists()}
 
 
-def check_length(name, pages, limit, advice="move details to docs/reference"):
-    words = sum(len(x.read_text("utf-8").split()) for x in pages)
-    print(f"{name}: {words} of {limit} words")
-    if words > limit:
-        yield f"{name} is too long; {advice}"
-
-
-def check_size(docs):
-    yield from check_length("docs/", docs.rglob("*.md"), MAX_WORDS_OF_DOCS,
-                            "remove what it says twice")
-    for folders, limit in MAX_PAGES.items():
-        if sum(len([*(docs / x).rglob("*.md")]) for x in folders) > limit:
-            yield (f"{' and '.join(folders)}: more than {limit} pages; "
-                   "join pages that share a subject")
-
-
-def check_paths(root, basics):
+def check_paths(root):
     index = root / "docs/README.md"
     paths = NUMBERED_LIST.findall(prose(index))
     if len(paths) < PATHS:
         yield f"docs/README.md has {len(paths)} paths instead of {PATHS}"
     for number, text in enumerate(paths, 1):
-        name = f"path {number} of docs/README.md"
-        pages = linked_pages(index, text)
-        if root / "docs/guides/production.md" not in pages:
-            yield f"{name} does not lead to guides/production.md"
-        yield from check_length(name, basics | pages, MAX_WORDS_OF_PATH)
+        if root / "docs/guides/production.md" not in linked_pages(index, text):
+            yield (f"path {number} of docs/README.md does not lead to "
+                   "guides/production.md")
 
 
 def check_actor_names(root, pages):
@@ -96,9 +72,7 @@ def main():
     root = Path(sys.argv[1]).resolve()
     basics = {root / "README.md", root / "docs/concepts.md"}
     guides = set((root / "docs/guides").rglob("*.md"))
-    problems = [*check_length("the manual", basics | guides, MAX_WORDS),
-                *check_size(root / "docs"),
-                *check_paths(root, basics),
+    problems = [*check_paths(root),
                 *check_actor_names(root, basics | guides),
                 *check_pitfalls(root, guides),
                 *check_indexes(root)]

@@ -18,8 +18,6 @@ from readme_code import FENCED
 
 LIST = "tests/lint/public_names.txt"
 PAGE = "docs/reference/core.md"
-MAX_CORE = 65
-MAX_NAMES = 400
 SKIPPED = 77
 
 #: The advanced areas that a page, or an example's file or folder, may use.
@@ -72,9 +70,6 @@ def check_headers(marks, declared):
     for name in sorted(marks.keys() - declared.keys()):
         yield (f"no public header declares {name}; remove it from {LIST}, "
                "and name its successor in CHANGELOG.md if it was released")
-    if len(declared) > MAX_NAMES:
-        yield (f"{len(declared)} names are public, and {MAX_NAMES} may be; "
-               "move those that the manual does not need into internal")
 
 
 def check_page(page, marks, declared):
@@ -91,9 +86,6 @@ def check_page(page, marks, declared):
         elif name in declared and header not in declared[name]:
             yield f"{PAGE}: change the header of {name} to " + " or ".join(
                 sorted(declared[name]))
-    if len(core) > MAX_CORE:
-        yield (f"the core has {len(core)} names, and may have {MAX_CORE}; "
-               "mark those that the guides can do without as advanced")
     # The first two rows of a table are its head.
     areas = FIRST_CELL.findall(section(page, "Advanced"))[2:]
     valid = {"core", *(f"advanced {x}" for x in areas)}

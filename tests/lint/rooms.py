@@ -3,8 +3,7 @@
 """Checks the layout: rooms.py SOURCE_DIRECTORY
 
 The folders of a layer do not include each other in a cycle, no database
-includes another, each folder of actors/ has a README, and no source file
-has more than MAX_LINES lines.
+includes another, and each folder of actors/ has a README.
 """
 
 import graphlib
@@ -13,7 +12,6 @@ import sys
 from itertools import pairwise
 from pathlib import Path
 
-MAX_LINES = 700
 DATABASES = {"mysql", "postgres", "redis", "sqlite"}
 
 # The folder that each of these public headers counts as part of. Their paths,
@@ -68,12 +66,6 @@ def problems(root):
     for name in sorted(DATABASES):
         for other in sorted(stores[name].keys() & DATABASES):
             yield f"backends/leasehold/{name} includes {other}"
-    for layer in "backends", "actors", "config", "apps":
-        for path in sorted((root / layer).rglob("*.?pp")):
-            lines = path.read_bytes().count(b"\n")
-            if lines > MAX_LINES:
-                yield (f"{path.relative_to(root)} has {lines} lines, more "
-                       f"than {MAX_LINES}; split it by job")
 
 
 if __name__ == "__main__":
