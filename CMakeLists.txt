@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(leasehold VERSION 0.7.0 LANGUAGES CXX
+project(leasehold VERSION 0.8.0 LANGUAGES CXX
   DESCRIPTION "Lease-based work coordination, as actors")
 
 option(LEASEHOLD_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})

@@ -82,7 +82,7 @@ spec:
         # leasehold exits if the store is away at its start, and Kubernetes
         # would then wait up to five minutes between attempts.
         - name: wait-for-store
-          image: &image leasehold:0.7
+          image: &image leasehold:0.8
           command:
             - sh
             - -c

@@ -23,7 +23,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: leasehold
-          image: leasehold:0.7
+          image: leasehold:0.8
           env:
             - {name: LEASEHOLD_STORE, value: "kubernetes:"}
             - {name: TMPDIR, value: /dev/shm}
@@ -65,7 +65,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: leasehold
-              image: leasehold:0.7
+              image: leasehold:0.8
               env:
                 - {name: LEASEHOLD_STORE, value: "kubernetes:"}
                 - {name: TMPDIR, value: /dev/shm}

@@ -16,7 +16,7 @@ from ._errors import error
 FILE = "libleasehold_c.so.0"
 
 #: The version of this package. A later library serves it too.
-VERSION = "0.7.0"
+VERSION = "0.8.0"
 
 
 class Options(Structure):
