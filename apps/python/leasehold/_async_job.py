@@ -132,7 +132,8 @@ class AsyncJob(BaseJob):
         if self._state.is_pretended:
             return self.raw_state
         async with self._cancelling_first():
-            return bytes(await self._ask(self._state.read))
+            state: bytes = await self._ask(self._state.read)
+            return state
 
     async def _checkpoint(self, state: object) -> None:
         data = encode(state)
@@ -169,9 +170,11 @@ class AsyncJob(BaseJob):
         """Warns if the previous call was not awaited and never can be, because
         nothing else refers to it."""
         holds.watch()
-        last, self._last_call = self._last_call, call
+        last = self._last_call
+        self._last_call = call
         if last and is_unstarted(last):
-            reference, last = weakref.ref(last), None
+            reference = weakref.ref(last)
+            del last
             if not reference():
                 self._warn_of_await()
 
@@ -187,11 +190,13 @@ class AsyncJob(BaseJob):
             await asyncio.sleep(0)
 
     def _check_last_call(self) -> None:
-        last, self._last_call = self._last_call, None
-        if last and is_unstarted(last) and self._request.is_dry_run:
-            self._warn_of_await()
-        elif last and is_unstarted(last):
-            self._failure = NOT_AWAITED % self.work_id
+        last = self._last_call
+        self._last_call = None
+        if last and is_unstarted(last):
+            if self._request.is_dry_run:
+                self._warn_of_await()
+            else:
+                self._failure = NOT_AWAITED % self.work_id
         if self._unended_works():
             self._failure = (f"the block of {self.work_id!r} has ended before "
                              "its job.each or job.step; write `await` before "
@@ -299,17 +304,22 @@ class AsyncJob(BaseJob):
         return await self._calls.ask(*call, is_last=is_last)
 
 
+async def grant_of(request: Request, run: Run) -> Grant:
+    if not request.is_pooled:
+        return run.grant()
+    # Here `grant` blocks while the pool reads the state from its store.
+    grant: Grant = await CallQueue().ask(lambda _: run.grant())
+    return grant
+
+
 @asynccontextmanager
 async def async_block(request: Request) -> AsyncIterator[AsyncJob]:
     if not request.is_prepared():
         await CallQueue().ask(request.prepare)
     with request.begin(asyncio.current_task()) as run:
         await await_event(run, ON_ANSWER)
-        # Under a pool, `grant` blocks while the pool reads the state from its
-        # store.
-        grant = (await CallQueue().ask(lambda _: run.grant())
-                 if request.is_pooled else run.grant())
-        job, process = AsyncJob(request, run, grant), os.getpid()
+        job = AsyncJob(request, run, await grant_of(request, run))
+        process = os.getpid()
         try:
             job.check()
             with job._cancelled_by_loss(request.has_time_limit):

@@ -408,7 +408,8 @@ def block(request: Request) -> Iterator[Job]:
         request.prepare(Patience())
     with request.begin() as run:
         run.wait(ON_ANSWER)
-        job, process = Job(request, run, run.grant()), os.getpid()
+        job = Job(request, run, run.grant())
+        process = os.getpid()
         try:
             job.check()
             try:

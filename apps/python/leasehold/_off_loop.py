@@ -19,8 +19,8 @@ from ._run import Patience
 THREAD_SECONDS = 1
 
 
-def start_thread(call: Callable[[], None]) -> None:
-    Thread(target=call, daemon=True).start()
+def start_thread(function: Callable[..., None], *arguments: object) -> None:
+    Thread(target=function, args=arguments, daemon=True).start()
 
 
 class CallThreads:
@@ -30,16 +30,17 @@ class CallThreads:
     def __init__(self) -> None:
         self._calls = queue.SimpleQueue[Callable[[], None]]()
         # The number of threads, less that of the calls that have not ended.
-        self._spare, self._counting = 0, Lock()
+        self._spare = 0
+        self._counting = Lock()
         # The first thread stays. If no other can start, calls wait for it.
-        start_thread(lambda: self._serve(TIMEOUT_MAX / 2))
+        start_thread(self._serve, TIMEOUT_MAX / 2)
 
     def run(self, call: Callable[[], None]) -> None:
         spare = self._count(-1)
         self._calls.put(call)
         if spare < 0:
             with suppress(RuntimeError):
-                start_thread(lambda: self._serve(THREAD_SECONDS))
+                start_thread(self._serve, THREAD_SECONDS)
 
     def _count(self, change: int) -> int:
         with self._counting:
@@ -65,7 +66,9 @@ def threads_of(process: int) -> CallThreads:
 
 def starter() -> Callable[[Callable[[], None]], None]:
     """Green threads are not shared, since only one real thread runs each."""
-    return start_thread if patcher() else threads_of(os.getpid()).run
+    if patcher():
+        return start_thread
+    return threads_of(os.getpid()).run
 
 
 class CallQueue:
@@ -75,7 +78,8 @@ class CallQueue:
     def __init__(self) -> None:
         starter()  # Without any thread, fail before the work begins.
         self._calls: deque[Callable[[], None]] = deque()
-        self._serving, self._process = Lock(), os.getpid()
+        self._serving = Lock()
+        self._process = os.getpid()
         self.unanswered: set[Patience] = set()
 
     def put(self, call: Callable[[], None]) -> None:
@@ -100,7 +104,8 @@ class CallQueue:
         results: list[Any] = []
         problems: list[BaseException] = []
         loop = asyncio.get_running_loop()
-        is_done, patience = asyncio.Event(), Patience()
+        is_done = asyncio.Event()
+        patience = Patience()
 
         def call() -> None:
             try:
