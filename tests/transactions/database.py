@@ -5,7 +5,8 @@ import time
 from urllib.parse import urlsplit
 
 CALLS = {"postgresql": "select leasehold_leases_{}",
-         "mysql": "call leasehold_leases_{}",
+         "mysql": "/*M!101108 set statement innodb_snapshot_isolation=OFF for "
+                  "*/ call leasehold_leases_{}",
          "sqlite": "insert into leasehold_leases_{} values "}
 
 

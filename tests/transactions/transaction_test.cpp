@@ -211,6 +211,30 @@ BOOST_AUTO_TEST_CASE(a_stale_token_undoes_the_transaction) {
   }
 }
 
+BOOST_AUTO_TEST_CASE(a_renewal_after_a_read_does_not_fail_the_transaction) {
+  // MariaDB has this default from 11.6.2 on.
+  if (world.kind == internal::dialect::mysql)
+    world.sql << "set autocommit = 1 "
+                 "/*M!101108 , innodb_snapshot_isolation = ON */";
+  // On SQLite, the transaction keeps the renewal waiting.
+  auto is_sqlite = world.kind == internal::dialect::sqlite;
+  auto tok = take("job");
+  for (auto stores : {true, false}) {
+    world.sql << (is_sqlite ? "begin immediate" : "begin");
+    auto before = world.rows();
+    if (!is_sqlite)
+      BOOST_TEST(run(operation::renew(tok, stores ? 100s : 200s)).code
+                 == ec::none);
+    world.sql << "insert into imported values (1)";
+    if (stores)
+      checkpoint_in(world.sql, tok, "x");
+    else
+      verify_in(world.sql, tok);
+    world.sql << "commit";
+    BOOST_TEST(world.rows() == before + 1);
+  }
+}
+
 BOOST_AUTO_TEST_CASE(a_lapsed_lease_is_held_during_the_commit_and_after_it) {
   auto tok = take("job", "ann", 100s);
   world.sql << "update leasehold_leases set expires_at = acquired_at";
@@ -273,7 +297,8 @@ BOOST_AUTO_TEST_CASE(other_clients_get_their_own_placeholders) {
              == R"(select "o"."t_checkpoint"($1, $2, decode($3, 'hex')))");
   BOOST_TEST(call.parameters.back() == "41");
   BOOST_TEST(verify_statement(sql_dialect::mysql, job, "t").text
-             == "call `t_verify`(unhex(?), ?)");
+             == "/*M!101108 set statement innodb_snapshot_isolation=OFF for */ "
+                "call `t_verify`(unhex(?), ?)");
 }
 
 BOOST_AUTO_TEST_CASE(tables_with_long_names_have_their_own_routines) {

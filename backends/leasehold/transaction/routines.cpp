@@ -87,10 +87,16 @@ backend::failure routines_missing(const table_name& table,
 std::string routine_call(dialect kind, const table_name& table,
                          std::string_view routine, std::string_view arguments) {
   auto name = named_after(table, routine).quoted(quote_of(kind));
-  return (kind == dialect::postgres ? "select " + name
-          : kind == dialect::mysql  ? "call " + name
-                                    : "insert into " + name + " values ")
-         + '(' + std::string{arguments} + ')';
+  auto values = '(' + std::string{arguments} + ')';
+  if (kind == dialect::postgres)
+    return "select " + name + values;
+  if (kind == dialect::sqlite)
+    return "insert into " + name + " values " + values;
+  // With this setting, which is the default from MariaDB 11.6.2 on, a renewal
+  // after the transaction's first read would make the call fail. Only MariaDB
+  // 10.11.8 and later read the comment.
+  return "/*M!101108 set statement innodb_snapshot_isolation=OFF for */ call "
+         + name + values;
 }
 
 sql_text guard_sql(dialect kind, const table_name& table,
