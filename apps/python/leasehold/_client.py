@@ -101,6 +101,7 @@ class Clients:
 
     def __init__(self, url: str, options: c.Options) -> None:
         self.url, self._options = url, options
+        self.ttl: float = options.ttl
         self.is_in_memory = split_url(url)[0] == "memory"
         # Those with the same identity count as one holder of one store.
         self.identity = (id(self) if self.is_in_memory

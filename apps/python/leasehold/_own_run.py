@@ -88,8 +88,8 @@ class OwnRun:
 
     def __init__(self, handle: c_void_p) -> None:
         self._handle, self.is_released = handle, False
-        # Unlike `is_released`, this stays false if an interrupt cuts the
-        # release short.
+        # Unlike `is_released`, this stays false while a release that an
+        # interrupt has cut short is still to be repeated.
         self.has_ended = False
         self.is_granted = self.is_stopped = False
         #: Null until the library has told of the grant.
@@ -185,6 +185,15 @@ class OwnRun:
         left, reason = c_double(), c_char_p()
         self._call("leasehold_window", byref(left), byref(reason))
         return left.value, reason.value.decode() if reason.value else None
+
+    def is_over(self) -> bool:
+        """Whether the run has ended, or has lost its lease."""
+        if self.is_granted and not self.has_ended:
+            try:
+                self.window()
+            except Error:
+                return True
+        return self.has_ended
 
     def read(self, patience: Patience | None) -> bytes:
         state, size = c_void_p(), c_size_t()

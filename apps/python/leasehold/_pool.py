@@ -16,6 +16,7 @@ from . import _hooks as hooks
 from ._errors import Error, LeaseLost, Unavailable, error
 from ._green import is_readable, wait_and_close
 from ._hold import Hold
+from ._main_guard import is_repeating_script, missing_guard
 from ._run import (ABANDONED, FINISHED, FOR_EVER, ON_ANSWER, ON_LOSS, ON_STOP,
                    RETIRED, RETURNED, Grant, Patience, Prior, Request, Step)
 from ._signals import Handler
@@ -59,6 +60,8 @@ class PoolRequest(Request):
 
     @contextmanager
     def begin(self, task: object = None) -> Iterator["PoolRun"]:
+        if is_repeating_script():
+            raise missing_guard(self.name)
         run = PoolRun(variable("SOCKET"), self.is_dry_run)
         with ExitStack() as undo:
             for number in self._signals:

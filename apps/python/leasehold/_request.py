@@ -14,14 +14,20 @@ from typing import Iterator
 from . import _green as green
 from . import _library as c
 from ._client import Clients
-from ._errors import Error, Unavailable, error
+from ._errors import Error, LeaseHeld, Unavailable, error
 from ._log import WARNING, log
+from ._main_guard import is_repeating_script, missing_guard
 from ._own_run import OwnRun
 from ._run import ABANDONED, ON_ANSWER, Patience, Request, Step
 from ._term import holds
 
 REOPEN_SECONDS, WARNING_SECONDS = 1, 60
 STOPPED = "cancelled", "stopped before the work began"
+
+#: How long a child that imports its parent's script waits for a lock or a
+#: place, and for the answer whether a job is done.
+IMPORT_LOCK_SECONDS = 10
+IMPORT_JOB_SECONDS = 5
 
 #: For each process, thread, store and lock: the runs that have not ended, by
 #: their tasks.
@@ -51,11 +57,43 @@ def caller() -> object:
     return task or _thread.get_ident()
 
 
+class RunDuringImport(OwnRun):
+    """The run of a child of multiprocessing that imports its parent's script.
+
+    A script with a guard may set things up outside of it. So the child may
+    take turns at a lock, and may learn that a job is done. But it begins no
+    job, and never waits for long. The constructor limits `terms` to that.
+    """
+
+    def __init__(self, handle: c_void_p, name: str, terms: c.Terms,
+                 waits: bool) -> None:
+        super().__init__(handle)
+        self._name = name
+        self._is_job = not (terms.lock or terms.places)
+        if self._is_job:
+            terms.dry_run = True  # The refusal must not count as a run.
+        limit = IMPORT_JOB_SECONDS if self._is_job else IMPORT_LOCK_SECONDS
+        self._is_cut_short = waits and not 0 < terms.timeout <= limit
+        if self._is_cut_short:
+            terms.timeout = limit
+
+    def await_grant(self) -> None:
+        try:
+            super().await_grant()
+        except LeaseHeld as why:
+            if self._is_cut_short:
+                raise missing_guard(self._name) from None
+            raise missing_guard(self._name, why.code) from None
+        if self._is_job:
+            raise missing_guard(self._name)
+
+
 class OwnRequest(Request):
     def __init__(self, clients: Clients, work_id: str, terms: c.Terms) -> None:
         self._clients, self.name, self._terms = clients, work_id, terms
         self._work = c.text("work_id", work_id)
         self.address, self.has_time_limit = clients.url, bool(terms.time_limit)
+        self.ttl = clients.ttl
         # The library derives both from `every` and `once`. The wait for the
         # store to open and a dry run are in this package, and must follow.
         implied = terms.every or terms.once
@@ -106,7 +144,9 @@ class OwnRequest(Request):
     @contextmanager
     def begin(self, task: object = None) -> Iterator[OwnRun]:
         clients, terms, outer = self._clients, self._terms, self._step()
-        run = OwnRun(job := c_void_p())
+        job = c_void_p()
+        run = (RunDuringImport(job, self.name, terms, self._waits)
+               if is_repeating_script() else OwnRun(job))
         if (clients.is_stopped and clients.is_closed) or (
                 clients.terminated_in == os.getpid()
                 and not (terms.lock or outer)):
@@ -157,6 +197,7 @@ class OwnRequest(Request):
                             run.wait(ON_ANSWER)
                         run.release(ABANDONED, None, Patience(is_over=True))
             finally:
+                run.has_ended = True
                 client.runs.pop(run, None)
                 clients.announce()
                 holds.remove(run)
@@ -172,7 +213,7 @@ class OwnRequest(Request):
 def is_under_reader(reads: object) -> bool:
     """Whether a reader has started the caller, and may be waiting for it."""
     link = begun.get()
-    while link and (link.reads != reads or link.run.has_ended):
+    while link and (link.reads != reads or link.run.is_over()):
         link = link.before
     return link is not None
 
@@ -181,10 +222,10 @@ def is_nested(others: dict[object, set[OwnRun]], task: object) -> bool:
     """Whether the caller holds one of these runs of its thread itself."""
     if not task and not isinstance(caller(), int):
         # A wait without `await` blocks all tasks of the thread.
-        return any(others.values())
+        return not all(x.is_over() for own in others.values() for x in own)
     # A pool of threads may have begun a run for another of its callers.
     link = begun.get()
     runs = {*others.get(task, ()), *others.get(None, ())}
-    while link and link.run not in runs:
+    while link and (link.run not in runs or link.run.is_over()):
         link = link.before
     return link is not None

@@ -101,6 +101,7 @@ class Request:
 
     address = ""  #: of the store or the pool
     name = ""  #: the work ID, or the name of its semaphore
+    ttl = FOR_EVER  #: of a lease that this process renews itself
     has_time_limit = is_afresh = is_dry_run = is_pooled = is_place = False
 
     def is_prepared(self) -> bool:

@@ -21,7 +21,7 @@ function(leasehold_test_python name server)
 endfunction()
 
 leasehold_test_python(main sqlite test_arguments test_blocks test_pool
-  test_package test_turns)
+  test_package test_turns test_main_guard)
 leasehold_test_python(sqlite sqlite test_asyncio test_forks test_guide
   test_transactions test_db_clients test_unstored test_testing test_endings
   test_off_loop)

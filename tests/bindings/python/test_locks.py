@@ -3,6 +3,7 @@
 
 import asyncio
 import threading
+import time
 
 import leasehold
 import leasehold.testing
@@ -161,6 +162,28 @@ class Readers(HolderTest):
 
 
 class OnSqlite(HolderTest):
+    def test_whoever_has_lost_a_lease_waits_like_anybody(self):
+        other = self.open(holder="b")
+
+        def assert_waits():
+            with other.lock("w", timeout=LONG):
+                for shared in True, False:
+                    lock = self.leases.lock("w", shared=shared, timeout=0.1)
+                    began = time.monotonic()
+                    self.assertRaises(leasehold.LeaseHeld, lock.__enter__)
+                    self.assertGreater(time.monotonic() - began, 0.09)
+
+        self.leases = self.open(ttl=3)
+        for hold in (self.leases.lock("w", shared=True), self.leases.lock("w"),
+                     self.leases.hold("w")):
+            with self.assertRaises(leasehold.LeaseLost), hold as held:
+                self.world.break_lease()
+                with self.assertRaises(leasehold.LeaseLost):
+                    while not time.sleep(0.02):
+                        held.check()
+                assert_waits()
+            assert_waits()
+
     def test_the_sample_of_the_guide_runs(self):
         (sample,) = samples("docs/guides/locks.md", "python")
         self.assertEqual(self.output_of(sample), "order 7 is ours\n")
