@@ -4,6 +4,7 @@
 import asyncio
 import inspect
 import os
+import sys
 import threading
 import weakref
 from contextlib import ExitStack, asynccontextmanager, contextmanager
@@ -42,6 +43,8 @@ class CancelledByLoss(asyncio.CancelledError):
 class AsyncJob(BaseJob):
     """The lease of an `async with` block. A loss cancels the task, and the
     block then raises LeaseLost. The calls are those of Job."""
+
+    _is_async = True
 
     def __init__(self, request: Request, run: Run, grant: Grant) -> None:
         super().__init__(request, run, grant)
@@ -134,6 +137,26 @@ class AsyncJob(BaseJob):
         async with self._cancelling_first():
             state: bytes = await self._ask(self._state.read)
             return state
+
+    async def _renew(self) -> None:
+        async with self._cancelling_first():
+            await self._ask(self._run.renew)
+
+    async def _pause(self, seconds: float) -> None:
+        await asyncio.sleep(seconds)
+
+    async def _call_work(self, caller: str, function: Callable[..., object],
+                         *arguments: object) -> Any:
+        """Also notices an exit in a task that the function has started. That
+        leaves the loop, and asyncio.run cancels all tasks while it handles
+        the exit."""
+        try:
+            return await super()._call_work(caller, function, *arguments)
+        except asyncio.CancelledError as problem:
+            cancelled = problem
+        if isinstance(ending := sys.exception(), SystemExit):
+            self._note_exit_in(caller, ending)
+        raise cancelled
 
     async def _checkpoint(self, state: object) -> None:
         data = encode(state)
@@ -235,9 +258,9 @@ class AsyncJob(BaseJob):
             return
         left = self.window_left - LEAD_SECONDS
         if left <= 0:
-            self._loss = self._loss or ("lease_window_exhausted", (
+            self._cancel(self._note_loss(
+                "lease_window_exhausted",
                 f"{self.work_id!r} was not renewed in time; stop working"))
-            self._cancel(self._loss)
             self._task = None
         else:
             # Check again shortly before the window closes. If the process is
@@ -319,7 +342,6 @@ async def async_block(request: Request) -> AsyncIterator[AsyncJob]:
     with request.begin(asyncio.current_task()) as run:
         await await_event(run, ON_ANSWER)
         job = AsyncJob(request, run, await grant_of(request, run))
-        process = os.getpid()
         try:
             job.check()
             with job._cancelled_by_loss(request.has_time_limit):
@@ -330,13 +352,13 @@ async def async_block(request: Request) -> AsyncIterator[AsyncJob]:
                     if not job._is_done_at(ending):
                         raise
                 await job._let_calls_start()
-            if os.getpid() != process:
+            if os.getpid() != job._process:
                 return
             job._last_commit.let_connection_go()
             await job._ask(job._check_end)
             job._check_last_call()
         except BaseException as cause:
-            if os.getpid() == process:
+            if os.getpid() == job._process:
                 job._last_commit.let_connection_go()
                 await job._ask(job._end, cause, is_last=True)
             raise

@@ -7,11 +7,16 @@ its end without an event loop.
 
 from collections.abc import AsyncGenerator, Awaitable, Generator
 from types import CoroutineType
-from typing import Any, Callable, Coroutine, TypeVar
+from typing import Any, Callable, Coroutine, Iterable, TypeVar
 
 T = TypeVar("T")
 
 CO_COROUTINE = 0x80  # As in `inspect`, which takes long to import.
+
+#: The classes that the pools of multiprocessing return, also through a
+#: manager: from `apply_async` and `map_async`, and from `imap`.
+PROMISES = "ApplyResult", "AutoProxy[AsyncResult]"
+LAZY_RESULTS = "IMapIterator", "IteratorProxy"
 
 
 class NotRun(TypeError):
@@ -51,11 +56,67 @@ async def call(caller: str, is_async: bool, function: Callable[..., Any],
             "that nothing awaits; " + (
                 "write `await` before the call in it" if is_async else
                 "write `await leases.run_async(...)`, or `async with`"))
-    # Those of threads are not awaitable, and their module is slow to import.
-    if hasattr(type(result), "set_running_or_notify_cancel"):
-        raise NotRun(f"the function of {caller} has returned a future that "
-                     "nothing waits for; return its .result()")
-    if isinstance(result, (Generator, AsyncGenerator)):
-        raise NotRun(f"the function of {caller} has returned a generator, "
-                     "whose code has not run; remove its `yield`")
+    if advice := advice_on(result) or advice_on_members(result):
+        raise NotRun(f"the function of {caller} has returned {advice}")
     return result
+
+
+def is_future(kind: type) -> bool:
+    # Those of threads are not awaitable, and their module is slow to import.
+    return (hasattr(kind, "set_running_or_notify_cancel")
+            or hasattr(kind, "_asyncio_future_blocking"))
+
+
+def is_of_multiprocessing(kind: type, names: tuple[str, ...]) -> bool:
+    return any(x.__name__ in names and x.__module__.startswith("multiprocess")
+               for x in kind.__mro__)
+
+
+def is_lazy(kind: type) -> bool:
+    """Whether it is an iterator that calls a function, or may wrap one that
+    does. Others, such as cursors and files, only hold results."""
+    if kind.__module__ == "itertools":
+        return kind.__name__ not in ("count", "repeat")
+    return issubclass(kind, (map, filter, zip, enumerate))
+
+
+def advice_on(result: object) -> str:
+    """Describes a result that stands for work which is still to be done, and
+    says what to do. It is empty for other results."""
+    kind = type(result)
+    if is_future(kind):
+        return "a future that nothing waits for; return its .result()"
+    if is_of_multiprocessing(kind, PROMISES):
+        return ("a result of multiprocessing that nothing waits for; return "
+                "its .get()")
+    if isinstance(result, (Generator, AsyncGenerator)):
+        return ("a generator, whose code has not run; remove its `yield`, or "
+                "pass it to list()")
+    if is_lazy(kind) or is_of_multiprocessing(kind, LAZY_RESULTS):
+        return (f"a lazy {kind.__name__}, whose results nothing waits for; "
+                "pass it to list()")
+    return ""
+
+
+def advice_on_members(result: object) -> str:
+    """The same for a collection, such as the futures of a batch. Members that
+    have succeeded pass, since the function may have waited for them."""
+    if isinstance(result, dict):
+        members: Iterable[Any] = result.values()
+    elif isinstance(result, (list, tuple, set)):
+        members = result
+    else:
+        return ""
+    for kind in set(map(type, members)):
+        own: Iterable[Any] = (x for x in members if type(x) is kind)
+        if kind is CoroutineType and any(x.cr_frame for x in own):
+            return "coroutines that nothing awaits; await each"
+        if is_future(kind) and not all(
+                x.done() and not (x.cancelled() or x.exception())
+                for x in own):
+            return "futures that have not succeeded; wait for each .result()"
+        if is_of_multiprocessing(kind, PROMISES) and not all(
+                x.ready() and x.successful() for x in own):
+            return ("results of multiprocessing that have not succeeded; call "
+                    ".get() on each")
+    return ""

@@ -1,14 +1,40 @@
 # SPDX-License-Identifier: Apache-2.0
 """Begins and ends the transactions of `each` on the user's connection."""
 
+import time
 from collections.abc import Awaitable
+from contextlib import suppress
 from functools import partial
 from importlib import import_module
-from typing import Any, Callable
+from typing import Any, Callable, NamedTuple
 
 from ._drivers import Asyncpg, Driver
 from ._errors import error
 from ._frameworks import Django, driver_of, is_peewee
+from ._ledger import Ledger
+from ._transaction import first_line_of, routine_of
+from ._write_lock import take_write_lock
+
+ADVICE_ON_SQLITE = ("on SQLite no lease is renewed during a transaction, so "
+                    "each call of job.each must be shorter than the ttl; "
+                    "raise ttl, or make the calls shorter")
+
+
+class Mark(NamedTuple):
+    """Something that lasts only as long as its transaction. Without it,
+    `require` fails with an error that quotes MARK, in any language."""
+
+    put: str
+    require: str
+
+
+MARK = "leasehold_item"
+SAVEPOINT = Mark(f"savepoint {MARK}", f"release savepoint {MARK}")
+#: After a savepoint, PostgreSQL would not let the item set its isolation.
+SETTING = Mark("set local leasehold.item = 1",
+               "select cast(coalesce(nullif(current_setting("
+               f"'leasehold.item', true), ''), '{MARK}') as int)")
+MARKS = {"sqlite": SAVEPOINT, "mysql": SAVEPOINT, "postgresql": SETTING}
 
 
 class Undo(Exception):
@@ -61,9 +87,19 @@ def opener_of(db: Any, is_async: bool) -> Callable[[], Any] | None:
 class Transactions:
     """One transaction after another."""
 
-    def __init__(self, db: Any, is_async: bool) -> None:
-        self._db, self._opener = db, opener_of(db, is_async)
+    def __init__(self, db: Any, ledger: Ledger, table: str | None) -> None:
+        self._db = db
+        self._ledger = ledger
+        self._table = table
+        self._opener = opener_of(db, ledger.is_async)
         self._open: Any = None
+        self._dialect = ""
+        # Whether the leases are in this database.
+        self._is_shared = ledger.job._grant.store != "memory" or bool(table)
+        # Since when the open transaction has SQLite's write lock.
+        self._locked_at: float | None = None
+        # Whether the driver or a framework believes that it has begun one.
+        self._expects_transaction = False
 
     def driver(self) -> Driver:
         driver = driver_of(self._db)
@@ -71,6 +107,8 @@ class Transactions:
         return driver
 
     async def begin(self) -> None:
+        """On a server, the next statement may be what begins the transaction.
+        Call `roll_back` also if this raises."""
         if self._opener:
             manager = self._opener()
             if hasattr(manager, "__aenter__"):
@@ -78,13 +116,53 @@ class Transactions:
             else:
                 manager.__enter__()
             self._open = manager
+        driver = self.driver()
+        below = await driver.connect()
+        self._dialect = driver.dialect
+        if self._dialect != "sqlite":
+            return
+        await self.refuse_autocommit()
+        self._expects_transaction = below.has_begun()
+        if self._is_shared:
+            # This refuses another kind of store before anything is committed.
+            routine_of(self._ledger.job._grant, self._table)
+            self._ledger.job._advice_on_loss = ADVICE_ON_SQLITE
+            await take_write_lock(below, self._ledger)
+            self._locked_at = time.monotonic()
+        elif not below.has_begun():
+            await below.send("begin immediate")
+
+    async def mark(self) -> None:
+        """Call it before the item. The statement also makes a driver begin the
+        transaction, so that a savepoint of the item lies inside."""
+        if self._dialect in MARKS:
+            await self.driver().send(MARKS[self._dialect].put)
+
+    async def has_mark(self) -> bool:
+        """Whether the transaction is still the one that `mark` has seen."""
+        try:
+            if self._dialect in MARKS:
+                await self.driver().send(MARKS[self._dialect].require)
+        except Exception as problem:
+            if MARK not in first_line_of(problem):
+                raise
+            return False
+        return True
 
     async def commit(self) -> None:
+        self._note_end()
         if self._opener:
             return await self._leave(None, None, None)
         await settle(self._db.commit())
 
     async def roll_back(self) -> None:
+        if self._expects_transaction:
+            # SQLite fails a rollback without one, and sqlite3 would then
+            # commit each later statement by itself.
+            with suppress(Exception):
+                if not (below := await self.driver().connect()).has_begun():
+                    await below.send("begin")
+        self._note_end()
         if self._opener:
             return await self._leave(Undo, Undo(), None)
         await settle(self._db.rollback())
@@ -95,6 +173,13 @@ class Transactions:
         if not self._opener:
             driver = self.driver()
             await driver.prepare_async(driver.refuse_autocommit)
+
+    def _note_end(self) -> None:
+        self._expects_transaction = False
+        if self._locked_at is not None:
+            held = time.monotonic() - self._locked_at
+            self._ledger.job._turns.note_held(held)
+            self._locked_at = None
 
     async def _leave(self, *ending: object) -> None:
         manager, self._open = self._open, None

@@ -3,12 +3,13 @@
 
 import sys
 from contextlib import closing, contextmanager, suppress
+from itertools import chain
 from typing import Any, Callable, Iterator
 
 from . import _sqlite as sqlite
 from ._errors import Error, error
 from ._library import library
-from ._transaction import Call
+from ._transaction import Call, lacks_snapshot_setting
 
 
 def autocommit_refusal(remedy: str) -> Error:
@@ -20,8 +21,8 @@ def autocommit_refusal(remedy: str) -> Error:
 class Driver:
     """Wraps a PEP 249 connection, or its asynchronous counterpart.
 
-    The connection belongs to the user. Only `prepare` and `execute`, which run
-    inside the user's call, may send anything on it.
+    The connection belongs to the user. Only calls that run inside one of the
+    user's, such as `prepare`, `execute` and `send`, may send anything on it.
     """
 
     dialect = ""
@@ -78,6 +79,14 @@ class Driver:
         check()
 
     def execute(self, call: Call) -> None:
+        try:
+            self.execute_once(call)
+        except Exception as problem:
+            if not lacks_snapshot_setting(problem):
+                raise
+            self.execute_once(call._replace(prefix=""))
+
+    def execute_once(self, call: Call) -> None:
         with closing(self.db.cursor()) as cursor:
             cursor.execute(*call.render(self.dialect, self.marks))
 
@@ -92,8 +101,28 @@ class Driver:
     async def execute_async(self, call: Call) -> None:
         if not self.is_async:
             return self.execute(call)
-        async with self.db.cursor() as cursor:
-            await cursor.execute(*call.render(self.dialect, self.marks))
+        try:
+            await self.send(*call.render(self.dialect, self.marks))
+        except Exception as problem:
+            if not lacks_snapshot_setting(problem):
+                raise
+            call = call._replace(prefix="")
+            await self.send(*call.render(self.dialect, self.marks))
+
+    async def send(self, text: str, *values: Any) -> None:
+        """Runs a statement. `values` is nothing, or the tuple of its values.
+        On a blocking connection this never suspends."""
+        if self.is_async:
+            async with self.db.cursor() as cursor:
+                await cursor.execute(text, *values)
+        else:
+            with closing(self.db.cursor()) as cursor:
+                cursor.execute(text, *values)
+
+    async def connect(self) -> "Driver":
+        """Returns the driver below all frameworks. Until this call, `dialect`
+        may be unknown."""
+        return self
 
 
 class AutocommitProbe:
@@ -160,9 +189,8 @@ class Asyncpg(Driver):
     def has_begun(self) -> bool:
         return not self.db.is_closed() and bool(self.db.is_in_transaction())
 
-    async def execute_async(self, call: Call) -> None:
-        text, values = call.render(self.dialect, self.marks)
-        await self.db.execute(text, *values)
+    async def send(self, text: str, *values: Any) -> None:
+        await self.db.execute(text, *chain(*values))
 
 
 class PyMySql(Driver):

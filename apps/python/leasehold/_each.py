@@ -7,7 +7,7 @@ from contextlib import suppress
 from typing import Any, Callable, Iterator, NamedTuple, Sequence
 
 from . import _library as c
-from ._calls import NotRun, call
+from ._calls import NotRun
 from ._crews import Crew, Outcome, Part
 from ._errors import Error, Interrupted, LeaseLost, Stopped, error
 from ._keys import in_order
@@ -170,9 +170,10 @@ class Walk:
             "each", self._options.name,
             [self._progress.keys[i] for i in part]))
         with scope:
-            await call("job.each", self._ledger.is_async, self._function,
-                       [self._items[i] for i in part] if self._options.batch
-                       else self._items[part[0]])
+            await self._job._call_work(
+                "job.each", self._function,
+                [self._items[i] for i in part] if self._options.batch
+                else self._items[part[0]])
         if scope.prefix:
             self._ledger.check_end_of(scope)
             self._prefixes[part[0]] = scope.prefix
@@ -207,11 +208,14 @@ class Walk:
         # These two may also be about another lease, which the call has taken.
         elif (not isinstance(problem, (LeaseLost, Stopped))
               or self._may_go_on()):
-            first, last = (self._progress.keys[part[i]] for i in (0, -1))
-            keys = repr(first) + f" to {last!r}" * (len(part) > 1)
+            keys = self._keys_of(part)
             with suppress(AttributeError):  # It may be a frozen dataclass.
                 problem.add_note(f"job.each was at {keys}")
             self._failures.append((keys, problem))
+
+    def _keys_of(self, part: Part) -> str:
+        first, last = (self._progress.keys[part[i]] for i in (0, -1))
+        return repr(first) + f" to {last!r}" * (len(part) > 1)
 
     def _group(self) -> "ExceptionGroup[Exception]":
         total = len(self._items)
@@ -229,9 +233,15 @@ class WalkInTransactions(Walk):
                  function: Callable[[Any], object], options: Options) -> None:
         from ._commits import Transactions
         super().__init__(ledger, items, function, options)
-        self._db = Transactions(options.transaction, ledger.is_async)
+        self._db = Transactions(options.transaction, ledger, options.table)
         # The last transaction has got its checkpoint, but no commit.
         self._has_undone_checkpoint = False
+
+    async def run(self, keys: list[Any], entry: str) -> None:
+        try:
+            await super().run(keys, entry)
+        finally:
+            self._job._advice_on_loss = ""
 
     async def _announce(self) -> None:
         await self._transact(())
@@ -252,15 +262,13 @@ class WalkInTransactions(Walk):
         ledger, db = self._ledger, self._db
         progress = self._progress.plus(part)
         book = ledger.take_book().with_each(self._entry, progress)
-        state, self._has_undone_checkpoint = book.encode(), False
-        try:
-            await db.begin()
-        except Exception as problem:
-            self._halt = problem  # It would be the same for each part.
-            raise
+        state = book.encode()
+        self._has_undone_checkpoint = False
+        await self._begin(part)
         try:
             if part:
                 await super()._work(part)
+                await self._refuse_ended_transaction(part)
             self._has_undone_checkpoint = True
             await self._job._checkpoint_in(db.driver(), state,
                                            self._options.table)
@@ -276,15 +284,39 @@ class WalkInTransactions(Walk):
             await self._undo(problem, state)
             raise
 
+    async def _begin(self, part: Part) -> None:
+        try:
+            await self._db.begin()
+            if part:
+                await self._db.mark()
+        except BaseException as problem:
+            self._halt = problem  # It would be the same for each part.
+            with suppress(Exception):
+                await self._db.roll_back()
+            raise
+
+    async def _refuse_ended_transaction(self, part: Part) -> None:
+        if not await self._db.has_mark():
+            self._halt = error(
+                "invalid_argument",
+                f"the call of {self._title} for {self._keys_of(part)} has "
+                "ended its transaction, so the next attempt repeats what it "
+                "may have committed; remove its commit or rollback, and "
+                "whatever commits by itself, such as `with connection`, "
+                "executescript, or DDL on MySQL")
+            raise self._halt
+
     async def _undo(self, problem: BaseException, state: bytes) -> None:
         """Rolls back, and halts unless only this part has failed."""
         from ._commits import is_refusal
-        ledger, self._halt = self._ledger, problem
+        ledger = self._ledger
+        must_halt = problem is self._halt or (
+            self._has_undone_checkpoint and isinstance(problem, Error))
+        self._halt = problem
         with suppress(Exception):
             await self._db.roll_back()
             # A hook that runs after a commit may raise the same error.
             if ledger.is_in_doubt and is_refusal(problem):
                 ledger.is_in_doubt = await self._job._read() == state
-            if not (ledger.is_in_doubt or self._has_undone_checkpoint
-                    and isinstance(problem, Error)):
+            if not (ledger.is_in_doubt or must_halt):
                 self._halt = None

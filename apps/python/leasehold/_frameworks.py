@@ -56,6 +56,16 @@ class Django(Driver):
                 self.db.set_rollback(True)
             raise
 
+    async def send(self, text: str, *values: Any) -> None:
+        self.db.validate_no_broken_transaction()
+        below = await self.connect()
+        with self.db.wrap_database_errors:
+            await below.send(text, *values)
+
+    async def connect(self) -> Driver:
+        self.db.ensure_connection()
+        return driver_of(self.db.connection)
+
 
 #: For each connection of SQLAlchemy: how the transaction of its last
 #: checkpoint has ended. The list is empty until then.
@@ -128,15 +138,31 @@ class Alchemy(Driver):
         # so it should be the last statement.
         if hasattr(self._blocking, "flush"):
             self._blocking.flush()
-        name = connection_of(self._blocking).dialect.name
-        self.dialect = name.replace("mariadb", "mysql")
+        self._connect()
         if self.dialect not in STATEMENTS:
             raise error("invalid_argument",
                         f"{self.dialect} has no checkpoint routine; call "
                         "job.checkpoint after the commit")
         super().check()
 
-    def execute(self, call: Call) -> None:
+    def _connect(self) -> None:
+        self.connection = connection_of(self._blocking)
+        self.dialect = self.connection.dialect.name.replace("mariadb", "mysql")
+
+    async def connect(self) -> Driver:
+        await self.prepare_async(self._connect)
+        below = self.connection.connection.driver_connection
+        unknown = Sqlite if self.dialect == "sqlite" else Driver
+        return find_driver(below) or unknown(below)
+
+    async def send(self, text: str, *values: Any) -> None:
+        def send_blocking() -> None:
+            connection = connection_of(self._blocking)
+            connection.exec_driver_sql(text, *values).close()
+
+        await self.prepare_async(send_blocking)
+
+    def execute_once(self, call: Call) -> None:
         text, (work, token, state) = call.render(self.dialect, self.marks)
         hidden = (HiddenText(state) if isinstance(state, str)
                   else HiddenBytes(state))

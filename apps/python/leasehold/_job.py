@@ -3,13 +3,14 @@
 
 import json
 import os
+import time
 from contextlib import contextmanager, suppress
 from functools import cached_property
 from typing import (TYPE_CHECKING, Any, Callable, Iterable, Iterator, Literal,
                     TypeVar)
 
 from . import _hooks as hooks
-from ._calls import to_end
+from ._calls import call, to_end
 from ._errors import Error, Interrupted, LeaseLost, Stopped, error
 from ._last_commit import LastCommit
 from ._library import in_seconds
@@ -18,6 +19,7 @@ from ._run import (ABANDONED, FINISHED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED,
                    RETURNED, WITHOUT_ROUTINES, Grant, Patience, Request, Run)
 from ._state import State
 from ._term import holds
+from ._turns import Turns
 
 if TYPE_CHECKING:
     from datetime import datetime, timedelta
@@ -29,6 +31,8 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 
 ENDED = "lease_expired", "the block of this job has ended; stop working"
+#: The codes of a lease that was lost for lack of renewals.
+RUN_OUT = "lease_window_exhausted", "lease_expired"
 
 to_json = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
 
@@ -48,11 +52,18 @@ def is_interruption(cause: BaseException) -> bool:
     return isinstance(cause, Interrupted)
 
 
+def is_clean_exit(ending: SystemExit) -> bool:
+    """Whether it reports no failure. A process keeps 8 bits of its code."""
+    code = ending.code
+    return code % 256 == 0 if isinstance(code, int) else not code
+
+
 class BaseJob:
     """What Job and AsyncJob share."""
 
     #: What `each` and `step` share, from the first call of either.
     _ledger: "Ledger | None" = None
+    _is_async = False
 
     def __init__(self, request: Request, run: Run, grant: Grant) -> None:
         self.work_id = grant.work_id
@@ -66,6 +77,10 @@ class BaseJob:
         # Why the run has failed, unless it was stopped.
         self._failure: str | None = None
         self._loss: tuple[str, str] | None = None
+        # What to do if the lease now runs out, where the job knows the cause.
+        self._advice_on_loss = ""
+        self._turns = Turns(request.ttl)
+        self._process = os.getpid()
         # What the block has said of its work.
         self._mode = RETURNED
         # The reason of the stop, once the block has read it.
@@ -178,8 +193,39 @@ class BaseJob:
             if not self._loss:
                 return self._run.window()
         except LeaseLost as why:
-            self._loss = self._loss or (why.code, str(why))
+            self._note_loss(why.code, str(why))
         return 0, "lost"
+
+    def _note_loss(self, code: str, text: str) -> tuple[str, str]:
+        """Keeps the first cause of the loss, and returns it."""
+        if self._advice_on_loss and code in RUN_OUT:
+            text = (f"{self.work_id!r} was not renewed in time; "
+                    f"{self._advice_on_loss}")
+        self._loss = self._loss or (code, text)
+        return self._loss
+
+    async def _call_work(self, caller: str, function: Callable[..., object],
+                         *arguments: object) -> Any:
+        """Calls the function of an item or a step."""
+        try:
+            return await call(caller, self._is_async, function, *arguments)
+        except SystemExit as ending:
+            self._note_exit_in(caller, ending)
+            raise
+
+    def _note_exit_in(self, caller: str, ending: SystemExit) -> None:
+        """Turns an exit with 0 into a failure, since each later start would
+        end at the same place. It stays as it is in a forked child, after the
+        job's last word, and at a stop, whose handler may be what exits."""
+        if (is_clean_exit(ending) and os.getpid() == self._process
+                and self._mode == RETURNED and self._status()[1] != "stop"):
+            self._failure = (
+                f"the function of {caller} has called sys.exit() before "
+                f"{self.work_id!r} was done; let it return, or catch "
+                "SystemExit in it")
+            # Python prints such a code, and exits with 1.
+            ending.code = f"leasehold: {self._failure}"
+            ending.args = (ending.code,)
 
     def _store(self, state: bytes, patience: Patience | None) -> None:
         hooks.active.on_checkpoint(self)
@@ -337,9 +383,11 @@ class Job(BaseJob):
         `key` it is the item. So many `workers` run as threads, and a crash
         repeats at most one call for each. With `batch`, `fn` gets lists.
 
-        `transaction` is the connection to which `fn` writes without a commit.
-        Each call is committed with its checkpoint, or rolled back, and so
-        takes effect exactly once. `table` is as in `checkpoint_in`.
+        `transaction` is the connection to which `fn` writes. Each call gets a
+        transaction, which it must not end. That is committed with the call's
+        checkpoint, or rolled back, so the call takes effect exactly once. On
+        SQLite, a call must be shorter than the ttl. `table` is as in
+        `checkpoint_in`.
 
         This returns only if all items are done. After a failed call the others
         go on, until 100 have failed, and an ExceptionGroup is raised. At a
@@ -389,7 +437,7 @@ class Job(BaseJob):
         return self._ledger or self._keep(
             Ledger(self, False, BlockingLock(), Threads))
 
-    # The ledger awaits these three, which block instead of suspending.
+    # The ledger awaits these, which block instead of suspending.
 
     async def _checkpoint(self, state: object) -> None:
         self._store(encode(state), None)
@@ -401,6 +449,12 @@ class Job(BaseJob):
     async def _read(self) -> bytes:
         return self.raw_state
 
+    async def _renew(self) -> None:
+        self._run.renew(Patience())
+
+    async def _pause(self, seconds: float) -> None:
+        time.sleep(seconds)
+
 
 @contextmanager
 def block(request: Request) -> Iterator[Job]:
@@ -409,7 +463,6 @@ def block(request: Request) -> Iterator[Job]:
     with request.begin() as run:
         run.wait(ON_ANSWER)
         job = Job(request, run, run.grant())
-        process = os.getpid()
         try:
             job.check()
             try:
@@ -418,7 +471,7 @@ def block(request: Request) -> Iterator[Job]:
                 # `Hold` lets the exception go on after the release.
                 if not job._is_done_at(ending):
                     raise
-            if os.getpid() != process:
+            if os.getpid() != job._process:
                 return
             job._last_commit.let_connection_go()
             job._check_end(Patience())

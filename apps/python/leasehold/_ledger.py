@@ -8,13 +8,13 @@ from typing import (TYPE_CHECKING, Any, AsyncContextManager, Callable,
                     Iterator, Protocol)
 
 from ._book import Book, read_book
-from ._calls import call
 from ._crews import Crew, Work
 from ._errors import error, interrupted
 from ._keys import to_json
 from ._run import Grant, Request, Run
 from ._scopes import Scope
 from ._term import holds
+from ._turns import Turns
 
 if TYPE_CHECKING:
     from ._drivers import Driver
@@ -27,6 +27,8 @@ class Host(Protocol):
     _grant: Grant
     _request: Request
     _run: Run
+    _turns: Turns
+    _advice_on_loss: str
 
     @property
     def raw_state(self) -> bytes: ...
@@ -35,6 +37,11 @@ class Host(Protocol):
     def check(self) -> None: ...
     async def _checkpoint(self, state: object) -> None: ...
     async def _read(self) -> bytes: ...
+    async def _renew(self) -> None: ...
+    async def _pause(self, seconds: float) -> None: ...
+
+    async def _call_work(self, caller: str, function: Callable[..., object],
+                         *arguments: object) -> Any: ...
 
     async def _checkpoint_in(self, driver: "Driver", state: object,
                              table: str | None) -> None: ...
@@ -157,7 +164,7 @@ class Ledger:
             self.obey()
             scope = Scope(self, lambda: ("step", name))
             with scope:
-                result = await call("job.step", self.is_async, function)
+                result = await self.job._call_work("job.step", function)
             self.check_end_of(scope)
             stored = self._encode(name, result)
             inner = (scope.prefix,) if scope.prefix else ()

@@ -12,6 +12,11 @@ STATEMENTS = {
     "postgresql": ('select "{}"(cast({} as text), cast({} as bigint), '
                    'cast({} as bytea))'),
     "mysql": "call `{}`(unhex({}), {}, unhex({}))"}
+#: With this setting, which is the default from MariaDB 11.6.2 on, a renewal
+#: after the transaction's first read would make the call fail. Only MariaDB
+#: 10.11.8 and later read the prefix.
+SNAPSHOT_SETTING = "innodb_snapshot_isolation"
+WITHOUT_SNAPSHOT = f"/*M!101108 set statement {SNAPSHOT_SETTING}=OFF for */ "
 FENCED = "the lease token is superseded or released"
 
 
@@ -20,6 +25,8 @@ class Call(NamedTuple):
     work_id: str
     token: int
     state: bytes
+    #: What precedes the statement on MariaDB and MySQL.
+    prefix: str = WITHOUT_SNAPSHOT
 
     def render(self, dialect: str, marks: tuple[str, ...]
                ) -> tuple[str, tuple[str, int, bytes | str]]:
@@ -32,7 +39,18 @@ class Call(NamedTuple):
         # MySQL gets both values in hex, which no character set conversion can
         # change.
         work_id, state = self.work_id.encode().hex(), self.state.hex()
-        return text, (work_id, self.token, state)
+        return self.prefix + text, (work_id, self.token, state)
+
+
+def lacks_snapshot_setting(problem: Exception) -> bool:
+    """Whether the server has refused the prefix, as some versions of MariaDB
+    from 11.0 to 11.4.1 do. The transaction is then unharmed."""
+    return SNAPSHOT_SETTING in first_line_of(problem)
+
+
+def first_line_of(problem: Exception) -> str:
+    """Later lines may quote the statement, and the checkpoint's state."""
+    return str(problem).partition("\n")[0]
 
 
 def routine_of(grant: Grant, table: str | None) -> str:
@@ -55,9 +73,7 @@ def routine_of(grant: Grant, table: str | None) -> str:
 def refusal_in(problem: Exception) -> str:
     """Returns why the routine has refused the call. The result is empty for
     any other error, such as a deadlock, which is the caller's to handle."""
-    # Use only the first line of the error, because later lines may quote the
-    # checkpoint's state.
-    line = str(problem).partition("\n")[0]
+    line = first_line_of(problem)
     if FENCED in line:
         return FENCED
     return line if "not exist" in line or "no such" in line else ""

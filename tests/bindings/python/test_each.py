@@ -6,7 +6,11 @@ import concurrent.futures
 import contextlib
 import datetime
 import enum
+import itertools
+import multiprocessing.pool
 import pathlib
+import sqlite3
+import sys
 import threading
 import unittest
 import uuid
@@ -195,6 +199,57 @@ class BothWays:
         for result in object(), float("nan"):
             self.assertRaisesRegex(TypeError, "'s' has run", self.attempt,
                                    lambda job: job.step("s", lambda: result))
+
+    def test_a_result_that_stands_for_undone_work_is_refused(self):
+        pool = self.enterContext(multiprocessing.pool.ThreadPool(1))
+        go = threading.Event()
+        self.addCleanup(go.set)
+        pending = pool.apply_async(go.wait, [LONG])
+        for result, advice in (
+                (map(abs, [1]), "list"), (filter(abs, [1]), "list"),
+                (zip(map(abs, [1])), "list"),
+                (itertools.starmap(abs, [[1]]), "list"),
+                (pool.imap_unordered(abs, [1]), "list"),
+                (pending, "get"), (pool.map_async(abs, [1]), "get"),
+                ([None, pending], "get"),
+                ({1: concurrent.futures.Future()}, "result")):
+            for work in (lambda job: job.each([1], lambda _: result),
+                         lambda job: job.step("s", lambda: result),
+                         lambda job: result):
+                self.assertRaisesRegex(TypeError, rf"returned .*{advice}\(\)",
+                                       self.attempt, work)
+        self.assertEqual(self.found().state["done"], 0)
+
+    def test_a_result_of_finished_work_passes(self):
+        from celery import Celery
+        db = self.enterContext(contextlib.closing(sqlite3.connect(":memory:")))
+        with multiprocessing.pool.ThreadPool(1) as pool:
+            (finished := pool.apply_async(abs, [1])).wait(LONG)
+        (future := concurrent.futures.Future()).set_result(1)
+        results = [db.execute("select 1"), Celery().AsyncResult("id"),
+                   [finished, future]]
+        self.assertTrue(self.each(range(3), results.__getitem__))
+
+    def test_an_exit_with_0_in_an_item_or_a_step_fails_the_run(self):
+        for code in None, 0, 256:
+            def leave(*_):
+                sys.exit(code)
+
+            for work in (lambda job: job.each([1], leave),
+                         lambda job: job.each([1, 2], leave, workers=2),
+                         lambda job: job.step("s", leave)):
+                with self.assertRaises(SystemExit) as caught:
+                    self.attempt(work)
+                self.assertIn("sys.exit()", str(caught.exception.code))
+
+    def test_an_exit_after_a_stop_or_the_last_word_keeps_its_code(self):
+        for act in lambda job: self.leases.stop(), lambda job: job.complete():
+            with self.assertRaises(SystemExit) as caught:
+                self.attempt(lambda job: job.each(
+                    [1], lambda _: (act(job), sys.exit(0))))
+            self.assertEqual(caught.exception.code, 0)
+            self.store.restart()
+        self.assertTrue(self.found().prior.completed)
 
 
 class Blocking(BothWays, StoreTest):

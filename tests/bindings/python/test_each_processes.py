@@ -176,6 +176,35 @@ class Processes(HolderTest):
         self.assertEqual(self.last_run()["ending"], "stopped")
         self.assertEqual(self.successor().state["done"], 2)
 
+    def test_an_exit_in_an_item_or_a_step_is_a_failure_of_the_script(self):
+        own, under_run = [], [worlds.PROGRAM, "run", "w", "--afresh", "--"]
+        for words, code in (
+                (own, 'leasehold.open().run("w", afresh=True, '
+                      "fn=lambda job: job.each([0], sys.exit))"),
+                (under_run, """
+                    with leasehold.current_job() as job:
+                        job.step("s", sys.exit)"""),
+                (own, """
+                    async def leave():
+                        sys.exit()
+                    asyncio.run(leasehold.open().run_async(
+                        "w", afresh=True, fn=lambda job: job.each(
+                            [0], lambda _: asyncio.gather(leave()))))""")):
+            got = subprocess.run(
+                words + self.python(code), env=self.environment(), text=True,
+                capture_output=True, timeout=LONG)
+            self.assertEqual((got.returncode, self.last_run()["ending"]),
+                             (1, "failed"), got.stderr)
+            self.assertIn("has called sys.exit()", got.stderr)
+
+    def test_a_child_that_an_item_has_forked_may_exit(self):
+        self.output_of("""
+            def convert(_):
+                if not os.fork():
+                    sys.exit()
+                assert os.wait()[1] == 0
+            leasehold.open().run("w", lambda job: job.each([1], convert))""")
+
     def test_list_shows_the_progress_from_the_first_item_on(self):
         def look(_):
             seen.append(self.world.run("list").out)

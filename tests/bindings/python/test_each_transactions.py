@@ -4,8 +4,11 @@
 import asyncio
 import contextlib
 import inspect
+import itertools
 import sqlite3
+import time
 import unittest
+from unittest import mock
 
 import aiomysql
 import aiosqlite
@@ -19,11 +22,17 @@ import pymysql
 import sqlalchemy
 import worlds
 from django.db import transaction
-from holders import LONG, HolderTest
+from holders import LONG, HolderTest, meanwhile
+from leasehold._calls import to_end
+from leasehold._transaction import Call
 from leasehold.testing import Store
 from playhouse import db_url
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
 from sqlalchemy.orm import Session, scoped_session, sessionmaker
+
+#: MariaDB has this default from 11.6.2 on.
+SNAPSHOT_ISOLATION = ("set sql_notes = 1 "
+                      "/*M!101108 , innodb_snapshot_isolation = ON */")
 
 
 def through_cursor(db):
@@ -38,7 +47,15 @@ async def settled(result):
     return await result if inspect.isawaitable(result) else result
 
 
-class Transactions(HolderTest):
+def savepoint_of(db):
+    """The driver's own way to nest a transaction, if it has one."""
+    for name in "begin_nested", "atomic", "transaction":
+        if callable(getattr(db, name, None)):
+            return getattr(db, name)()
+    return contextlib.nullcontext()
+
+
+class WithTable(HolderTest):
     def setUp(self):
         super().setUp()
         self.url = self.world.url.partition("?")[0]
@@ -102,6 +119,38 @@ class Transactions(HolderTest):
         await engine.dispose()
         yield through_cursor(self.engine.raw_connection())
 
+    def in_each_way(self, check):
+        """Calls `check(db, execute, run)` for each connection and an empty
+        table. `run(fn)` runs a job whose items 0 and 1 call the coroutine
+        `fn`, which may await `execute`."""
+        def check_way(db, execute, hold):
+            def run(fn, **options):
+                hold(db, fn, afresh=True, **options)
+
+            self.sql(f"delete from {self.table}")
+            with self.subTest(type(db)):
+                check(db, lambda sql: settled(execute(sql)), run)
+
+        def hold_blocking(db, fn, **options):
+            self.leases.run(next(names), lambda job: job.each(
+                range(2), lambda n: to_end(fn(job, n)), transaction=db),
+                **options)
+
+        def hold_async(db, fn, **options):
+            loop.run(self.leases.run_async(next(names), lambda job: job.each(
+                range(2), lambda n: fn(job, n), transaction=db), **options))
+
+        names = map(str, itertools.count())
+        for db, execute in self.blocking_ways():
+            with contextlib.closing(db):
+                check_way(db, execute, hold_blocking)
+        loop, ways = self.enterContext(asyncio.Runner()), self.async_ways()
+        while way := loop.run(settled(anext(ways, None))):
+            check_way(*way, hold_async)
+            loop.run(settled(way[0].close()))
+
+
+class Transactions(WithTable):
     def attempts(self):
         """Yields the item that fails after its insert, for each attempt."""
         self.sql(f"delete from {self.table}")
@@ -158,6 +207,79 @@ class Transactions(HolderTest):
             with self.subTest(type(db)):
                 self.play(run)
             loop.run(settled(db.close()))
+
+    def test_an_item_that_begins_with_a_savepoint_is_in_the_transaction(self):
+        def check(db, execute, run):
+            async def insert(job, n):
+                async with contextlib.AsyncExitStack() as stack:
+                    if hasattr(nested := savepoint_of(db), "__aenter__"):
+                        await stack.enter_async_context(nested)
+                    else:
+                        stack.enter_context(nested)
+                    await execute("savepoint own")
+                    await execute(f"insert into {self.table} values ({n})")
+                    await execute("release savepoint own")
+                self.assertEqual(n, 0)
+
+            self.assertRaises(ExceptionGroup, run, insert, dry_run=True)
+            self.assertEqual(self.rows(), [])
+            self.assertRaises(ExceptionGroup, run, insert)
+            self.assertEqual(self.rows(), [0])
+
+        self.in_each_way(check)
+
+    def test_an_item_that_ends_its_transaction_fails_the_run_at_once(self):
+        def check(db, execute, run):
+            async def insert(job, n):
+                await execute(f"insert into {self.table} values ({n})")
+                await end()
+
+            endings = [lambda: execute("rollback")]
+            if hasattr(db, "commit") and not hasattr(db, "vendor"):
+                endings.append(lambda: settled(db.commit()))
+            for end in endings:
+                self.assertRaisesRegex(leasehold.Error, "for 0 has ended its",
+                                       run, insert)
+            self.assertEqual(self.rows(), [0] * (len(endings) - 1))
+
+        self.in_each_way(check)
+
+    def test_a_write_to_the_lease_after_an_items_read_fails_no_item(self):
+        def check(db, execute, run):
+            async def copy(job, n):
+                if worlds.STORE == "mysql":
+                    await execute(SNAPSHOT_ISOLATION)
+                await execute(f"select n from {self.table} where n < 0")
+                renewal = meanwhile(job._run.renew, None)
+                if worlds.STORE == "sqlite":
+                    # Here the renewal must wait for the commit.
+                    self.assertRaises(TimeoutError, renewal.result, 0.05)
+                else:
+                    renewal.result(LONG)
+                await execute(f"insert into {self.table} values ({n})")
+
+            run(copy)
+            self.assertEqual(self.rows(), [0, 1])
+
+        self.in_each_way(check)
+
+    @unittest.skipUnless(worlds.STORE == "mysql", "another store")
+    def test_a_server_without_snapshot_isolation_gets_the_plain_call(self):
+        def check(db, execute, run):
+            run(lambda _, n: execute(f"insert into {self.table} values ({n})"))
+            self.assertEqual(self.rows(), [0, 1])
+
+        unknown = "/*M! set statement innodb_snapshot_isolation_=0 for */ "
+        with mock.patch.object(Call.__new__, "__defaults__", (unknown,)):
+            self.in_each_way(check)
+
+    @unittest.skipUnless(worlds.STORE == "postgres", "another store")
+    def test_an_item_may_choose_its_isolation_level(self):
+        db = self.plain()
+        self.leases.run("w", lambda job: job.each(
+            [1], lambda _: db.cursor().execute(
+                "set transaction isolation level repeatable read"),
+            transaction=db))
 
     def insert_with(self, db, items=range(3), **options):
         with self.leases.hold("w", afresh=True, **options) as job:
@@ -228,3 +350,99 @@ class Transactions(HolderTest):
             self.assertEqual(caught.exception.code, "unknown_outcome")
         self.insert_with(db)
         self.assertEqual(self.rows(), [0, 1, 2])
+
+
+@unittest.skipUnless(worlds.STORE == "sqlite", "another store")
+class WriteLock(WithTable):
+    def connect(self, **options):
+        return self.enterContext(contextlib.closing(sqlite3.connect(
+            self.world.path("leases.db"), **options)))
+
+    def test_a_statement_that_sqlite3_takes_for_no_write_is_undone(self):
+        db = self.connect()
+        self.leases.run("w", dry_run=True, fn=lambda job: job.each(
+            [1], lambda _: db.execute(
+                f"with x as (select 1) insert into {self.table} "
+                "select * from x"), transaction=db))
+        self.assertEqual(self.rows(), [])
+
+    def test_other_writers_get_in_between_items_that_leave_no_gap(self):
+        def write():
+            other = sqlite3.connect(self.world.path("leases.db"), timeout=LONG)
+            with contextlib.closing(other), other:
+                other.execute(f"insert into {self.table} values (1)")
+
+        def lock():
+            with self.open(holder="b", store_timeout=LONG).lock("v"):
+                pass
+
+        def linger(n):
+            if n == 0:
+                waiters.extend(map(meanwhile, (write, lock)))
+            if n > 100 and all(x.done() for x in waiters):
+                self.leases.stop()
+            time.sleep(0.02)
+
+        waiters = []
+        with self.assertRaises(leasehold.Interrupted), \
+                self.leases.hold("w") as job:
+            job._pause = mock.AsyncMock(wraps=job._pause)
+            job.each(range(5000), linger, transaction=self.connect())
+        self.assertEqual([x.result() for x in waiters], [None, None])
+        # SQLite's own wait polls every 0.1 s, and must not depend on luck.
+        self.assertGreater(max(x.args[0] for x in job._pause.mock_calls), 0.1)
+
+    def test_the_jobs_of_one_loop_take_turns_with_blocking_connections(self):
+        async def run(name):
+            async def insert(n):
+                await asyncio.sleep(0.01)
+                db.execute(f"insert into {self.table} values ({n})")
+
+            db = self.connect(timeout=LONG)
+            await self.leases.run_async(name, lambda job: job.each(
+                range(2), insert, transaction=db))
+            self.assertEqual(db.execute("pragma busy_timeout").fetchone(),
+                             (LONG * 1000,))
+
+        async def main():
+            await asyncio.gather(run("v"), run("w"))
+
+        asyncio.run(main())
+        self.assertEqual(self.rows(), [0, 0, 1, 1])
+
+    def test_an_item_begins_with_a_renewed_lease(self):
+        def note_end(_):
+            ends.append(job.window_left + time.monotonic())
+
+        ends = []
+        with mock.patch("leasehold._turns.RENEWAL_SHARE", 0), \
+                self.open(ttl=3600).hold("w") as job:
+            first_end = time.monotonic() + job.window_left
+            time.sleep(0.2)
+            job.each([1], note_end, transaction=self.connect())
+        self.assertGreater(ends[0], first_end + 0.1)
+
+    def test_an_item_that_outlasts_the_lease_is_undone_and_names_ttl(self):
+        def insert(job, db):
+            db.execute(f"insert into {self.table} values (1)")
+            return job.sleep()
+
+        def work(job):
+            db = self.connect()
+            return job.each([1], lambda _: insert(job, db), transaction=db)
+
+        leases = self.open(ttl=3)
+        with self.assertRaisesRegex(leasehold.LeaseLost, "raise ttl"):
+            leases.run("w", work)
+        with self.assertRaisesRegex(leasehold.LeaseLost, "raise ttl"):
+            asyncio.run(leases.run_async("v", work))
+        self.assertEqual(self.rows(), [])
+
+    def test_a_cursor_with_unread_rows_is_named(self):
+        self.sql(f"insert into {self.table} values (1), (2), (3)")
+        db = self.connect()
+        cursor = db.execute(f"select n from {self.table}")
+        with self.assertRaisesRegex(leasehold.Error, "unread rows"):
+            self.leases.run("w", lambda job: job.each(
+                [1], self.fail, transaction=db))
+        cursor.close()
