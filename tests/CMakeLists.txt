@@ -11,7 +11,7 @@ if(CAF_VERSION VERSION_LESS 1)
 endif()
 
 # The commit of the last release. The fixture `released_program` builds it.
-set(leasehold_last_release d0deb3f)
+set(leasehold_last_release 546dd1e8)
 
 # What a test needs that installs leasehold.
 set(installed leasehold leasehold_c)

@@ -59,10 +59,10 @@ class Caches(BuildTest):
 
     def test_a_released_program(self):
         script = "tests/released/build_program"
-        arguments = "-DCMAKE_CXX_COMPILER=clang++-22",
+        arguments = "-DCMAKE_TOOLCHAIN_FILE=cmake/clang.cmake",
         copy_sources(self.work / "second")
-        self.call(ROOT / script, "d0deb3f", self.work / "first", *arguments)
+        self.call(ROOT / script, "546dd1e8", self.work / "first", *arguments)
         shutil.rmtree(self.work / "first")
         # This copy has no history from which it could build the program.
-        self.call(f"second/{script}", "d0deb3f", "old", *arguments)
-        self.assertIn("0.6.0", self.call("old/bin/leasehold", "--version"))
+        self.call(f"second/{script}", "546dd1e8", "old", *arguments)
+        self.assertIn("0.7.0", self.call("old/bin/leasehold", "--version"))

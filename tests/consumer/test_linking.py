@@ -78,7 +78,7 @@ class Installed(Linking):
     def test_requests_for_earlier_versions_are_met(self):
         for wanted, is_met in (
                 ("0.1", True), ("0.1.0", True), ("0.1...<1", True),
-                ("0.2", True), ("0.6", True),
+                ("0.2", True), ("0.7", True),
                 (f"0.1...{VERSION}", True), (f"{VERSION};EXACT", True),
                 ("0.1...<0.2", False), ("0.99", False), ("1", False)):
             with self.subTest(wanted):

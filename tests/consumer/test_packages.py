@@ -128,13 +128,12 @@ class Packages(BuildTest):
         files = self.work / "earlier"
         run("dpkg-deb", "-R", *self.packages.glob("leasehold_*.deb"), files)
         run("sed", "-i", "s/^Version: .*/&~earlier/", files / "DEBIAN/control")
-        earlier = BUILD / "tests/released/d0deb3f/bin"
-        shutil.copy(earlier / "leasehold", files / "usr/bin")
-        # That program may have been built with the libstdc++ of this package.
-        search = run("patchelf", "--print-rpath", BUILD / "apps/leasehold")
-        run("patchelf", "--force-rpath", "--set-rpath", search.strip(),
-            files / "usr/bin/leasehold")
-        shutil.copy(earlier / "lease-guard", files / "usr/libexec")
+        earlier = BUILD / "tests/released/546dd1e8"
+        shutil.copy(earlier / "bin/leasehold", files / "usr/bin")
+        shutil.copy(earlier / "bin/lease-guard", files / "usr/libexec")
+        if (earlier / "lib").exists():
+            shutil.copytree(earlier / "lib", files / "usr/lib",
+                            dirs_exist_ok=True)
         run("dpkg-deb", "-Znone", "-b", files, self.root.path / "srv/old.deb")
         return "/srv/old.deb"
 

@@ -1,7 +1,15 @@
 # What earlier versions stored, and programs that follow the last release.
 set(here "${CMAKE_CURRENT_SOURCE_DIR}")
 # clang needs a third less time than g++.
-find_program(quick_compiler NAMES clang++-22 c++ NO_CACHE)
+find_program(clang clang++-22 NO_CACHE)
+set(quick_compiler "-DCMAKE_CXX_COMPILER=${CMAKE_CXX_COMPILER}")
+if(clang)
+  set(quick_compiler -DCMAKE_TOOLCHAIN_FILE=cmake/clang.cmake)
+endif()
+
+add_executable(released_steps steps.cpp)
+target_link_libraries(released_steps PRIVATE
+  leasehold::actors leasehold::sql leasehold_warnings)
 
 function(leasehold_stores_of result commit)
   file(GLOB stores RELATIVE "${here}/${commit}/data" "${commit}/data/*")
@@ -15,11 +23,17 @@ function(leasehold_stores_of result commit)
 endfunction()
 
 set(last ${leasehold_last_release})
-foreach(commit c1ef09b 5a1b991 bc6e999 93212f4 7ce0ba6 fb1c203 b3dbb2c d0deb3f)
+foreach(commit c1ef09b 5a1b991 bc6e999 93212f4 7ce0ba6 fb1c203 b3dbb2c d0deb3f
+    546dd1e8)
   leasehold_stores_of(stores ${commit})
+  # From this commit on, the stores have what verify_steps.py resumes.
+  if(commit STREQUAL "546dd1e8" AND NOT CMAKE_CROSSCOMPILING)
+    set(for_steps leasehold_c released_steps)
+  endif()
   foreach(store IN LISTS stores)
     leasehold_test(released.${commit}.${store}
-      COMMAND "${here}/check_data" ${commit} ${store} $<TARGET_FILE:leasehold>)
+      COMMAND "${here}/check_data" ${commit} ${store} $<TARGET_FILE:leasehold>
+      NEEDS ${for_steps})
     set_tests_properties(released.${commit}.${store} PROPERTIES
       LABELS released TIMEOUT 600 SKIP_RETURN_CODE 77)
   endforeach()
@@ -36,7 +50,7 @@ set_tests_properties(released.${last}.programs PROPERTIES
 set(old "${CMAKE_CURRENT_BINARY_DIR}/${last}")
 leasehold_test(released.${last}.build
   COMMAND "${here}/build_program" ${last} "${old}"
-          "-DCMAKE_CXX_COMPILER=${quick_compiler}"
+          "${quick_compiler}"
           "-DCMAKE_PREFIX_PATH=${CMAKE_PREFIX_PATH}" "-DCAF_ROOT=${CAF_ROOT}"
           "-DCAF_DIR=${CAF_DIR}")
 set_tests_properties(released.${last}.build PROPERTIES

@@ -105,8 +105,7 @@ class Beside(fleets.FleetTest):
 
     def share_wishes(self):
         for one, other in BOTH_WAYS:
-            self.ask(one, "pause", *["--prefix"] * (one == "new"), "a-",
-                     "--stop")
+            self.ask(one, "pause", "--prefix", "a-", "--stop")
             self.await_running()
             self.ask(other, "run", "a-9", "--", "true", code=80)
             self.ask(other, "resume", "a-")
@@ -185,22 +184,20 @@ class Beside(fleets.FleetTest):
         job = self.world.script(NIGHT)
         nights = [f"2026-03-{x:02}" for x in range(1, 9)]
 
-        def run(who, night, fails_at="0", codes=(0,)):
+        def run(who, night, fails_at="0", code=0):
             got = self.attempt(who, self.world.url, "run", "w", "--afresh",
                                "--due", night, "--", job, fails_at,
                                PROGRAMS[who])
-            self.assertIn(got.code, codes, got.err)
+            self.assertEqual(got.code, code, got.err)
 
         # Each version begins, completes and repeats a night of each.
         for night, (first, second, third) in zip(
                 nights, itertools.product(PROGRAMS, repeat=3)):
-            run(first, night, fails_at="3", codes=[3])
+            run(first, night, fails_at="3", code=3)
             run(second, night)
             run(third, night)
-        # On some stores the old version leaves only the history, so that the
-        # new one must refuse the nights before that.
-        for night in nights:
-            run("new", night, codes=[0, 64])
+        for night, who in itertools.product(nights, PROGRAMS):
+            run(who, night)
         self.assertEqual(self.world.lines("steps"),
                          [f"{x} {n}" for x in nights for n in (1, 2, 3)])
 
@@ -229,8 +226,7 @@ class Beside(fleets.FleetTest):
             got = self.attempt(one, nodes[other], *work)
             self.assertNotEqual(got.code, 0, got.err)
             self.assertEqual(got.out, "")
-            if one == "new":
-                self.assertIn("version", got.err)
+            self.assertIn("version", got.err)
             self.assertEqual(self.ask(one, "list", f"a-{one}", "-o", "name"),
                              "")
             self.assertEqual(self.attempt(one, nodes[one], *work).out, "ran\n")
@@ -240,7 +236,7 @@ class Beside(fleets.FleetTest):
                            pool={"share": "even", "stop": {"finish": "1h"}})
         new = self.start("new", "pool", "-c", path)
         self.await_running(new=4)
-        path = self.config(work=WORK, pool={"share": "even"})
+        path = self.config(work=WORK, pool={"share": "even", "afresh": False})
         self.start("old", "pool", "-c", path, program=PROGRAMS["old"])
         self.await_members("new", "old")
         new.terminate()

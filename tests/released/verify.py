@@ -2,9 +2,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Whether a store that a released version has filled is whole.
 
-verify.py PROGRAM COMMIT: looks at the store LEASEHOLD_STORE with that
-leasehold, and goes on with each record: its state and its exit are there, and
-the next token is higher.
+verify.py PROGRAM COMMIT [imported]: looks at the store LEASEHOLD_STORE with
+that leasehold, and goes on with each record: its state and its exit are there,
+and the next token is higher. A store that was imported has another identity,
+and lacks the tables of the jobs.
 """
 
 import json
@@ -14,7 +15,9 @@ import sys
 
 import verify_jobs
 import verify_locks
+import verify_nights
 import verify_repairs
+import verify_steps
 
 #: Work ID: last exit, state.
 RECORDS = {
@@ -34,6 +37,7 @@ FLEET = {"fleet/nightly", "fleet/paused"}
 WITHOUT_JOBS = (*WITHOUT_FLEET, "bc6e999")
 WITHOUT_REPAIRS = (*WITHOUT_JOBS, "93212f4", "7ce0ba6")
 WITHOUT_LOCKS = (*WITHOUT_REPAIRS, "fb1c203", "b3dbb2c")
+WITHOUT_NIGHTS = (*WITHOUT_LOCKS, "d0deb3f")
 
 ENDINGS = {"finished": "succeeded", "abandoned": "failed",
            "retired": "retired", "expired": "crashed"}
@@ -60,7 +64,8 @@ def verify_fleet(program, call):
 
 
 def main():
-    program, commit = sys.argv[1:]
+    program, commit = sys.argv[1:3]
+    is_imported = sys.argv[3:] == ["imported"]
     is_etcd = os.environ["LEASEHOLD_STORE"].startswith("etcd")
     names = set(RECORDS) | (set() if commit in WITHOUT_FLEET else FLEET)
     if commit not in WITHOUT_JOBS:
@@ -69,6 +74,11 @@ def main():
         names |= verify_repairs.NAMES
     if commit not in WITHOUT_LOCKS:
         names |= verify_locks.NAMES
+    # Before 0.7, a place of a semaphore had a checkpoint of its own.
+    seated = "fleet/places#1"
+    if commit not in WITHOUT_NIGHTS:
+        seated = "fleet/seated"
+        names |= {seated, *verify_nights.NAMES, *verify_steps.NAMES}
 
     def call(*arguments):
         return subprocess.run([program, *arguments], check=True,
@@ -85,8 +95,11 @@ def main():
     listed = {x["work_id"]: x["token"]
               for x in json.loads(call("list", "-o", "json"))["leases"]}
     assert set(listed) == names, sorted(listed)
+    if commit not in WITHOUT_NIGHTS:
+        verify_steps.verify(program, is_imported)
+        verify_nights.verify(program, is_imported)
     if commit not in WITHOUT_LOCKS:
-        verify_locks.verify(program)
+        verify_locks.verify(program, are_units=commit in WITHOUT_NIGHTS)
     if commit not in WITHOUT_REPAIRS:
         verify_repairs.verify(program)
     if FLEET <= names:
@@ -116,7 +129,7 @@ def main():
         assert [(x["token"], x["ending"]) for x in runs] == [
             (int(token), "succeeded"), (listed[work], ending)], runs
     if commit not in WITHOUT_JOBS:
-        verify_jobs.verify(program)
+        verify_jobs.verify(program, seated)
     print(f"{len(names)} records are whole")
 
 

@@ -128,9 +128,9 @@ class Jobs(Store):
         self.call("resume", "fleet/shard-1")
         self.call("run", "fleet/shard-1", "--", "true")
 
-    def check_place_and_entity(self):
+    def check_place_and_entity(self, seated):
         self.call("run", "fleet/places", "--places", "1", "--", "true")
-        same(self.call("checkpoint", "get", "fleet/places#1"), "seat\n")
+        same(self.call("checkpoint", "get", seated), "seat\n")
         if SHARDS:
             same(self.call("checkpoint", "get",
                            "leasehold.entity/fleet/counter:17"), "42")
@@ -175,10 +175,10 @@ class Jobs(Store):
         assert due in (last_yearly(self.given_up, x) for x in (began, now()))
 
 
-def verify(program):
+def verify(program, seated):
     with tempfile.TemporaryDirectory() as folder:
         jobs = Jobs(program, Path(folder))
         jobs.check_histories()
         jobs.check_exact_pause()
-        jobs.check_place_and_entity()
+        jobs.check_place_and_entity(seated)
         jobs.check_that_pools_go_on()

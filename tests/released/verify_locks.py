@@ -26,10 +26,13 @@ class Locks(Store):
         return int(self.call("lock", *flags, f"fleet/locks/{name}", "--",
                              "printenv", "LEASEHOLD_TOKEN", code=code) or 0)
 
-    def check_lapsed(self):
+    def check_lapsed(self, are_units):
         tokens = {x: self.show(x)["token"] for x in LAPSED}
         for name in "left", "plain", "read":
-            self.call("check", f"fleet/locks/{name}")
+            got = self.call("check", f"fleet/locks/{name}",
+                            code=0 if are_units else 2)
+            assert are_units or "has never run" in got, got
+        self.call("check", "--prefix", "fleet/locks/")
         for name, *flags in (("read", "--shared"), ("read",), ("left",),
                              ("left", "--shared"), ("plain",)):
             token = self.lock(name, "-w", "30", *flags)
@@ -49,8 +52,10 @@ class Locks(Store):
         assert self.lock("held", "-w", "30") > found["token"]
 
 
-def verify(program):
-    Locks(program, None).check_lapsed()
+def verify(program, are_units):
+    """A lock of 0.6 whose holder has crashed reads as an idle unit. A later
+    one counts as no record, like a lock that was released."""
+    Locks(program, None).check_lapsed(are_units)
 
 
 if __name__ == "__main__":

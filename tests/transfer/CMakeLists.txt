@@ -8,7 +8,8 @@ set(released "${PROJECT_BINARY_DIR}/tests/released/${leasehold_last_release}")
 leasehold_test(transfer
   COMMAND ${servers} --open "${Python3_EXECUTABLE}" -B
           "${CMAKE_CURRENT_SOURCE_DIR}/run.py" $<TARGET_FILE:leasehold>
-          "${released}/bin/leasehold")
+          "${released}/bin/leasehold"
+  NEEDS leasehold_c released_steps)
 set_tests_properties(transfer PROPERTIES FIXTURES_REQUIRED released_program
   LABELS "program;realtime" TIMEOUT 900 SKIP_RETURN_CODE 77)
 

@@ -319,7 +319,7 @@ class Renamed(unittest.TestCase):
 
 class Released(unittest.TestCase):
     def test_their_stores_are_whole_after_a_ring_of_moves(self):
-        for commit, kind in [("c1ef09b", "sqlite"), ("d0deb3f", "sqlite"), *(
+        for commit, kind in [("c1ef09b", "sqlite"), ("546dd1e8", "sqlite"), *(
                 ("93212f4", x) for x in KINDS if x != "firebird")]:
             got = subprocess.run(
                 [RELEASED / "check_data", commit, kind, sys.argv[1], "moved"],
