@@ -186,7 +186,7 @@ function(leasehold_explain result)
   endif()
   if(ARGN MATCHES "CAF::")
     list(APPEND lines
-      "CAF is the C++ Actor Framework. To build it, take the tag 1.1.0 of"
+      "CAF is the C++ Actor Framework. To build it, take the tag 1.2.0 of"
       "  https://github.com/actor-framework/actor-framework")
   endif()
   list(APPEND lines
