@@ -39,7 +39,6 @@ if(PROJECT_IS_TOP_LEVEL)
   include(cmake/LeaseholdCache.cmake)
   set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
   include(cmake/LeaseholdJobs.cmake)
-  include(cmake/LeaseholdRuntime.cmake)
 endif()
 set(CMAKE_CXX_EXTENSIONS OFF)
 # We have no modules, and the search for them would preprocess each unit twice.
@@ -79,6 +78,8 @@ endif()
 if(LEASEHOLD_FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
+
+include(cmake/LeaseholdRuntime.cmake)
 
 add_subdirectory(backends)
 add_subdirectory(actors)

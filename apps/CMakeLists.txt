@@ -62,6 +62,8 @@ target_include_directories(leasehold_app PRIVATE
 add_executable(leasehold leasehold/main.cpp)
 include(libraries/on_demand.cmake)
 target_link_libraries(leasehold PRIVATE leasehold_app leasehold_warnings)
+leasehold_use_system_runtime(leasehold)
+target_link_options(leasehold PRIVATE LINKER:--exclude-libs,libstdc++.a)
 
 add_dependencies(leasehold lease-guard)
 

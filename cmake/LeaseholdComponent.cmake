@@ -93,6 +93,10 @@ function(leasehold_add_component name)
     if(base)
       leasehold_add_base(${target} "${base}" "${arg_PUBLIC}" "${arg_PRIVATE}")
     endif()
+    if(BUILD_SHARED_LIBS)
+      # The program and the C library load it.
+      leasehold_use_system_runtime(${target})
+    endif()
     # Otherwise g++ inlines no function that a shared library exports.
     target_compile_options(${target} PRIVATE
       $<$<CXX_COMPILER_ID:GNU>:-fno-semantic-interposition>)

@@ -9,14 +9,6 @@ include("${CMAKE_CURRENT_LIST_DIR}/LeaseholdPkgConfig.cmake")
 
 set(package_dir "${CMAKE_INSTALL_LIBDIR}/cmake/leasehold")
 
-# Installs the libstdc++ of LeaseholdRuntime.cmake, if there is one.
-function(leasehold_install_runtime component folder)
-  if(leasehold_runtime)
-    install(FILES "${leasehold_runtime}" RENAME libstdc++.so.6
-      DESTINATION "${CMAKE_INSTALL_LIBDIR}/${folder}" COMPONENT ${component})
-  endif()
-endfunction()
-
 # Adds the shared form of a static component, from the same object files.
 function(leasehold_add_shared name)
   set(static leasehold_${name})

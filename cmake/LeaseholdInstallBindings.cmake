@@ -6,15 +6,6 @@
 set_property(TARGET leasehold_c APPEND PROPERTY
   INSTALL_RPATH "$ORIGIN/leasehold" ${CMAKE_INSTALL_RPATH})
 target_link_options(leasehold_c PRIVATE LINKER:--disable-new-dtags)
-# Its package does not depend on that of the program, so it has its own copy.
-if(leasehold_runtime)
-  set_property(TARGET leasehold_c APPEND PROPERTY
-    INSTALL_RPATH "$ORIGIN/leasehold/c")
-  get_target_property(folder leasehold_c BINARY_DIR)
-  file(MAKE_DIRECTORY "${folder}/leasehold/c")
-  file(CREATE_LINK "${leasehold_runtime}" "${folder}/leasehold/c/libstdc++.so.6"
-    SYMBOLIC)
-endif()
 # The README loads the library from the build. There CMake would pad the path
 # with empty entries, which the loader takes for the current folder.
 if(NOT BUILD_SHARED_LIBS)
@@ -26,7 +17,6 @@ leasehold_install_if_built(leasehold_c)
 install(TARGETS leasehold_c EXPORT leasehold_c
   LIBRARY COMPONENT c_library NAMELINK_COMPONENT c_development
   FILE_SET HEADERS COMPONENT c_development)
-leasehold_install_runtime(c_library leasehold/c)
 install(EXPORT leasehold_c NAMESPACE leasehold:: DESTINATION "${package_dir}"
   FILE c.cmake COMPONENT c_development)
 leasehold_write_c_pkg_config("${PROJECT_BINARY_DIR}/pkgconfig/c/leasehold-c.pc")

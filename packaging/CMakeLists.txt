@@ -26,7 +26,6 @@ set_target_properties(lease-guard PROPERTIES BUILD_RPATH "" INSTALL_RPATH "")
 
 leasehold_install_if_built(leasehold)
 install(TARGETS leasehold COMPONENT program)
-leasehold_install_runtime(program leasehold)
 install(TARGETS lease-guard DESTINATION "${CMAKE_INSTALL_LIBEXECDIR}"
   COMPONENT program)
 

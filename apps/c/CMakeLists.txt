@@ -8,6 +8,11 @@ target_compile_definitions(leasehold_c PRIVATE
   LEASEHOLD_VERSION="${PROJECT_VERSION}")
 target_link_libraries(leasehold_c PRIVATE $<BUILD_INTERFACE:OpenSSL::Crypto>
   $<BUILD_INTERFACE:leasehold::network> $<BUILD_INTERFACE:leasehold_warnings>)
+leasehold_use_system_runtime(leasehold_c)
+# A sanitizer would report the copying of the gaps between variables.
+if(NOT LEASEHOLD_SANITIZE)
+  target_sources(leasehold_c PRIVATE ../libraries/own_pages.cpp)
+endif()
 
 # The library is never unloaded, since its threads may outlive a dlclose.
 set(exports "${CMAKE_CURRENT_SOURCE_DIR}/exports.map")

@@ -38,13 +38,6 @@ foreach(component IN LISTS CPACK_COMPONENTS_ALL)
   set(doc "${stage}/${component}/usr/share/doc/${${name}}")
   file(COPY "${CMAKE_CURRENT_LIST_DIR}/copyright" DESTINATION "${doc}"
     NO_SOURCE_PERMISSIONS)
-  file(GLOB_RECURSE runtime "${stage}/${component}/libstdc++.so.6")
-  if(runtime)
-    execute_process(COMMAND strip --remove-section=.comment ${runtime}
-      COMMAND_ERROR_IS_FATAL ANY)
-    file(READ "${CMAKE_CURRENT_LIST_DIR}/runtime-copyright" notice)
-    file(APPEND "${doc}/copyright" "\n${notice}")
-  endif()
   file(WRITE "${doc}/changelog"
     "leasehold (${CPACK_PACKAGE_VERSION}) unstable; urgency=medium\n\n"
     "  * See CHANGELOG.md in the documentation of package leasehold.\n\n"

@@ -5,8 +5,6 @@ file(REMOVE_RECURSE "${root}/lib/systemd")
 # Remove the CMake package. find_package searches next to the folders in PATH,
 # where this package for C alone would hide an installed C++ library.
 file(REMOVE_RECURSE "${root}/${CPACK_LEASEHOLD_LIBDIR}/cmake")
-# bundle.py adds one libstdc++ for both the program and the C library.
-file(REMOVE_RECURSE "${root}/${CPACK_LEASEHOLD_LIBDIR}/leasehold")
 file(COPY "${CPACK_LEASEHOLD_SOURCE}/LICENSE" DESTINATION "${root}")
 execute_process(
   COMMAND python3 -B "${CMAKE_CURRENT_LIST_DIR}/../copy_manual.py"

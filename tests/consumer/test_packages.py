@@ -11,8 +11,9 @@ import shutil
 
 from bare_root import SYSTEM, BareRoot, require_root_on_debian, until
 from building import (BUILD, C_OUTPUT, QUICKSTART_LINES, ROOT, SOVERSION,
-                      VERSION, BuildTest, commit_sources, files_below,
-                      lines_of, python_takeover, run, shell_takeover)
+                      USE_PYTHON, VERSION, BuildTest, commit_sources,
+                      files_below, lines_of, python_takeover, run,
+                      shell_takeover)
 
 SERVICE = """\
 version: 1
@@ -30,6 +31,9 @@ while echo $((n += 1)) | leasehold checkpoint put; do
   echo "$n" >>"steps-$LEASEHOLD_WORK_ID"; sleep 0.1
 done
 """
+
+#: SQLAlchemy loads the system's libstdc++.
+AFTER_SQLALCHEMY = "import sqlalchemy\n" + USE_PYTHON
 
 ROTATED = """\
 version: 1
@@ -98,6 +102,10 @@ class Packages(BuildTest):
         site = root.path / "usr/lib/python3/dist-packages"
         with root.restored():
             self.follow_the_readme_in_python()
+            root.install("python3-sqlalchemy")
+            self.assertEqual(root.run('cd "$(mktemp -d)" && python3 -c '
+                                      + shlex.quote(AFTER_SQLALCHEMY)),
+                             "kept\n")
             # The README's script imports only some modules, so bytecode for
             # all of them shows that the package's installation has compiled
             # them.

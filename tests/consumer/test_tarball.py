@@ -101,6 +101,10 @@ class Tarball(WheelCases, PortableTest):
         sqlite, = mapped(self.python(IN_TRANSACTION), "libsqlite3")
         self.assertRegex(sqlite, "^/usr/lib/")
 
+    def test_python_may_have_loaded_the_systems_cpp_runtime_before(self):
+        self.assertEqual(self.python("import sqlalchemy\n" + USE_PYTHON),
+                         "kept\n")
+
     def test_its_libraries_displace_none_of_the_host(self):
         maps = self.python(
             AS_LINKED, self.prefix / "lib/libleasehold_c.so.0", "SSL_new",
