@@ -87,6 +87,9 @@ function(leasehold_test name)
   endif()
   add_test(NAME ${name} COMMAND ${command} COMMAND_EXPAND_LISTS
     WORKING_DIRECTORY "${arg_WORKING_DIRECTORY}")
+  # tests/debian12 runs some tests once more.
+  set_property(GLOBAL PROPERTY leasehold_command_${name} "${arg_COMMAND}")
+  set_property(GLOBAL PROPERTY leasehold_folder_${name} "${CMAKE_CURRENT_SOURCE_DIR}")
   list(GET arg_COMMAND 0 program)
   if(TARGET "${program}")
     list(APPEND arg_NEEDS "${program}")

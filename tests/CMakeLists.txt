@@ -63,6 +63,7 @@ endif()
 if(TARGET leasehold AND LEASEHOLD_INSTALL AND NOT LEASEHOLD_SANITIZE)
   add_subdirectory(consumer)
   add_subdirectory(container)
+  add_subdirectory(debian12)
 endif()
 
 if(TARGET leasehold AND NOT LEASEHOLD_SANITIZE)

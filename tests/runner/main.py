@@ -181,6 +181,34 @@ def soci_part(*arguments):
     make_and_run(build, suites.choose(suites.SOCI, build))
 
 
+def call_mode(name, command, *arguments):
+    """Calls another tests/run. All its tests count as one."""
+    if "\nTried twice: " in call(*command, *["--strict"] * totals.is_strict,
+                                 *arguments):
+        totals.tried_twice.append(name)
+    totals.add(name, PASSED)
+
+
+def caf_checkout():
+    """Returns the checkout of CAF that the user has named, if any."""
+    folder = os.environ.get("LEASEHOLD_TEST_CAF")
+    if folder and not (ROOT / folder / "libcaf_core").is_dir():
+        refuse(f'LEASEHOLD_TEST_CAF "{folder}" has no folder libcaf_core; '
+               "name a checkout of CAF 1.2, or unset it")
+    return folder
+
+
+def caf_part(*arguments):
+    # No package has CAF 1.x, so its absence is no fault of this machine.
+    if not (checkout := caf_checkout()):
+        say("Left out. To run this part, name a checkout of CAF 1.2 in "
+            "LEASEHOLD_TEST_CAF.")
+        return totals.left_out.append("caf")
+    call("tests/support/build_caf", checkout, "build/caf")
+    call_mode("CAF 1.x", ["tests/run"], "--caf", "build/caf/prefix",
+              *arguments)
+
+
 def part_in_root(name, system, script, mode, *arguments):
     """Runs a mode in a Debian of its own. All its tests count as one."""
     try:
@@ -188,16 +216,12 @@ def part_in_root(name, system, script, mode, *arguments):
     except (Failure, OSError):
         say(f"{name} needs namespaces, and root or sudo without a password")
         return totals.add(name, SKIPPED)
-    if "\nTried twice: " in call(
-            "packaging/in-debian", system, script,
-            *["--strict"] * totals.is_strict, mode, *arguments):
-        totals.tried_twice.append(name)
-    totals.add(name, PASSED)
+    call_mode(name, ["packaging/in-debian", system, script], mode, *arguments)
 
 
 LONG_PARTS = {
     **{name: partial(optimised_part, x) for name, x in suites.PARTS.items()},
-    "address": address_part, "soci41": soci_part,
+    "address": address_part, "soci41": soci_part, "caf": caf_part,
     "debian13": partial(part_in_root, "Debian 13", "trixie", "tests/run",
                         "--smoke"),
     "arm64": partial(part_in_root, "arm64", "bookworm-arm64",
@@ -224,6 +248,8 @@ def long_mode(*words):
         if name not in LONG_PARTS:
             refuse(f'"{name}" is no part of --long; name some of: '
                    + " ".join(LONG_PARTS))
+    # A mistake in a variable should not show only after hours.
+    caf_checkout()
     seed = draw_seed()
     for name in dict.fromkeys(names or LONG_PARTS):
         note(f"Part {name}")
@@ -331,7 +357,7 @@ def main(mode="", *arguments):
     attempt(MODES[mode.lstrip("-")], *arguments)
     note("Done")
     say("\n".join([*totals.reasons(), totals.text()]))
-    has_worked = totals.names(PASSED) or "-N" in arguments
+    has_worked = totals.names(PASSED) or totals.left_out or "-N" in arguments
     return 0 if has_worked and not totals.names(FAILED) else 1
 
 

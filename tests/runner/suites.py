@@ -42,6 +42,7 @@ PARTS = {
     "shares": (r"shares\..*",),
     "linking": (*WAYS_TO_LINK, r"consumer\.caches"),
     "packages": (r"consumer\.(packages|tarball)", r"container\.api_server"),
+    "debian12": (r"debian12\.\w+",),
     "lint": (r"lint\.all_files",),
 }
 LONG = sum(PARTS.values(), ())
@@ -116,6 +117,8 @@ def sections_for(test):
         return {"model"}
     if "lint" in test.labels:
         return {"sanitizers", "check"}
+    if "debian12" in test.labels:
+        return {"test", "roots"}
     if "packages" in test.labels:
         return {*FOR_ALL, "packages", "roots"}
     if test.name == "program.browser":

@@ -188,6 +188,83 @@ class Long(InFolder):
         self.assertIn('"seed" is no part', output.getvalue())
 
 
+class OtherCaf(InFolder):
+    """The part `caf`, with a tiny project in the place of CAF."""
+
+    def setUp(self):
+        super().setUp()
+        self.checkout = self.make_checkout("checkout")
+        self.enterContext(mock.patch.object(main, "totals", Totals()))
+        self.enterContext(mock.patch.object(main, "call", self.call))
+        self.enterContext(mock.patch.object(main.signal, "signal"))
+        self.runs = []
+        self.is_failing = False
+
+    def make_checkout(self, name):
+        (self.folder / name / "libcaf_core").mkdir(parents=True)
+        (self.folder / name / "libcaf_core/all.hpp").write_text(name)
+        (self.folder / name / "CMakeLists.txt").write_text(f"""
+            cmake_minimum_required(VERSION 4.4)
+            project(CAF NONE)
+            set(header ${{PROJECT_SOURCE_DIR}}/libcaf_core/all.hpp)
+            add_custom_command(OUTPUT all.hpp DEPENDS ${{header}}
+              COMMAND cp ${{header}} .
+              COMMAND cat ${{header}} >>{self.folder}/built)
+            add_custom_target(core ALL DEPENDS all.hpp)
+            install(FILES ${{PROJECT_BINARY_DIR}}/all.hpp
+              DESTINATION include/caf)""")
+        return self.folder / name
+
+    def call(self, program, *words):
+        """Builds outside of this clone, and only notes a call of tests/run."""
+        words = [self.folder / x if x.startswith("build/") else x
+                 for x in words]
+        if program != "tests/run":
+            return call(program, *words)
+        self.runs.append(words)
+        return call("false" if self.is_failing else "true")
+
+    def run_part(self, checkout, *words):
+        with mock.patch.dict(os.environ, LEASEHOLD_TEST_CAF=str(checkout)):
+            return main.main("--strict", "--long", "caf", *words)
+
+    def test_without_a_checkout_even_a_strict_run_leaves_it_out(self):
+        self.assertEqual(self.run_part(""), 0)
+        self.assertEqual(main.totals.text(),
+                         "Left out: caf\n0 passed, 0 failed, 0 skipped")
+        self.assertEqual(self.runs, [])
+
+    def test_a_folder_that_is_no_checkout_is_refused(self):
+        with (contextlib.redirect_stderr(io.StringIO()) as output,
+              self.assertRaises(SystemExit)):
+            self.run_part(self.folder)
+        self.assertIn(f'"{self.folder}" has no', output.getvalue())
+
+    def test_the_tests_run_on_what_was_built_and_decide_the_result(self):
+        prefix = self.folder / "build/caf/prefix"
+        files = set(self.checkout.rglob("*"))
+        self.assertEqual(self.run_part(self.checkout, "-R", "x"), 0)
+        self.assertEqual(self.runs, [["--strict", "--caf", prefix, "-R", "x"]])
+        self.assertTrue((prefix / "include/caf/all.hpp").exists())
+        self.assertEqual(set(self.checkout.rglob("*")), files)
+        self.is_failing = True
+        self.assertEqual(self.run_part(self.checkout), 1)
+
+    def test_only_a_changed_or_another_checkout_is_built_again(self):
+        for _ in range(2):
+            self.run_part(self.checkout)
+        (self.checkout / "libcaf_core/all.hpp").write_text(", changed, ")
+        self.run_part(self.checkout)
+        self.run_part(self.make_checkout("another"))
+        self.assertEqual((self.folder / "built").read_text(),
+                         "checkout, changed, another")
+
+    def test_a_checkout_that_does_not_build_fails_the_run(self):
+        (self.checkout / "libcaf_core/all.hpp").unlink()
+        self.assertEqual(self.run_part(self.checkout), 1)
+        self.assertEqual(self.runs, [])
+
+
 class Leftovers(unittest.TestCase):
     def test_daemons_and_files_are_gone_afterwards(self):
         got = subprocess.run([SUPPORT / "leave_nothing", "sh", "-c", """

@@ -63,6 +63,8 @@ class Totals:
         self.is_strict = is_strict
         self.verdicts = {}
         self.tried_twice = []
+        #: Parts that need something that only the user can give.
+        self.left_out = []
         self.excerpts = {}
 
     def add(self, name, verdict):
@@ -80,7 +82,7 @@ class Totals:
                 for line in self.excerpts.get(name, ())]
 
     def text(self):
-        lists = {"Skipped": self.names(SKIPPED),
+        lists = {"Left out": self.left_out, "Skipped": self.names(SKIPPED),
                  "Tried twice": self.tried_twice, "FAILED": self.names(FAILED)}
         return "\n".join([
             *(f"{title}: {', '.join(x)}" for title, x in lists.items() if x),
