@@ -21,8 +21,9 @@ std::size_t page_start(std::size_t offset) {
 }
 
 int protection_of(const ElfW(Phdr) & segment) {
-  return PROT_READ | ((segment.p_flags & PF_W) != 0 ? PROT_WRITE : 0)
-         | ((segment.p_flags & PF_X) != 0 ? PROT_EXEC : 0);
+  if ((segment.p_flags & PF_X) != 0)
+    return PROT_READ | PROT_EXEC;
+  return (segment.p_flags & PF_W) != 0 ? PROT_READ | PROT_WRITE : PROT_READ;
 }
 
 /// Replaces pages with an equal copy in one step, so they may hold this very
@@ -43,7 +44,8 @@ void replace_with_copy(char* pages, std::size_t size, int protection) {
 void copy_segments(char* base, std::span<const ElfW(Phdr)> segments) {
   auto page = static_cast<std::size_t>(::getpagesize());
   for (const auto& x : segments) {
-    if (x.p_type != PT_LOAD)
+    // We never ask for memory that is both writable and executable.
+    if (x.p_type != PT_LOAD || (x.p_flags & (PF_W | PF_X)) == (PF_W | PF_X))
       continue;
     auto begin = page_start(x.p_vaddr);
     auto end = page_start(x.p_vaddr + x.p_filesz + page - 1);
