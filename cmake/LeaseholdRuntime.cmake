@@ -61,10 +61,15 @@ endif()
 block(PROPAGATE CMAKE_BUILD_RPATH CMAKE_INSTALL_RPATH)
   leasehold_find_in_compiler(runtime libstdc++.so.6)
   if(runtime AND NOT runtime MATCHES "^(/usr)?/lib")
-    # A copy, because tests also run where the compiler is out of reach.
+    # Copies, because tests also run where the compiler is out of reach.
     set(folder "${PROJECT_BINARY_DIR}/runtime/compiler")
     file(MAKE_DIRECTORY "${folder}")
-    file(COPY_FILE "${runtime}" "${folder}/libstdc++.so.6" ONLY_IF_DIFFERENT)
+    foreach(name libgcc_s.so.1 libstdc++.so.6)
+      leasehold_find_in_compiler(library ${name})
+      if(library)
+        file(COPY_FILE "${library}" "${folder}/${name}" ONLY_IF_DIFFERENT)
+      endif()
+    endforeach()
     list(APPEND CMAKE_BUILD_RPATH "${folder}")
 
     leasehold_find_in_compiler(archive libstdc++.a)
