@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Each way to link leasehold works, and brings only the chosen components."""
 
+from pathlib import Path
+
 from building import (BUILD, C_EXAMPLE, PROJECT, QUICKSTART_LINES, ROOT,
                       SOVERSION, VERSION, WITH_CLANG, BuildTest, attempt,
                       cached, commit_sources, files_below, lines_of,
@@ -106,6 +108,10 @@ class Installed(Linking):
                 content = run("readelf", "-d", self.prefix / name).encode()
             elif name.endswith(".a"):
                 continue  # Debug information names the sources.
+            # Another CAF and the runtime that it needs may be in the clone.
+            if prefix := cached("CMAKE_PREFIX_PATH"):
+                for path in Path(prefix), ROOT / "build/tools":
+                    content = content.replace(bytes(path), b"")
             for path in ROOT, BUILD:
                 self.assertNotIn(bytes(path) + b"/", content, name)
 

@@ -323,8 +323,10 @@ def arm64_mode(*arguments):
 def caf_mode(prefix, *arguments):
     install(*suites.FOR_ALL)
     (ROOT / "build/other-caf/CMakeCache.txt").unlink(missing_ok=True)
+    # By itself, CMake would put no folder of this clone into an RPATH.
     build = Build("build/other-caf", totals, arguments).configure(
-        "release", f"-DCMAKE_PREFIX_PATH={prefix}", "-DLEASEHOLD_WERROR=OFF")
+        "release", f"-DCMAKE_PREFIX_PATH={prefix}",
+        f"-DCMAKE_INSTALL_RPATH={prefix}/lib", "-DLEASEHOLD_WERROR=OFF")
     # The programs that tests build and install have to find this CAF too.
     os.environ.update(CMAKE_PREFIX_PATH=prefix, LD_LIBRARY_PATH=":".join(
         filter(None, [f"{prefix}/lib", os.environ.get("LD_LIBRARY_PATH")])))
