@@ -74,6 +74,8 @@ class Installed(Linking):
         def flags(name):
             return pkg_config(self.prefix, "--cflags", "--libs", name)
 
+        self.assertIn("-pthread",
+                      pkg_config(self.prefix, "--cflags", "leasehold-sqlite"))
         self.check(self.link(SOURCES, flags("leasehold-sqlite")), shared=False)
         self.check_quickstart(self.link([QUICKSTART], flags("leasehold")))
 

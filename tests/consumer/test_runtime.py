@@ -2,6 +2,7 @@
 """An installation runs on the system's libstdc++, and survives being copied
 over."""
 
+import platform
 import re
 import shlex
 import unittest
@@ -92,7 +93,8 @@ class Runtime:
             raise unittest.SkipTest("needs a build on the system's libraries")
         super().setUpClass()
         cls.install()
-        cls.system = min(Path("/usr/lib").glob("*-linux-*/libstdc++.so.6.0.*"))
+        folder = Path(f"/usr/lib/{platform.machine()}-linux-gnu")
+        cls.system = min(folder.glob("libstdc++.so.6.0.*"))
 
     def shell(self, script, *arguments):
         """Runs a script on that system, in an empty folder."""

@@ -332,6 +332,7 @@ def caf_mode(prefix, *arguments):
         filter(None, [f"{prefix}/lib", os.environ.get("LD_LIBRARY_PATH")])))
     run_overlapped(build, [
         x for x in build.tests() if not x.labels & {"lint", "packages"}
+        and not suites.is_in(suites.NOT_ON_OTHER_CAF, x)
         and (suites.is_in(suites.ALSO_ON_OTHER_CAF, x)
              or not suites.is_in(suites.LONG, x))])
 

@@ -50,6 +50,9 @@ LONG = sum(PARTS.values(), ())
 #: Another CAF may also break the ways to link, and the released programs.
 ALSO_ON_OTHER_CAF = (*WAYS_TO_LINK, r"released\.\w+\.programs")
 
+#: A CAF that GCC 16 has built does not run on the system's libstdc++.
+NOT_ON_OTHER_CAF = (r"consumer\.runtime",)
+
 THREADS = (r"(actors_threads|monitor|network|peers|process)\..*_suite",
            r"sql\.(store_threads|shared_sessions)_suite")
 
