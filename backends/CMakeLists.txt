@@ -34,8 +34,9 @@ leasehold_unit_flags(leasehold_backends "${LEASEHOLD_HOT_FLAGS}" core)
 leasehold_add_component(schedule
   ABOUT "Cron expressions"
   HEADERS leasehold/schedule.hpp
-  SOURCES leasehold/schedule/due_text.cpp leasehold/schedule/period.cpp
-          leasehold/schedule/schedule.cpp leasehold/schedule/zones.cpp
+  SOURCES leasehold/schedule/due_text.cpp leasehold/schedule/local_zone.cpp
+          leasehold/schedule/period.cpp leasehold/schedule/schedule.cpp
+          leasehold/schedule/zones.cpp
   PUBLIC leasehold::backends
   PRIVATE Cctz::cctz)
 

@@ -111,6 +111,46 @@ BOOST_AUTO_TEST_CASE(a_period_follows_the_clock_of_the_caller) {
 }
 
 // contract 530
+BOOST_AUTO_TEST_CASE(the_local_zone_is_read_as_date_reads_it) {
+  constexpr auto* berlin = "CET-1CEST,M3.5.0,M10.5.0/3";
+  const std::array<const char*, 3> cases[]
+    = {{"CST-8", "2027-03-01T17:00Z", "2027-03-02 01:00 CST"},
+       {":CST-8", "2027-03-01T17:00Z", "2027-03-02 01:00 CST"},
+       {"<+08>-8", "2027-03-01T17:00Z", "2027-03-02 01:00 +08"},
+       {"<-0330>3:30", "2027-03-01T02:00Z", "2027-02-28 22:30 -0330"},
+       {"UTC+12", "2027-03-01T02:00Z", "2027-02-28 14:00 UTC"},
+       {berlin, "2027-01-01T22:30Z", "2027-01-01 23:30 CET"},
+       {berlin, "2027-07-01T22:30Z", "2027-07-02 00:30 CEST"},
+       // The first of the two hours in autumn.
+       {berlin, "2027-10-31T00:30Z", "2027-10-31 02:30 CEST"},
+       {berlin, "2027-10-31T02:30Z", "2027-10-31 03:30 CET"},
+       {"AEST-10AEDT,M10.1.0,M4.1.0/3", "2027-01-01T13:30Z",
+        "2027-01-02 00:30 AEDT"},
+       {":Asia/Tokyo", "2027-03-01T17:00Z", "2027-03-02 02:00 JST"},
+       {"/usr/share/zoneinfo/Asia/Tokyo", "2027-03-01T17:00Z",
+        "2027-03-02 02:00 JST"},
+       {"", "2027-03-01T17:00Z", "2027-03-01 17:00 UTC"}};
+  auto time_of = [](std::string_view text) {
+    return std::get<0>(internal::parse_due(text));
+  };
+  for (auto [zone, now, expected] : cases) {
+    BOOST_TEST_INFO_SCOPE("TZ=" << zone);
+    const local_zone there{zone};
+    const std::string_view shown = expected;
+    auto now_us = time_of(now);
+    BOOST_TEST(internal::local_due_text(now_us) == shown);
+    BOOST_TEST(time_of(shown.substr(0, shown.rfind(' '))) == now_us);
+    BOOST_TEST(internal::period_at("day", now_us).value().due_us
+               == time_of(shown.substr(0, shown.find(' '))));
+  }
+  BOOST_TEST(period_text("IST-5:30", "hour", "2027-03-01T05:05Z")
+             == "2027-03-01T04:30:00Z 66");
+  // This time is skipped in spring.
+  const local_zone there{berlin};
+  BOOST_TEST(time_of("2027-03-28 02:30") == time_of("2027-03-28T01:30Z"));
+}
+
+// contract 530
 BOOST_AUTO_TEST_CASE(what_is_no_period_is_refused_with_the_choices) {
   const std::pair<const char*, const char*> cases[]
     = {{"", "write hour, day"},

@@ -3,6 +3,7 @@
 
 #include "leasehold/duration.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/schedule/local_zone.hpp"
 #include "leasehold/schedule/zones.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -15,11 +16,11 @@ std::int64_t epoch_us_of(cctz::time_point<cctz::seconds> time) {
 }
 
 /// 0 unless all of `text` has this format, and is a time from 1970 to 9999.
-std::int64_t read_time(const std::string& format, const std::string& text,
-                       const cctz::time_zone& zone) {
+/// Without an offset, it is one of UTC.
+std::int64_t read_time(const std::string& format, const std::string& text) {
   cctz::time_point<cctz::seconds> time;
   if (text.find('-') != 4 || text.contains('\0')
-      || !cctz::parse(format, text, zone, &time))
+      || !cctz::parse(format, text, cctz::utc_time_zone(), &time))
     return 0;
   return std::max<std::int64_t>(epoch_us_of(time), 0);
 }
@@ -27,11 +28,13 @@ std::int64_t read_time(const std::string& format, const std::string& text,
 std::int64_t read_time_of_day(const std::string& text) {
   auto utc = replace_all(text, "UTC", "Z");
   for (const auto* day : {"%Y-%m-%dT", "%Y-%m-%d "})
-    for (const auto* time : {"%H:%M:%E*S", "%H:%M", "%H"})
-      for (const auto* offset : {" %Ez", ""})
-        if (auto time_us = read_time(std::string{day} + time + offset, utc,
-                                     cctz::local_time_zone()))
-          return time_us;
+    for (const auto* time : {"%H:%M:%E*S", "%H:%M", "%H"}) {
+      auto format = std::string{day} + time;
+      if (auto time_us = read_time(format + " %Ez", utc))
+        return time_us;
+      if (const duration shown{read_time(format, utc)}; shown.count() != 0)
+        return std::max<std::int64_t>(time_of_local(shown).count(), 0);
+    }
   return 0;
 }
 
@@ -71,14 +74,15 @@ std::string due_text(std::int64_t due_us) {
 }
 
 std::string local_due_text(std::int64_t due_us) {
-  return cctz::format("%Y-%m-%d %H:%M %Z",
-                      cctz::time_point<duration>{duration{due_us}},
-                      cctz::local_time_zone());
+  auto local = local_offset_at(duration{due_us});
+  const cctz::time_point<duration> shown{duration{due_us} + local.ahead};
+  return cctz::format("%Y-%m-%d %H:%M ", shown, cctz::utc_time_zone())
+         + local.abbreviation;
 }
 
 std::int64_t parse_date(std::string_view text) {
   text.remove_prefix(std::min(text.find_first_not_of(" \t"), text.size()));
-  return read_time("%Y-%m-%d", std::string{text}, cctz::utc_time_zone());
+  return read_time("%Y-%m-%d", std::string{text});
 }
 
 std::variant<std::int64_t, std::string>

@@ -4,7 +4,7 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/input/text_file.hpp"
 #include "leasehold/schedule.hpp"
-#include "leasehold/schedule/zones.hpp"
+#include "leasehold/schedule/local_zone.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <algorithm>
@@ -46,8 +46,7 @@ std::expected<period, std::string> period_at(std::string_view every,
   using std::chrono::floor;
   using std::chrono::hours;
   const duration now{now_us};
-  const cctz::time_point<cctz::seconds> second{floor<cctz::seconds>(now)};
-  const cctz::seconds offset{cctz::local_time_zone().lookup(second).offset};
+  const auto offset = local_offset_at(now).ahead;
   every = trimmed(every);
   auto word = to_upper(every);
   if (word == "DAY")
