@@ -6,6 +6,7 @@
 #include "leasehold/network/local_users.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/support/overflow_user.hpp"
 #include "leasehold/support/socket.hpp"
 
 #include <linux/inet_diag.h>
@@ -112,14 +113,17 @@ std::string local_users::refusal_of(int fd, const std::string& we) const {
   if (std::ranges::contains(named, "*"))
     return {};
   auto id = user_at_other_end(fd);
+  auto rule = "without TLS, " + we + " talks only to its own user and root, ";
+  auto for_unknown = "; use TLS, or admit every user with \"*\" in " + option;
+  if (!id)
+    return rule + "and no process of this machine has the other end open"
+           + for_unknown;
+  if (internal::is_overflow_user(*id))
+    return rule + "and its user namespace shows every stranger as the user "
+           + internal::printable(name_of_user(*id)) + ", as it does this one"
+           + for_unknown;
   if (id == uid_t{0} || id == ::geteuid())
     return {};
-  auto rule = "without TLS, " + we + " talks only to its own user and root, ";
-  if (!id)
-    return rule
-           + "and no process of this machine has the other end open; use TLS, "
-             "or admit every user with \"*\" in "
-           + option;
   // The name is looked up now, because a dynamic user of systemd exists only
   // while its service runs.
   auto name = name_of_user(*id);

@@ -10,6 +10,7 @@ import pwd
 import re
 import signal
 import socket
+import subprocess
 import threading
 import unittest
 
@@ -68,6 +69,23 @@ class RuntimeFolder(worlds.ProgramTest):
         # The last process of the pool may take a moment to go.
         wait_for(lambda: self.world.run("run", "b", "--", "true").code == 0
                  and not os.path.exists(folder), 10, folder)
+
+    @unittest.skipUnless(IS_ROOT, "needs root")
+    def test_nobody_in_a_user_namespace_trusts_no_strangers_socket(self):
+        inside = ["unshare", "--user", "--map-user=65534", "--map-group=65534"]
+        if subprocess.run([*inside, "true"]).returncode != 0:
+            self.skipTest("needs user namespaces")
+        with socket.socket(socket.AF_UNIX) as door:
+            door.bind(path := self.world.path("socket"))
+            # A socket belongs to the process that has called `listen`.
+            subprocess.run(["/bin/true"], user=4002, preexec_fn=door.listen)
+            got = self.world.run("checkpoint", "put", stdin=b"private",
+                                 prefix=inside, env={"LEASEHOLD_SOCKET": path})
+        self.assertIn("belongs to another user", got.err)
+        got = self.world.run("run", "w", "--", "sh", "-c",
+                             "echo 1 | leasehold checkpoint put",
+                             prefix=inside)
+        self.assertEqual(got.code, 0, got.err)
 
     def test_what_a_cleaner_removes_is_made_again(self):
         self.world.run("run", "w", "--", "sh", "-c",

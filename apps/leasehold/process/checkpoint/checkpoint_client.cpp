@@ -5,6 +5,7 @@
 #include "leasehold/process/descriptor.hpp"
 #include "leasehold/process/guard/descendants.hpp"
 #include "leasehold/support/full_store.hpp"
+#include "leasehold/support/overflow_user.hpp"
 
 #include <fmt/format.h>
 #include <poll.h>
@@ -101,7 +102,10 @@ bool is_foreign_socket(int fd) {
   ucred peer{};
   socklen_t size = sizeof(peer);
   if (::getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0
-      || peer.uid == 0 || peer.uid == ::geteuid() || peer.pid == 0)
+      || peer.pid == 0)
+    return false;
+  if ((peer.uid == 0 || peer.uid == ::geteuid())
+      && !internal::is_overflow_user(peer.uid))
     return false;
   for (auto pid = ::getpid(); pid > 0; pid = read_parent(pid))
     if (pid == peer.pid)
