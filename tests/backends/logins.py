@@ -25,7 +25,10 @@ from busy import UNAVAILABLE, changed, output_of, worlds
 #: With this ttl, a command waits 2 s for a store that never answers.
 BRIEF = "--ttl", "3s", "--timeout", "900ms"
 
+BAD_CONFIG = 78
+
 ACCEPTED = struct.pack("!cII", b"R", 8, 0)
+READY = ACCEPTED + struct.pack("!cIc", b"Z", 5, b"I")
 
 
 def refusal(text):
@@ -56,6 +59,12 @@ class Logins(busy.Busy):
                   "--", "true", code=UNAVAILABLE)
         self.assertIsNone(waiter.poll(), self.world.read("waiter"))
         return waiter
+
+    def assert_misconfigured(self, url, cause):
+        got = self.world.run("run", "nightly", "--every", "day", "-s", url,
+                             "--", "true", limit=3)
+        self.assertEqual(got.code, BAD_CONFIG, got.err)
+        self.assertIn(cause, got.err)
 
     def assert_one_login(self, count):
         before = count()
@@ -120,6 +129,14 @@ class Postgres(Logins):
                              f"{dead}.*refused.*{self.port}.*too many")
         self.assert_ends(waiter, 0)
 
+    def test_a_start_does_not_wait_for_a_database_or_a_setting(self):
+        self.assert_misconfigured(
+            re.sub("(/|dbname=)lease(?!:)", r"\1absent", self.world.url),
+            "database")
+        self.assert_misconfigured(
+            self.world.url + (" options=-cabsent=1" if " " in self.world.url
+                              else "?options=-cabsent%3D1"), "PGOPTIONS")
+
     # contract 492
     def test_a_standby_is_an_outage_whatever_the_default_isolation(self):
         data = Path(os.environ["PGDATA"])
@@ -147,7 +164,8 @@ class Native(Postgres):
         self.assertRegex(got.err, f"{dead}.*refused.*time limit")
 
     def mock_pooler(self, *answers):
-        """The URL of a server that gives its logins the answers in turn."""
+        """The URL of a server that gives its logins the answers in turn.
+        A tuple answers the login, and then the first statement."""
         door, links = self.door(), []
         self.addCleanup(lambda: [x.close() for x in links])
         self.addCleanup(door.shutdown, socket.SHUT_RDWR)
@@ -156,8 +174,11 @@ class Native(Postgres):
             with contextlib.suppress(OSError):
                 for answer in itertools.cycle(answers):
                     links.append(door.accept()[0])
-                    links[-1].recv(4096)
-                    links[-1].sendall(answer)
+                    for x in answer if isinstance(answer, tuple) else [answer]:
+                        links[-1].recv(4096)
+                        links[-1].sendall(x)
+                    if isinstance(answer, tuple):
+                        links[-1].close()
         threading.Thread(target=serve, daemon=True).start()
         return (self.url(door.getsockname()[1])
                 + "?sslmode=disable&gssencmode=disable")
@@ -170,12 +191,22 @@ class Native(Postgres):
         self.start_waiter(
             self.mock_pooler(refusal("Max client connections reached")))
 
+    def test_a_host_that_is_away_may_yet_accept_what_another_refuses(self):
+        url = self.mock_pooler(refusal("no such database: lease"))
+        self.assert_misconfigured(url, "no such database")
+        self.call("list", "-s",
+                  url.replace("@", f"@127.0.0.1:{self.closed_port()},"),
+                  code=UNAVAILABLE)
+
+    def test_a_pooler_may_tell_a_lasting_refusal_only_after_the_login(self):
+        url = self.mock_pooler((READY, refusal('database "x" does not exist')))
+        self.assert_misconfigured(url, "does not exist; create it")
+
     def test_a_queue_between_refusals_is_not_waited_out(self):
-        ready = ACCEPTED + struct.pack("!cIc", b"Z", 5, b"I")
-        url = self.mock_pooler(refusal("no such database"), ready)
+        url = self.mock_pooler(refusal("cannot connect to server"), READY)
         got = self.call("lock", *BRIEF, "x", "-s", url, "--", "true",
                         code=UNAVAILABLE)
-        self.assertIn("no such database", got.err.splitlines()[-1])
+        self.assertIn("cannot connect to server", got.err.splitlines()[-1])
 
 
 class SociPostgres(Postgres):
@@ -200,6 +231,43 @@ class Pooler(Postgres):
     def console(self, command):
         output_of("psql", "-Xc", command,
                   self.url(self.port).rpartition("/")[0] + "/pgbouncer")
+
+    def urls_of(self, database):
+        return (self.world.url.rpartition("/")[0] + "/" + database,
+                SociPostgres.url(self, self.port).replace(
+                    "dbname=lease", "dbname=" + database))
+
+    def test_a_start_does_not_wait_for_what_is_wrong_behind_the_pooler(self):
+        for url in self.urls_of("unknown"):
+            self.assert_misconfigured(url, '"absent" does not exist')
+
+    def test_a_start_waits_for_a_database_that_is_disabled(self):
+        self.console("DISABLE lease")
+        self.addCleanup(self.console, "ENABLE lease")
+        for url in self.urls_of("lease"):
+            self.call("list", "-s", url, code=UNAVAILABLE)
+
+    def test_a_lasting_refusal_is_an_outage_once_a_process_has_connected(self):
+        settings = Path(os.environ["LEASEHOLD_TEST_POOLER_SETTINGS"])
+        usual = settings.read_text()
+
+        def reload(text):
+            settings.write_text(text)
+            self.console("RELOAD")
+
+        self.addCleanup(reload, usual)
+        for url in self.urls_of("lease"):
+            self.call("schema", "apply", "-s", url)
+            holder = self.start("holder", "lock", "x", "-s", url, "--", "sh",
+                                "-c", "echo held; exec sleep 600")
+            self.await_text("holder", "held")
+            waiter = self.start("waiter", "lock", "x", "-s", url, "--", "true")
+            self.await_text("waiter", "waiting")
+            reload(usual.replace("\nlease =", "\nrenamed ="))
+            self.await_text("waiter", "unavailable, retrying")
+            reload(usual)
+            holder.terminate()
+            self.assert_ends(waiter, 0)
 
     # contract 493
     def test_a_pooler_that_queues_is_waited_out(self):
@@ -283,6 +351,12 @@ class Mysql(Logins):
                         link.sendall(struct.pack("<I", len(error)) + error)
         threading.Thread(target=serve, daemon=True).start()
         self.start_waiter(self.url(door.getsockname()[1]))
+
+    def test_a_start_does_not_wait_for_a_database(self):
+        self.sql("grant all on absent.* to lease")
+        self.assert_misconfigured(
+            re.sub("(/|dbname=)lease(?!:)", r"\1absent", self.world.url),
+            "Unknown database")
 
     def test_a_port_that_never_answers_is_not_waited_out(self):
         self.call("lock", *BRIEF, "-s", self.url(self.door().getsockname()[1]),

@@ -981,7 +981,7 @@ BOOST_AUTO_TEST_CASE(a_unix_socket_works) {
 BOOST_AUTO_TEST_CASE(a_connection_that_must_be_encrypted_is_refused_without) {
   auto src = source(20s, test::mysql_url() + "?ssl-ca=/no/such/file");
   auto result = acquire(*src.open(), "job");
-  BOOST_TEST((result.code == ec::unavailable));
+  BOOST_TEST((result.also == ec::config_invalid));
   auto parsed = store_source::parse(
     "mysql://db/leases?ssl-cert=/a.pem&ssl-key=/b.pem", store_options{});
   BOOST_TEST_REQUIRE(std::holds_alternative<failure>(parsed));

@@ -207,6 +207,29 @@ BOOST_AUTO_TEST_CASE(shows_the_right_line_for_a_url_that_is_nearly_right) {
     BOOST_TEST(has(problem(given), right), problem(given));
 }
 
+BOOST_AUTO_TEST_CASE(a_socket_in_a_wrong_place_leads_to_its_parameter) {
+  for (auto [given, right] : {
+         std::pair{"postgres://a:hunter@/sql/shop:eu:main:5432/d", "?host=/"},
+         std::pair{"postgresql:///run/postgresql/d", "?host=/"},
+         std::pair{"postgresql://a:hunter@h:/run/postgresql/d", "?host=/"},
+         std::pair{"postgresql://a:hunter@h/run/postgresql/d", "?host=/"},
+         std::pair{"postgresql://a:hunter@/d?unix_sock=/run/x", "?host=/"},
+         std::pair{"mysql://a:hunter@/run/mysqld.sock/d", "?socket=/"},
+         std::pair{"mysql://a:hunter@localhost:/run/my.sock/d", "?socket=/"},
+         std::pair{"mysql://a:hunter@unix(/run/mysqld.sock)/d", "?socket=/"},
+         std::pair{"mysql://a:hunter@%2Frun%2Fmysqld.sock/d", "?socket=/"},
+         std::pair{"redis://:hunter@/run/redis.sock", "?socket=/"},
+         std::pair{"redis:///redis.sock", "?socket=/"},
+         std::pair{"redis:///a:hunter@h/0", "?socket=/"},
+         std::pair{"unix://:hunter@/run/redis.sock", "?socket="},
+       }) {
+    auto said = problem(given);
+    BOOST_TEST(has(said, right), said);
+    BOOST_TEST((!has(said, "hunter") && !has(said, "three slashes")), said);
+  }
+  BOOST_TEST(!has(problem("etcd:///h/folder"), "socket"));
+}
+
 BOOST_AUTO_TEST_CASE(a_slip_in_a_url_does_not_make_a_second_file) {
   const test::temporary_folder folder;
   const auto before = std::filesystem::current_path();

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 // What can go wrong with a file.
 #include "leasehold/backend/open.hpp"
+#include "leasehold/backend/soci_store.hpp"
 #include "leasehold/sqlite/sqlite_store.hpp"
 
 #include "support/temporary_folder.hpp"
@@ -19,6 +20,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <array>
+#include <atomic>
 #include <chrono>
 #include <csignal>
 #include <cstdlib>
@@ -30,12 +33,20 @@ using namespace leasehold;
 using namespace leasehold::backend;
 using namespace std::chrono_literals;
 
-// Replaces the C library's function, so that a folder "on-nfs" seems to be
-// that.
+namespace {
+
+/// The type of file system that a folder "on-shared" seems to be on; 0 for its
+/// own.
+std::atomic<std::uint32_t> type_of_shared{0};
+
+} // namespace
+
+// Replaces the C library's function.
 extern "C" int statfs(const char* path, struct statfs* disk) noexcept {
   auto result = static_cast<int>(syscall(SYS_statfs, path, disk));
-  if (result == 0 && std::string_view{path}.contains("/on-nfs"))
-    disk->f_type = NFS_SUPER_MAGIC;
+  if (result == 0 && type_of_shared != 0
+      && std::filesystem::canonical(path).string().contains("/on-shared"))
+    disk->f_type = type_of_shared;
   return result;
 }
 
@@ -78,18 +89,101 @@ bool has(const std::string& text, std::string_view part) {
   return text.find(part) != std::string::npos;
 }
 
+struct shared_folder : fixture {
+  shared_folder() {
+    std::filesystem::create_directory(path("on-shared"));
+  }
+
+  ~shared_folder() {
+    type_of_shared = 0;
+  }
+
+  static failure refusal_of(const std::string& url) {
+    auto got = store_source::parse(url);
+    BOOST_TEST_REQUIRE(std::holds_alternative<failure>(got), url);
+    return std::get<failure>(got);
+  }
+
+  static void check_refusal(const failure& why) {
+    BOOST_TEST(has(why.detail, "network file system"), why.detail);
+    BOOST_TEST(has(why.detail, "single-mount=on"), why.detail);
+  }
+
+  static store_source own_function(const std::string& file,
+                                   std::string_view parameters) {
+    return soci_source(
+      [file](soci::session& sql) { sql.open(soci::sqlite3, file); }, {},
+      parameters);
+  }
+};
+
 } // namespace
 
 BOOST_FIXTURE_TEST_SUITE(sqlite_fault_suite, fixture)
 
-BOOST_AUTO_TEST_CASE(a_file_on_a_network_file_system_is_refused) {
-  std::filesystem::create_directory(path("on-nfs"));
-  std::ofstream{path("on-nfs/old.db")};
-  for (const auto* start : {"sqlite://", "soci:sqlite3://db="})
-    for (const auto* name : {"on-nfs/new.db", "on-nfs/old.db"}) {
-      auto got = store_source::parse(start + path(name));
-      BOOST_TEST(has(std::get<failure>(got).detail, "network file system"));
-    }
+BOOST_FIXTURE_TEST_CASE(a_file_on_a_shared_file_system_is_refused,
+                        shared_folder) {
+  std::ofstream{path("on-shared/old.db")};
+  std::filesystem::create_symlink("on-shared/old.db", path("to-old.db"));
+  std::filesystem::create_symlink("on-shared/new.db", path("to-new.db"));
+  std::filesystem::create_symlink("on-shared", path("to-folder"));
+  constexpr std::uint32_t lustre = 0x0BD00BD0;
+  constexpr std::uint32_t gpfs = 0x47504653;
+  for (auto type : std::to_array<std::uint32_t>(
+         {NFS_SUPER_MAGIC, CIFS_SUPER_MAGIC, CEPH_SUPER_MAGIC, FUSE_SUPER_MAGIC,
+          V9FS_MAGIC, lustre, gpfs})) {
+    type_of_shared = type;
+    for (const auto* start :
+         {"sqlite://", "soci:sqlite3://", "soci:sqlite3://db=",
+          "soci:sqlite3://db=file:", "soci:sqlite3://file://localhost"})
+      for (const auto* name : {"on-shared/new.db", "on-shared/old.db",
+                               "to-new.db", "to-old.db", "to-folder/new.db"})
+        check_refusal(refusal_of(start + path(name)));
+  }
+  check_refusal(refusal_of("sqlite://" + path("to-new.db?layout=locks")));
+  check_refusal(
+    refusal_of("soci:sqlite3://db=file:" + path("on%2Dshared/x?vfs=/a/b")));
+  BOOST_TEST(!std::filesystem::exists(path("on-shared/new.db")));
+}
+
+BOOST_FIXTURE_TEST_CASE(a_shared_file_system_is_also_refused_at_the_opening,
+                        shared_folder) {
+  auto file = path("on-shared/x.db");
+  const std::array sources{
+    store_source{"sqlite://" + file}, store_source{"soci:sqlite3://db=" + file},
+    store_source{"soci:sqlite3://db=file:" + file}, own_function(file, "")};
+  type_of_shared = FUSE_SUPER_MAGIC;
+  for (const auto& from : sources) {
+    auto why = from.apply_schema();
+    BOOST_TEST((why.also == ec::config_invalid));
+    check_refusal(why);
+    BOOST_TEST(!acquire(*from.open(), "job").ok());
+  }
+  BOOST_TEST(std::filesystem::file_size(file) == 0U);
+}
+
+BOOST_FIXTURE_TEST_CASE(a_store_on_a_single_mount_opens_with_its_data,
+                        shared_folder) {
+  auto file = path("on-shared/x.db");
+  const std::string through_soci = "table=other single-mount=on";
+  for (const auto& url :
+       {"sqlite://" + file, "soci:sqlite3://table=other db=" + file}) {
+    const store_source from{url};
+    BOOST_TEST_REQUIRE(from.apply_schema().ok());
+    BOOST_TEST(acquire(*from.open(), "job").ok());
+  }
+  type_of_shared = FUSE_SUPER_MAGIC;
+  auto session = other("on-shared/x.db");
+  check_refusal(std::get<failure>(store_source::of(session)));
+  for (const auto& from :
+       {store_source{"sqlite://" + file + "?single-mount=on"},
+        store_source{session, {}, "single-mount=on"},
+        store_source{"soci:sqlite3://db=" + file + ' ' + through_soci},
+        store_source{"soci:sqlite3://db=file:" + file + ' ' + through_soci},
+        own_function(file, through_soci)})
+    BOOST_TEST((acquire(*from.open(), "job", "bob").code == ec::lease_held));
+  BOOST_TEST(has(refusal_of("sqlite://" + file + "&single-mount=on").detail,
+                 "put a ? before it"));
 }
 
 BOOST_AUTO_TEST_CASE(a_call_does_not_read_the_checkpoints_of_other_units) {

@@ -271,6 +271,20 @@ class LocalUsers(NodeTest):
                                  "checkpoint", "get", "w")
             self.assertEqual(got.stdout, shown, got.stderr)
 
+    # contract 549
+    def test_in_a_user_namespace_the_overflow_id_is_no_user(self):
+        if subprocess.run(["unshare", "--user", "true"]).returncode != 0:
+            self.skipTest("needs user namespaces")
+        for own_id, users in ("65534", ["root"]), ("0", ["nobody", 65534]):
+            inside = ["unshare", "--user", f"--map-user={own_id}",
+                      f"--map-group={own_id}"]
+            node = self.node(inside, users=users)
+            got = self.as_nobody(node, "list")
+            self.assertEqual(got.returncode, 77, got.stderr)
+            self.assertRegex(got.stderr, "user namespace .*; use TLS")
+        # The last node can tell its own user from strangers.
+        self.expect(0, "", node.url, "list")
+
     def test_a_mistyped_user_is_told(self):
         self.expect(0, 'no user "nobdy"', self.world.url, "config", "check",
                     "-c", self.node_file(users=["nobdy"]))
@@ -304,6 +318,27 @@ class Strangers(NodeTest):
             shutil.copy(self.world.path("other/" + name), self.world.folder)
         self.expect(0, "job", node.url + theirs, "list")
         self.expect(77, "our certificate", node.url + ours, "list")
+
+    def test_a_wrong_certificate_is_an_outage_for_a_client_that_had_one(self):
+        ours = self.certificates()
+        self.certificates("other")
+        node = self.node(tls=TLS)
+        holder = self.world.pool(self.world.config(command=TICKER))
+        holder.await_event("acquired")
+        waiter = self.world.spawn(
+            [worlds.PROGRAM, "run", "w", "--wait=10m", "-s", node.url + ours,
+             "--", "true"], env=self.world.environment({}), text=True,
+            stderr=subprocess.PIPE)
+        self.addCleanup(waiter.stderr.close)
+        self.assertIn("is held", waiter.stderr.readline())
+        node.stop()
+        wrong = self.node(listen=node.address,
+                          tls={key: "other/" + x for key, x in TLS.items()})
+        wrong.await_event("client_refused")
+        wrong.stop()
+        self.node(listen=node.address, tls=TLS)
+        holder.stop()
+        self.assertEqual(waiter.wait(10 * worlds.PATIENCE), 0)
 
     def test_ten_thousand_silent_or_noisy_connections_keep_nobody_out(self):
         most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]

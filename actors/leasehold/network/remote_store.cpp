@@ -237,6 +237,9 @@ private:
       } catch (const certificate_error& error) {
         note(error);
         distrusted = i;
+        // Certificates that have worked may be in the middle of a renewal.
+        if (nodes_->store.get() != 0)
+          result.code = ec::unavailable;
       } catch (const version_mismatch& error) {
         note(error);
         distrusted = i;

@@ -261,11 +261,15 @@ mysql_reply mysql_connection::connect(limit_clock::time_point end) {
       return refuse(got.number, got.message);
     return got;
   };
-  auto problem = opener_.connect(session_, end, start).detail;
+  auto opened = opener_.connect(session_, end, start);
+  auto& problem = opened.detail;
+  if (opened.also == ec::config_invalid)
+    return refuse(unfit_number, cleaned(problem));
   if (!problem.empty() && problem == refusal_)
     return refused_reply(refusal_number_, refusal_);
   if (!problem.empty())
     return lost(false, problem);
+  options_.refusals->note_connection();
   ++sessions_;
   return ok_reply<mysql_reply>();
 }

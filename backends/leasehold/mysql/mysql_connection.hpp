@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/session/lasting_refusals.hpp"
 #include "leasehold/session/login.hpp"
 #include "leasehold/session/server_io.hpp"
 #include "leasehold/session/session_opener.hpp"
@@ -105,6 +106,9 @@ struct mysql_connection_options {
   std::string database;
 
   std::shared_ptr<login_source> login;
+
+  std::shared_ptr<lasting_refusals> refusals
+    = std::make_shared<lasting_refusals>();
 
   mysql_tls tls_mode = mysql_tls::preferred;
 

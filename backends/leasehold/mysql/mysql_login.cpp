@@ -3,11 +3,13 @@
 
 #include "leasehold/session/login_turn.hpp"
 #include "leasehold/sql/mysql_certificate.hpp"
+#include "leasehold/sql/refusal_texts.hpp"
 #include "leasehold/support/loaded_function.hpp"
 
 #include <errmsg.h>
 #include <fcntl.h>
 #include <mysql.h>
+#include <mysqld_error.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -158,11 +160,10 @@ std::string explain_tls(const std::string& problem,
     return missing_tls_text;
   if (options.tls_mode == mysql_tls::preferred)
     return problem + "; if the server's TLS is broken, add ssl-mode=disabled";
+  if (!options.tls.key.empty() && !problem.contains("certificate"))
+    return problem + "; check the files in ssl-cert and ssl-key";
   if (options.tls.ca.empty())
     return problem;
-  if (::access(options.tls.ca.c_str(), R_OK) != 0)
-    return "ssl-ca " + options.tls.ca + " cannot be read: "
-           + std::generic_category().message(errno) + "; correct the path";
   if (problem.contains("Validation of SSL server certificate failed"))
     return problem + wrong_name_advice(options.host);
   return problem + "; the server needs a certificate "
@@ -309,7 +310,8 @@ mysql_login log_in_at(const std::string& host, login_attempt login) {
   }
   if (current_check.fault != nullptr)
     return {.refused = CR_SSL_CONNECTION_ERROR,
-            .problem = std::string{"TLS/SSL error: "} + current_check.fault};
+            .problem = std::string{"TLS/SSL error in the certificate: "}
+                       + current_check.fault};
   return {.refused = mysql_errno(conn), .problem = mysql_error(conn)};
 }
 
@@ -350,12 +352,15 @@ addresses_to_try(const mysql_connection_options& options, int others) {
     .addresses;
 }
 
-/// The message of a failed login that may succeed later, with advice.
+/// The message of a login that has failed, though not for its user, with
+/// advice.
 std::string explain_login(const mysql_login& got, const login_attempt& login) {
   const auto& options = login.options;
   auto result = without_secret(got.problem, login.who.password);
   if (got.refused == CR_SSL_CONNECTION_ERROR)
     return explain_tls(result, options);
+  if (got.refused == ER_BAD_DB_ERROR)
+    return result + "; create it, or name another one in the URL";
   return is_connection_limit(got.refused) ? result + connection_limit_advice
                                           : result;
 }
@@ -363,9 +368,16 @@ std::string explain_login(const mysql_login& got, const login_attempt& login) {
 mysql_login log_in_as(const credentials& who,
                       const mysql_connection_options& options,
                       const opening& how) {
+  for (const auto& why : {tls_file_problem("ssl-ca", options.tls.ca),
+                          tls_file_problem("ssl-cert", options.tls.certificate),
+                          tls_file_problem("ssl-key", options.tls.key)})
+    if (!why.empty())
+      throw options.refusals->error(why);
   auto all = addresses_to_try(options, how.others);
   std::vector<std::string> failures;
   auto is_put_off = false;
+  auto is_lasting = false;
+  auto may_pass = false;
   for (std::size_t i = 0; i < std::max<std::size_t>(all.size(), 1); ++i) {
     auto host = all.empty() ? options.host + options.socket : all[i].host();
     login_turn turn{host + ':' + std::to_string(options.port), how.stop};
@@ -377,6 +389,12 @@ mysql_login log_in_as(const credentials& who,
                            : log_in_at(all[i], all.size() == 1, login);
     if (got.handle || is_refused_login(got.refused))
       return got;
+    // Only what a server says counts, since a host may have an address at which
+    // nothing listens, as localhost often does.
+    if (is_lasting_mysql_refusal(got.refused, got.problem))
+      is_lasting = true;
+    else if (got.refused < CR_MIN_ERROR)
+      may_pass = true;
     failures.push_back((all.size() > 1 ? host + ": " : "")
                        + explain_login(got, login));
     how.progress->set_failures(join(failures, "; "));
@@ -384,6 +402,8 @@ mysql_login log_in_as(const credentials& who,
   // An earlier login at another address may still succeed.
   if (is_put_off && !says_server_is_full(join(failures, "; ")))
     throw login_put_off{};
+  if (is_lasting && !may_pass)
+    throw options.refusals->error(join(failures, "; "));
   throw std::runtime_error{join(failures, "; ")};
 }
 

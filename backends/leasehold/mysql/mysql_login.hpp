@@ -18,7 +18,7 @@ struct mysql_login {
 };
 
 /// Logs in, and blocks meanwhile. Returns if the server accepts the login or
-/// refuses it permanently, and throws for any other failure.
+/// refuses its user, and throws for any other failure.
 mysql_login log_in_to_mysql(const mysql_connection_options& options,
                             const opening& how);
 

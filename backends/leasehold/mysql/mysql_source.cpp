@@ -7,6 +7,7 @@
 #include "leasehold/support/loaded_function.hpp"
 #include "leasehold/support/socket.hpp"
 #include "leasehold/transaction/routines.hpp"
+#include "leasehold/url/socket_advice.hpp"
 #include "leasehold/url/url_reader.hpp"
 
 #include <soci/mysql/soci-mysql.h>
@@ -120,7 +121,7 @@ source_parts configure_mysql(const std::string& text,
   if (database.empty())
     in.refuse("names no database; write mysql://user@host/database");
   if (database.contains('/'))
-    in.refuse("has a / in its database name");
+    in.refuse("has a / in its database name" + socket_advice(in.scheme));
   connection.database = database;
   add_parameters(in, connection);
   options.display = in.display("mysql://" + in.shown_user() + in.hosts + "/"

@@ -3,6 +3,7 @@
 
 #include "leasehold/postgres/binary.hpp"
 #include "leasehold/postgres/postgres_session.hpp"
+#include "leasehold/sql/refusal_texts.hpp"
 #include "leasehold/support/lent_call.hpp"
 
 #include <poll.h>
@@ -207,9 +208,20 @@ reply postgres_connection::open_session(limit_clock::time_point end) {
       return refuse(unfit_state, "the server refuses the setup of a session: "
                                    + got.message + " (SQLSTATE " + got.sqlstate
                                    + ')' + unsupported_advice);
-    return got;
+    // A pooler may accept the login, and refuse the first statement.
+    if (got.state != reply::status::lost
+        || !is_lasting_postgres_refusal(got.message))
+      return got;
+    auto why = options_.refusals->error(with_postgres_advice(got.message));
+    return is_outage(why.code) ? std::move(got)
+                               : refuse(unfit_state, why.what());
   };
-  auto problem = opener_.connect(session_, end, start).detail;
+  auto opened = opener_.connect(session_, end, start);
+  auto& problem = opened.detail;
+  if (opened.also == ec::config_invalid) {
+    problem = safe_message(problem, options_.secrets);
+    refusal_ = {std::string{unfit_state}, problem};
+  }
   if (!problem.empty() && problem == refusal_.message) {
     auto result = make_reply<reply>(reply::status::refused, problem);
     result.sqlstate = refusal_.sqlstate;
@@ -217,6 +229,7 @@ reply postgres_connection::open_session(limit_clock::time_point end) {
   }
   if (!problem.empty())
     return lost(false, problem);
+  options_.refusals->note_connection();
   ++sessions_;
   return ok_reply<reply>();
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/postgres/binary.hpp"
+#include "leasehold/session/lasting_refusals.hpp"
 #include "leasehold/session/login.hpp"
 #include "leasehold/session/server_io.hpp"
 #include "leasehold/session/session_opener.hpp"
@@ -145,6 +146,9 @@ struct connection_options {
   /// The credentials, which override the user and the password in `uri`.
   std::shared_ptr<login_source> login;
 
+  std::shared_ptr<lasting_refusals> refusals
+    = std::make_shared<lasting_refusals>();
+
   /// Texts to remove from every error message.
   std::vector<std::string> secrets;
 
@@ -171,7 +175,7 @@ struct postgres_host {
   std::string uri;
 };
 
-/// The server is reachable, but refused the login or the database.
+/// The server is reachable, but refused the login, or is unfit.
 struct refusal {
   std::string sqlstate;
   std::string message;

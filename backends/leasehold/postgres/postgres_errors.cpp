@@ -19,8 +19,6 @@ std::string advice_on(const reply& res, const table_name& table) {
     return unsupported_advice;
   if (res.sqlstate == "55P03")
     return "; look for an open transaction in pg_stat_activity";
-  if (res.sqlstate == "3D000")
-    return "; create it, or name another one in the URL";
   if (res.sqlstate != "42501")
     return {};
   if (res.message.contains(" for database "))

@@ -3,6 +3,7 @@
 // Chooses one of a URL's servers, and logs in.
 #include "leasehold/postgres/postgres_session.hpp"
 
+#include "leasehold/sql/refusal_texts.hpp"
 #include "leasehold/support/socket.hpp"
 #include "leasehold/support/text.hpp"
 
@@ -109,9 +110,8 @@ PGconn* start_connecting(const std::string& uri, int others) {
   return PQconnectStartParams(keys, texts, 1);
 }
 
-/// Finds a rejected user or a missing database in libpq's verbose error, where
-/// the SQLSTATE follows two spaces. Empty for other errors, which may be
-/// temporary.
+/// Finds a rejected user in libpq's verbose error, where the SQLSTATE follows
+/// two spaces. Empty for other errors.
 refusal refusal_in(std::string_view text) {
   constexpr std::size_t code_size = 5;
   auto was_full = false;
@@ -131,7 +131,7 @@ refusal refusal_in(std::string_view text) {
     if (was_full && code == "28000")
       continue;
     was_full = code.starts_with("53");
-    if (code.starts_with("28") || code == "42501" || code == "3D000")
+    if (code.starts_with("28") || code == "42501")
       return {std::string{code},
               std::string{line.substr(pos + 3 + code_size + 2)}};
   }
@@ -149,6 +149,26 @@ std::string failures_in(std::string_view text, const credentials& who) {
         && (colon == line.npos || line.find(' ') < colon))
       result.push_back(line);
   return without_secret(join(result, "; "), who.password);
+}
+
+/// Throws the error of a login that has failed, though not for its user.
+[[noreturn]] void fail_login(PGconn* conn, const connection_options& options,
+                             const credentials& who, const opening& how) {
+  const std::string error = PQerrorMessage(conn);
+  auto text = failures_in(error + '\n', who);
+  // Without its CA the login cannot succeed, even if a server that is away
+  // comes back.
+  if (auto given = options_in(PQconninfo(conn));
+      given["sslmode"].starts_with("verify") && !error.contains("certificate"))
+    if (auto why = tls_file_problem("sslrootcert", given["sslrootcert"]);
+        !why.empty())
+      throw options.refusals->error(text + "; " + why);
+  auto has_several_hosts = servers_of(options.uri).size() > 1;
+  // A later attempt has skipped a host that may only be slow.
+  if ((has_several_hosts && how.others > 0)
+      || !is_lasting_postgres_login(error, has_several_hosts))
+    throw std::runtime_error{text};
+  throw options.refusals->error(with_postgres_advice(text));
 }
 
 } // namespace
@@ -184,8 +204,7 @@ postgres_connection::session::session(const connection_options& options,
     if (refused.sqlstate.empty() && PQconnectionNeedsPassword(conn) != 0)
       refused = {"28P01", "the server asks for a password"};
     if (refused.sqlstate.empty())
-      throw std::runtime_error{
-        failures_in(std::string{PQerrorMessage(conn)} + '\n', who)};
+      fail_login(conn, options, who, how);
   }
   PQsetErrorVerbosity(conn, PQERRORS_DEFAULT);
   PQsetnonblocking(conn, 1);

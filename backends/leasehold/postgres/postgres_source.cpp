@@ -6,6 +6,7 @@
 #include "leasehold/session/first_session.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/url/postgres_authority.hpp"
+#include "leasehold/url/socket_advice.hpp"
 #include "leasehold/url/url_reader.hpp"
 
 #include <array>
@@ -57,7 +58,8 @@ void check_parameter(const url_reader& in, const std::string& key,
                      const std::string& value) {
   if (!is_libpq_key(key))
     in.refuse("has a parameter " + printable(key)
-              + ", which neither leasehold nor libpq knows");
+              + ", which neither leasehold nor libpq knows"
+              + (key.contains("sock") ? socket_advice(in.scheme) : ""));
   auto label = "has " + key + "=" + printable(value);
   for (auto [name, words] : known_words)
     if (name == key && !is_one_of(value, split(words, ' ')))
@@ -69,12 +71,12 @@ void check_parameter(const url_reader& in, const std::string& key,
       in.check_port(port);
 }
 
-/// The `sslmode` that libpq takes from a URI, a service file or a variable.
-std::string sslmode_of(const std::string& uri) {
-  // Only a connection knows it. With these hosts, it fails before it begins.
+/// The settings that libpq takes from a URI, a service file and its variables.
+std::map<std::string, std::string> settings_of(const std::string& uri) {
+  // Only a connection knows them. With these hosts, it fails before it begins.
   const std::unique_ptr<PGconn, decltype(&PQfinish)> conn{
     PQconnectStart((uri + "host=a,b&hostaddr=c").c_str()), PQfinish};
-  return options_in(PQconninfo(conn.get()))["sslmode"];
+  return options_in(PQconninfo(conn.get()));
 }
 
 /// Passes the remaining parameters on to libpq, with our defaults.
@@ -98,8 +100,12 @@ void add_parameters(url_reader& in, connection_options& connection) {
     if (key == "sslrootcert")
       ca = value;
   }
+  auto settings = settings_of(connection.uri);
+  auto& mode = settings["sslmode"];
   if (!ca.empty())
-    add("sslmode", checking_sslmode(in, ca, sslmode_of(connection.uri)));
+    add("sslmode", mode = checking_sslmode(in, ca, mode));
+  if (settings["sslrootcert"] == "system" && mode == "verify-full")
+    add("sslrootcert", system_sslrootcert(in, PQlibVersion()));
   auto timeout
     = std::chrono::ceil<std::chrono::milliseconds>(connection.timeout);
   if (!in.has("tcp_user_timeout"))
@@ -139,7 +145,7 @@ source_parts configure_postgres(const std::string& text,
   connection.timeout = in.timeout();
   auto database = in.database("postgresql://user@host/database");
   if (database.contains('/'))
-    in.refuse("has a / in its database name");
+    in.refuse("has a / in its database name" + socket_advice(in.scheme));
   auto login = percent_encode(in.user.value_or(""));
   if (in.password) {
     login += ":" + percent_encode(*in.password);

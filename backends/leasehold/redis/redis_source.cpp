@@ -6,6 +6,7 @@
 #include "leasehold/redis/redis_store.hpp"
 #include "leasehold/session/first_session.hpp"
 #include "leasehold/session/password.hpp"
+#include "leasehold/url/socket_advice.hpp"
 #include "leasehold/url/url_reader.hpp"
 
 #include <utility>
@@ -72,8 +73,7 @@ std::vector<redis_endpoint> take_seeds(url_reader& in,
     return {{socket}};
   }
   if (in.hosts.contains('%'))
-    in.refuse(
-      "has a % in its host; for a Unix socket write ?socket=/path/to/socket");
+    in.refuse("has a % in its host" + socket_advice(in.scheme));
   std::vector<redis_endpoint> result;
   for (auto& each : split(in.hosts, ',')) {
     if (each.empty() && !in.hosts.empty())
@@ -90,7 +90,8 @@ std::string database_of(const url_reader& in) {
   auto result = in.database("redis://host:6379/0");
   if (result.size() > 5 || (!result.empty() && !is_digits(result)))
     in.refuse("has a path that is not a database number, as in "
-              "redis://host:6379/0; to name the keys write ?table=NAME");
+              "redis://host:6379/0; to name the keys write ?table=NAME"
+              + socket_advice(in.scheme));
   return result;
 }
 

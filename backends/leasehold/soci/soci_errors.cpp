@@ -2,6 +2,7 @@
 #include "leasehold/soci/soci_errors.hpp"
 
 #include "leasehold/input/text_file.hpp"
+#include "leasehold/sql/refusal_texts.hpp"
 #include "leasehold/sql/server_errors.hpp"
 #include "leasehold/support/full_store.hpp"
 #include "leasehold/support/text.hpp"
@@ -189,16 +190,19 @@ classify_soci_error(const std::exception& error) {
   return result;
 }
 
-login_fault classify_soci_login(const std::exception& error) {
+login_fault classify_soci_login(const std::exception& error,
+                                bool has_several_hosts) {
   auto codes = codes_of(error);
   if (is_refused_login(codes.mysql) || codes.odbc.starts_with("28")
       || codes.has_firebird({335544472}))
     return login_fault::refused;
   if (is_connection_limit(codes.mysql) || codes.odbc == "53300")
     return login_fault::full;
+  if (is_lasting_mysql_refusal(codes.mysql, error.what()))
+    return login_fault::lasting;
   // The codes for an unknown database, driver or data source.
-  if (codes.mysql == 1049 || codes.odbc.starts_with("IM")
-      || codes.has_firebird({335544734}) || codes.sqlite == 14)
+  if (codes.odbc.starts_with("IM") || codes.has_firebird({335544734})
+      || codes.sqlite == 14)
     return login_fault::misconfigured;
   if (codes.mysql != 0 || codes.sqlite != 0 || !codes.firebird.empty())
     return login_fault::outage;
@@ -210,15 +214,17 @@ login_fault classify_soci_login(const std::exception& error) {
   // may reject that attempt.
   if (text.contains("too many") || says_server_is_full(text))
     return login_fault::outage;
-  if (contains_any(text,
-                   {"Malformed", "invalid connection option", "Service name",
-                    "does not exist", "open lib", "shared library"}))
+  if (contains_any(text, {"Malformed", "invalid connection option",
+                          "Service name", "open lib", "shared library"}))
     return login_fault::misconfigured;
-  return contains_any(text, {"authentication failed", "no password supplied",
-                             "pg_hba.conf", "permission denied for",
-                             "not permitted to log in"})
-           ? login_fault::refused
-           : login_fault::outage;
+  if (contains_any(text, {"authentication failed", "no password supplied",
+                          "pg_hba.conf", "permission denied for",
+                          "not permitted to log in"}))
+    return login_fault::refused;
+  if (is_lasting_postgres_login(error.what(), has_several_hosts)
+      || (text.contains("does not exist") && !has_several_hosts))
+    return login_fault::lasting;
+  return login_fault::outage;
 }
 
 } // namespace leasehold::internal

@@ -28,9 +28,19 @@ std::string soci_message(const std::exception& error);
 /// as `detail`. Returns nothing if the error has no code that we know.
 std::optional<statement_fault> classify_soci_error(const std::exception& error);
 
-enum class login_fault : std::uint8_t { outage, full, refused, misconfigured };
+enum class login_fault : std::uint8_t {
+  outage,
+  full,
+  /// The server refuses the user.
+  refused,
+  /// The connection string is wrong, whatever the server does.
+  misconfigured,
+  /// One of the `lasting_refusals`.
+  lasting,
+};
 
 /// Why a session could not be opened.
-login_fault classify_soci_login(const std::exception& error);
+login_fault classify_soci_login(const std::exception& error,
+                                bool has_several_hosts);
 
 } // namespace leasehold::internal

@@ -4,8 +4,24 @@
 #include "leasehold/session/kept_signals.hpp"
 #include "leasehold/sql/server_errors.hpp"
 #include "leasehold/sql/sqlite_file.hpp"
+#include "leasehold/sql/sqlite_mount.hpp"
 
 namespace leasehold::internal {
+
+namespace {
+
+/// The file that a session of SQLite has open. It reads nothing from that file.
+std::string sqlite_file_of(soci::session& sql) {
+  int position = 0;
+  std::string name;
+  std::string file;
+  soci::indicator has_file = soci::i_ok;
+  sql << "pragma database_list", soci::into(position), soci::into(name),
+    soci::into(file, has_file);
+  return file;
+}
+
+} // namespace
 
 std::string with_timeouts(std::string_view text, duration timeout) {
   auto ms = timeout.count() / 1000;
@@ -39,10 +55,16 @@ void soci_session::closer::operator()(soci::session* x) const noexcept try {
 
 soci_session::soci_session(soci_options given) : options(std::move(given)) {
   const kept_signals scope;
-  if (!options.file.empty())
+  if (!options.file.empty() && !options.has_single_mount)
+    refuse_shared_mount(options.file);
+  if (!options.file.empty() && !options.is_file_uri)
     prepare_sqlite_file(options.file, options.creates_file, options.display);
   options.open(*sql);
   dialect = soci_dialect_of(sql->get_backend_name());
+  // Only now is the file known that a program's own function has opened.
+  if (dialect.backend == "sqlite3" && !options.has_single_mount)
+    if (auto file = sqlite_file_of(*sql); !file.empty())
+      refuse_shared_mount(file);
   name = options.table.quoted(dialect.quote);
   try {
     for (auto& x : dialect.setup)
@@ -55,6 +77,7 @@ soci_session::soci_session(soci_options given) : options(std::move(given)) {
       }
     learn_server();
     refuse_unfit_server();
+    options.refusals->note_connection();
   } catch (const soci::soci_error& e) {
     auto fault = classify_soci_error(e);
     if (fault && fault->is_unsupported)

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/backend/soci_store.hpp"
+#include "leasehold/session/lasting_refusals.hpp"
 #include "leasehold/session/server_io.hpp"
 #include "leasehold/session/source_parts.hpp"
 #include "leasehold/soci/soci_errors.hpp"
@@ -20,7 +21,13 @@ struct soci_options : table_options {
   bool durable = true;
   /// The path of a SQLite file, if the URL has one.
   std::string file;
+  /// Whether the URL has it as a `file:` URI, which SQLite may read otherwise.
+  bool is_file_uri = false;
   bool creates_file = false;
+  /// Accept a SQLite file on a shared file system.
+  bool has_single_mount = false;
+  std::shared_ptr<lasting_refusals> refusals
+    = std::make_shared<lasting_refusals>();
   /// A warning about the URL, for `schema check` to show.
   std::string url_warning;
 };

@@ -4,12 +4,14 @@
 #include "leasehold/soci/soci_login.hpp"
 #include "leasehold/soci/soci_table.hpp"
 #include "leasehold/soci/soci_tls.hpp"
+#include "leasehold/sql/refusal_texts.hpp"
 #include "leasehold/support/full_store.hpp"
 #include "leasehold/support/loaded_function.hpp"
 #include "leasehold/support/no_fork.hpp"
 #include "leasehold/url/connection_string.hpp"
 #include "leasehold/url/drivers.hpp"
 #include "leasehold/url/sqlite_path.hpp"
+#include "leasehold/url/url_login.hpp"
 
 #include <soci/version.h>
 #include <unistd.h>
@@ -32,8 +34,7 @@ soci_options take_soci_options(url_reader& in) {
   return result;
 }
 
-/// The path of the SQLite file in a connection string. Empty for a `file:` URI,
-/// which only SQLite can interpret.
+/// The path or the `file:` URI of the SQLite file in a connection string.
 std::string file_in(const url& where) {
   std::string result;
   for (auto& [key, value] : where.query)
@@ -41,7 +42,27 @@ std::string file_in(const url& where) {
       result = replace_all(value, "\"", "");
     else if (key.empty())
       result.append(result.empty() ? "" : " ").append(value);
-  return result.starts_with("file:") ? "" : result;
+  return result;
+}
+
+/// The path in file:PATH or file://HOST/PATH, which may have a ? or # after it.
+std::string path_in_file_uri(std::string_view uri) {
+  take_until(uri, ":");
+  uri = uri.substr(0, uri.find_first_of("?#"));
+  if (uri.starts_with("//"))
+    uri.remove_prefix(std::min(uri.find('/', 2), uri.size()));
+  return percent_decode(uri);
+}
+
+void take_sqlite_file(url_reader& in, soci_options& options) {
+  auto given = file_in(in);
+  options.is_file_uri = given.starts_with("file:");
+  options.file = options.is_file_uri ? path_in_file_uri(given) : given;
+  if (!options.is_file_uri && given.contains('?')
+      && ::access(given.c_str(), F_OK) != 0)
+    in.refuse("has a ? in the name of its file; write a blank before each "
+              "parameter, as in \"db=leases.db table=jobs\"");
+  options.has_single_mount = take_single_mount(in, options.file);
 }
 
 /// Loads a SOCI backend. It is never unloaded, because a call may outlive main.
@@ -61,6 +82,19 @@ const soci::backend_factory& factory_of(const std::string& name) {
         return *reinterpret_cast<const soci::backend_factory* (*)()>(get)();
   }
   return *all.try_emplace(name, name, "").first->second.get_factory();
+}
+
+/// As PQlibVersion; 0 if SOCI's backend for PostgreSQL is missing.
+int libpq_version_of_soci() try {
+  const std::string name = "postgresql";
+  const auto& factory = factory_of(name);
+  auto* version = reinterpret_cast<int (*)()>(
+    symbol_beside(&typeid(factory), private_prefix() + "PQlibVersion"));
+  return version != nullptr ? version() : 0;
+
+} catch (const soci::soci_error&) {
+
+  return 0;
 }
 
 /// Converts a connection string for PostgreSQL into a URI if SOCI would misread
@@ -97,7 +131,8 @@ std::string server_in(const url& where) {
 
 /// Returns the server's message if it has refused the login.
 std::string open_by_name(soci::session& sql, soci_logins& logins,
-                         const url& where, const credentials& who) try {
+                         const lasting_refusals& refusals, const url& where,
+                         const credentials& who) try {
   logins.open(sql, factory_of(where.hosts),
               as_soci_reads_it(where.hosts, connection_string(where, who)));
   return {};
@@ -107,7 +142,16 @@ std::string open_by_name(soci::session& sql, soci_logins& logins,
   auto text = soci_message(e);
   for (auto& word : split_list(who.password, ' '))
     text = without_secret(std::move(text), word);
-  switch (classify_soci_login(e)) {
+  if (auto why = soci_file_problem(where); !why.empty())
+    throw refusals.error(text + "; " + why);
+  auto has_several_hosts
+    = parameter_of(where, "host").value_or("").contains(',');
+  switch (classify_soci_login(e, has_several_hosts)) {
+    case login_fault::lasting:
+      if (where.hosts != "mysql")
+        throw refusals.error(with_postgres_advice(text));
+      throw refusals.error(text
+                           + "; check dbname=, sslca=, sslcert= and sslkey=");
     case login_fault::misconfigured:
       throw session_error{ec::store_failed, ec::config_invalid,
                           text
@@ -128,6 +172,23 @@ std::string open_by_name(soci::session& sql, soci_logins& logins,
   throw std::runtime_error{text};
 }
 
+/// Judges the failures of a program's own function that opens a session.
+std::function<void(soci::session&)>
+with_lasting_refusals(std::function<void(soci::session&)> open,
+                      std::shared_ptr<lasting_refusals> refusals) {
+  return [open = std::move(open),
+          refusals = std::move(refusals)](soci::session& sql) {
+    try {
+      open(sql);
+    } catch (const soci::soci_error& e) {
+      auto fault = classify_soci_login(e, false);
+      if (fault == login_fault::outage || fault == login_fault::full)
+        throw;
+      throw refusals->error(soci_message(e));
+    }
+  };
+}
+
 source_parts configure_soci(const std::string& text,
                             const backend::store_options& given) try {
   url_reader in{text, given, true};
@@ -135,39 +196,38 @@ source_parts configure_soci(const std::string& text,
   auto display = shown_connection_string(in);
   auto options = take_soci_options(in);
   options.display = std::move(display);
+  if (in.hosts == "sqlite3")
+    take_sqlite_file(in, options);
   for (auto& [key, value] : in.query)
     if (!key.empty() && !of.keys.empty() && !is_one_of(key, of.keys))
       in.refuse("has an unknown key " + printable(key) + "; use "
                 + join(of.keys) + ", table or history");
-  if (in.hosts == "sqlite3")
-    options.file = file_in(in);
-  if (!options.file.empty())
-    refuse_network_file(in, options.file);
-  if (options.file.contains('?') && ::access(options.file.c_str(), F_OK) != 0)
-    in.refuse("has a ? in the name of its file; write a blank before each "
-              "parameter, as in \"db=leases.db table=jobs\"");
   // `reconnect` is dropped, because the client would continue a transaction in
   // a new session, without the locks of the old one.
   if (std::erase_if(in.query, [](auto& x) { return x.first == "reconnect"; }))
     options.url_warning = "reconnect= has no effect, because the store "
                           "connects again by itself; remove it from the URL";
-  auto tls = take_soci_tls(in);
+  auto tls = take_soci_tls(in, libpq_version_of_soci);
   // The client library gets the longer timeout of `schema apply`, because an
   // import needs more time than other calls.
   for (auto& word :
        split_list(with_timeouts(of.defaults, apply_timeout(in.timeout())), ' '))
     if (auto at = word.find('='); !in.has(word.substr(0, at)))
       in.query.emplace_back(word.substr(0, at), word.substr(at + 1));
-  options.open = [where = url{in}, login = options.login, tls,
-                  logins = std::make_shared<soci_logins>(
-                    in.hosts, server_in(in))](soci::session& sql) {
-    auto refusal = login->log_in(
-      [&](auto& who) { return open_by_name(sql, *logins, where, who); },
-      [](std::string& x) { return x.empty() ? nullptr : &x; });
-    if (!refusal.empty())
-      throw session_error{ec::store_failed, ec::none, refusal};
-    tls.check(sql);
-  };
+  options.open
+    = [where = url{in}, login = options.login, tls, refusals = options.refusals,
+       logins = std::make_shared<soci_logins>(in.hosts, server_in(in))](
+        soci::session& sql) {
+        auto refusal = login->log_in(
+          [&](auto& who) {
+            return open_by_name(sql, *logins, *refusals, where, who);
+          },
+          [](std::string& x) { return x.empty() ? nullptr : &x; });
+        if (!refusal.empty())
+          throw session_error{ec::store_failed, ec::none, refusal};
+        if (auto why = tls.problem_of(sql); !why.empty())
+          throw refusals->error(why);
+      };
   auto result = soci_parts(options);
   result.statements = soci_schema(of, options.table);
   return result;
@@ -202,10 +262,12 @@ leasehold::backend::soci_source(std::function<void(soci::session&)> open,
   internal::url_reader in{"soci:function://" + std::string{parameters},
                           options};
   auto own = internal::take_soci_options(in);
+  own.has_single_mount = internal::take_single_mount(in, "");
   if (!in.query.empty() || !open)
-    in.refuse(
-      "needs a function, and no parameters but table, history and durability");
-  own.open = internal::with_paced_logins(std::move(open));
+    in.refuse("needs a function, and no parameters but table, history, "
+              "durability and single-mount");
+  own.open = internal::with_lasting_refusals(
+    internal::with_paced_logins(std::move(open)), own.refusals);
   own.display = "soci:";
   return {internal::soci_parts(own), "soci", std::move(options)};
 }

@@ -2,12 +2,12 @@
 #include "leasehold/soci/soci_tls.hpp"
 
 #include "leasehold/sql/mysql_certificate.hpp"
+#include "leasehold/sql/refusal_texts.hpp"
 #include "leasehold/support/loaded_function.hpp"
 #include "leasehold/url/postgres_authority.hpp"
 
 #include <array>
 #include <cstdlib>
-#include <stdexcept>
 #include <typeinfo>
 
 namespace leasehold::internal {
@@ -28,21 +28,25 @@ std::string unquoted_value(const url& where, std::string_view key) {
   return result;
 }
 
-void fix_sslmode(url_reader& in) {
+void set_value(url& where, const std::string& key, const std::string& value) {
+  std::erase_if(where.query, [&](auto& x) { return x.first == key; });
+  where.query.emplace_back(key, value);
+}
+
+void fix_postgres_tls(url_reader& in, int (*libpq_version)()) {
   auto ca = unquoted_value(in, "sslrootcert");
-  if (ca.empty())
-    return;
   auto mode = unquoted_value(in, "sslmode");
-  // A service file overrides the variable, and only libpq can read it.
-  if (!in.has("sslmode") && !in.has("service")
-      && std::getenv("PGSERVICE") == nullptr) {
-    const auto* variable = std::getenv("PGSSLMODE");
-    const auto* usual = ca == "system" ? "verify-full" : "";
-    mode = variable != nullptr ? variable : usual;
-  }
-  mode = checking_sslmode(in, ca, mode);
-  std::erase_if(in.query, [](auto& x) { return x.first == "sslmode"; });
-  in.query.emplace_back("sslmode", mode);
+  // A service file overrides the variables, and only libpq can read it.
+  auto has_service = in.has("service") || std::getenv("PGSERVICE") != nullptr;
+  if (!in.has("sslmode") && !has_service)
+    mode = environment_value("PGSSLMODE");
+  if (!ca.empty())
+    set_value(in, "sslmode", mode = checking_sslmode(in, ca, mode));
+  else if (!has_service)
+    ca = environment_value("PGSSLROOTCERT");
+  if (ca == "system" && mode == "verify-full")
+    set_value(in, "sslrootcert",
+              '\'' + system_sslrootcert(in, libpq_version()) + '\'');
 }
 
 soci_tls take_mysql_tls(url_reader& in) {
@@ -78,15 +82,28 @@ void* mysql_handle_of(const soci::details::session_backend& backend) {
 
 } // namespace
 
-soci_tls take_soci_tls(url_reader& in) {
+std::string soci_file_problem(const url& where) {
+  if (where.hosts == "postgresql")
+    return tls_file_problem("sslrootcert",
+                            unquoted_value(where, "sslrootcert"));
+  if (where.hosts != "mysql")
+    return {};
+  for (const auto* key : {"sslca", "sslcert", "sslkey"})
+    if (auto why = tls_file_problem(key, unquoted_value(where, key));
+        !why.empty())
+      return why;
+  return {};
+}
+
+soci_tls take_soci_tls(url_reader& in, int (*libpq_version)()) {
   if (in.hosts == "postgresql")
-    fix_sslmode(in);
+    fix_postgres_tls(in, libpq_version);
   return in.hosts == "mysql" ? take_mysql_tls(in) : soci_tls{};
 }
 
-void soci_tls::check(soci::session& sql) const {
+std::string soci_tls::problem_of(soci::session& sql) const {
   if (!is_required)
-    return;
+    return {};
   const auto& backend = *sql.get_backend();
   auto find = [&]<class Function>(Function*& function, const char* symbol) {
     function = reinterpret_cast<Function*>(
@@ -96,18 +113,18 @@ void soci_tls::check(soci::session& sql) const {
   auto* handle = mysql_handle_of(backend);
   const char* (*cipher_of)(void*) = nullptr;
   if (!find(cipher_of, "mysql_get_ssl_cipher") || cipher_of(handle) == nullptr)
-    throw std::runtime_error{missing_tls_text};
+    return missing_tls_text;
   if (name.empty())
-    return;
+    return {};
   const auto* transport = *static_cast<const mariadb_transport* const*>(handle);
   if (void (*of_mariadb)() = nullptr;
       !find(of_mariadb, "mariadb_get_infov") || transport->connection != handle)
-    throw std::runtime_error{
-      "cannot check the name in the server's certificate with this client "
-      "library; use a mysql:// URL, or add ssl-mode=verify-ca"};
+    return "cannot check the name in the server's certificate with this client "
+           "library; use a mysql:// URL, or add ssl-mode=verify-ca";
   if (const auto* fault
       = fault_of_certificate(*transport->tls, name.c_str(), find))
-    throw std::runtime_error{fault + wrong_name_advice(name)};
+    return fault + wrong_name_advice(name);
+  return {};
 }
 
 } // namespace leasehold::internal

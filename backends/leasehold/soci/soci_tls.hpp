@@ -18,11 +18,15 @@ struct soci_tls {
   /// The host that the certificate must name; empty if any will do.
   std::string name;
 
-  /// Throws if `sql` falls short of that.
-  void check(soci::session& sql) const;
+  /// How `sql` falls short of that; empty if it does not.
+  std::string problem_of(soci::session& sql) const;
 };
 
+/// Why a file that the URL's TLS needs cannot be read; empty if all can.
+std::string soci_file_problem(const url& where);
+
 /// Reads the URL's parameters for TLS, and refuses those that are unsafe.
-soci_tls take_soci_tls(url_reader& in);
+/// `libpq_version` is called only if the URL depends on it.
+soci_tls take_soci_tls(url_reader& in, int (*libpq_version)());
 
 } // namespace leasehold::internal

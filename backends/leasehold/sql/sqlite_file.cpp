@@ -17,15 +17,9 @@ namespace {
 /// Creates the file with mode 0600, which its -wal and -shm files inherit. Does
 /// not open it: closing a file drops all locks that the process has on it.
 /// Errors are left for SQLite to report.
-void create_private_file(std::string path) {
-  constexpr auto most_links = 40;
+void create_private_file(const std::string& path) {
   constexpr mode_t owner_only = S_IFREG | S_IRUSR | S_IWUSR;
-  std::error_code failed;
-  for (int i = 0; i < most_links && std::filesystem::is_symlink(path, failed);
-       ++i)
-    path = std::filesystem::path{path}.parent_path()
-           / std::filesystem::read_symlink(path, failed);
-  ::mknod(path.c_str(), owner_only, 0);
+  ::mknod(target_of_links(path).c_str(), owner_only, 0);
 }
 
 /// A path that can never name a file is a configuration error.
@@ -40,6 +34,16 @@ ec cause_of(int error) {
 std::string directory_of(const std::string& path) {
   auto slash = path.rfind('/');
   return slash == path.npos ? "." : slash == 0 ? "/" : path.substr(0, slash);
+}
+
+std::string target_of_links(std::string path) {
+  constexpr auto most_links = 40;
+  std::error_code failed;
+  for (int i = 0; i < most_links && std::filesystem::is_symlink(path, failed);
+       ++i)
+    path = std::filesystem::path{path}.parent_path()
+           / std::filesystem::read_symlink(path, failed);
+  return path;
 }
 
 void prepare_sqlite_file(const std::string& path, bool create,

@@ -3,6 +3,7 @@
 
 #include "leasehold/backend/run_lines.hpp"
 #include "leasehold/sql/sqlite_file.hpp"
+#include "leasehold/sql/sqlite_mount.hpp"
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -140,6 +141,9 @@ bool is_out_of_space(const std::exception& e) {
 sqlite_connection::sqlite_connection(const sqlite_options& options, bool create,
                                      limit_clock::time_point end)
   : random_(std::random_device{}()), end_(end) {
+  // The file system may have been mounted since the URL was read.
+  if (!options.has_single_mount)
+    refuse_shared_mount(options.path);
   prepare_sqlite_file(options.path, create, options.display);
   // Passes the plain path instead of db="PATH", unless the path contains "=".
   // SOCI's parser of KEY=VALUE loops for ever if one of its allocations fails.

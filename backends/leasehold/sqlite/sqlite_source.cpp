@@ -21,8 +21,6 @@ source_parts configure_sqlite(const std::string& text,
   sqlite_options options;
   auto locks = in.take_lock_columns();
   in.take_table(dialect::sqlite, options);
-  if (!in.query.empty())
-    in.refuse("has an unknown parameter; use table, tokens, history or layout");
   if (in.path.empty() || in.path.ends_with('/'))
     in.refuse("names no file");
   if (is_one_of(in.path, {":memory:", "memory:"}))
@@ -34,7 +32,10 @@ source_parts configure_sqlite(const std::string& text,
   if (auto why = sqlite_name_problem(in.encoded_path);
       !why.empty() && !std::filesystem::exists(options.path, failed))
     in.refuse(std::string{why});
-  refuse_network_file(in, options.path);
+  options.has_single_mount = take_single_mount(in, options.path);
+  if (!in.query.empty())
+    in.refuse("has an unknown parameter; use table, tokens, history, layout or "
+              "single-mount");
   if (options.path.contains('"'))
     in.refuse("has a double quote in its path, which is not supported");
   options.timeout = in.timeout();

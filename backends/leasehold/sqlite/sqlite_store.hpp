@@ -21,6 +21,9 @@ struct sqlite_options : table_options {
   /// The absolute path of the file, which contains no double quote.
   std::string path;
 
+  /// Accept a file on a shared file system.
+  bool has_single_mount = false;
+
   duration timeout{0};
   store_clock clock;
 

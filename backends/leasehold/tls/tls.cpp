@@ -3,6 +3,7 @@
 
 #include "leasehold/support/descriptor.hpp"
 #include "leasehold/support/no_fork.hpp"
+#include "leasehold/support/system_authorities.hpp"
 #include "leasehold/support/transient_error.hpp"
 
 #include <openssl/err.h>
@@ -93,11 +94,7 @@ void trust_the_system(SSL_CTX* ctx) {
       || ::secure_getenv("SSL_CERT_DIR") != nullptr
       || ::access(X509_get_default_cert_file(), F_OK) == 0)
     return;
-  for (auto* file :
-       {"/etc/ssl/certs/ca-certificates.crt",
-        "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
-        "/etc/pki/tls/certs/ca-bundle.crt", "/etc/pki/tls/cert.pem",
-        "/etc/ssl/ca-bundle.pem", "/etc/ssl/cert.pem"})
+  for (auto* file : system_authority_files)
     if (SSL_CTX_load_verify_locations(ctx, file, nullptr) == 1)
       break;
   SSL_CTX_load_verify_locations(ctx, nullptr, "/etc/ssl/certs");

@@ -140,10 +140,11 @@ std::string format_connection_string(url x) {
 std::string shown_connection_string(url x) {
   for (auto& [key, value] : x.query)
     if (value.find_first_of(key == "user" ? "=@;:" : "=@;") != value.npos
-        || !is_one_of(key, {"", "host", "hostaddr", "port", "unix_socket",
-                            "service", "db", "dbname", "user", "charset",
-                            "sslmode", "ssl-mode", "timeout", "table",
-                            "history", "durability", "password-file"}))
+        || !is_one_of(key,
+                      {"", "host", "hostaddr", "port", "unix_socket", "service",
+                       "db", "dbname", "user", "charset", "sslmode", "ssl-mode",
+                       "timeout", "table", "history", "durability",
+                       "password-file", "single-mount"}))
       value = "***";
   return "soci:" + x.hosts + "://" + joined_words(x);
 }

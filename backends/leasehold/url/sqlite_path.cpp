@@ -2,11 +2,8 @@
 #include "leasehold/url/sqlite_path.hpp"
 
 #include "leasehold/input/text_file.hpp"
-#include "leasehold/sql/sqlite_file.hpp"
+#include "leasehold/sql/sqlite_mount.hpp"
 #include "leasehold/support/text.hpp"
-
-#include <linux/magic.h>
-#include <sys/vfs.h>
 
 #include <algorithm>
 #include <array>
@@ -68,15 +65,15 @@ std::string with_home_folder(std::string_view path) {
 }
 
 std::string_view sqlite_name_problem(std::string_view path) {
-  using namespace std::string_literals;
   auto name = path.substr(path.rfind('/') + 1);
   auto has = [&](std::string_view x) { return name.contains(x); };
   if (name.starts_with('$') || has(":$") || has("${"))
     return "has an unexpanded variable as its file name; write the path itself "
            "(or %24 for a literal $)";
   for (auto before : {'&', ';', ',', ' '})
-    if (has(before + "table="s) || has(before + "layout="s))
-      return "has a parameter in its file name; put a ? before it";
+    for (const auto* key : {"table", "layout", single_mount_key})
+      if (has(before + std::string{key} + '='))
+        return "has a parameter in its file name; put a ? before it";
   if (has_stray_start(name) || has_stray_end(name) || has("\\") || has(" --")
       || name.starts_with("file:") || name.starts_with("sqlite:"))
     return "has a likely typo in its file name; remove quotes, blanks and "
@@ -85,18 +82,12 @@ std::string_view sqlite_name_problem(std::string_view path) {
   return {};
 }
 
-void refuse_network_file(const url_reader& in, const std::string& path) {
-  constexpr std::array<std::uint32_t, 4> remote{
-    NFS_SUPER_MAGIC, CIFS_SUPER_MAGIC, SMB2_SUPER_MAGIC, CEPH_SUPER_MAGIC};
-
-  struct statfs disk {};
-
-  if ((::statfs(path.c_str(), &disk) == 0
-       || ::statfs(directory_of(path).c_str(), &disk) == 0)
-      && is_one_of(static_cast<std::uint32_t>(disk.f_type), remote))
-    in.refuse("is on a network file system, where SQLite cannot keep two "
-              "holders apart; move the file to a local disk, or use a "
-              "database server");
+bool take_single_mount(url_reader& in, const std::string& path) {
+  if (in.take_switch(single_mount_key, "off", "on"))
+    return true;
+  if (auto why = path.empty() ? "" : shared_mount_problem(path); !why.empty())
+    in.refuse("names a file that " + why);
+  return false;
 }
 
 } // namespace leasehold::internal

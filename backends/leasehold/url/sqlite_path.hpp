@@ -19,7 +19,8 @@ std::string with_home_folder(std::string_view path);
 /// Why no new file should get the name at the end of `path`; empty if it may.
 std::string_view sqlite_name_problem(std::string_view path);
 
-/// Refuses the URL if its file, which need not exist, is on NFS, SMB or Ceph.
-void refuse_network_file(const url_reader& in, const std::string& path);
+/// Takes `single-mount`, and returns whether it is on. If not, refuses a file
+/// on a shared file system. `path` is empty if the file is not known yet.
+bool take_single_mount(url_reader& in, const std::string& path);
 
 } // namespace leasehold::internal

@@ -6,6 +6,7 @@
 #include "leasehold/support/nearest.hpp"
 #include "leasehold/url/connection_string.hpp"
 #include "leasehold/url/drivers.hpp"
+#include "leasehold/url/socket_advice.hpp"
 #include "leasehold/url/sqlite_path.hpp"
 
 #include <algorithm>
@@ -46,7 +47,8 @@ std::string usual_name(const std::string& scheme) {
 /// those clients disagree on what the path and the password mean.
 std::string redis_form_of(std::string_view scheme) {
   auto has = [&](auto part) { return scheme.contains(part); };
-  if (!has("redis") && !has("valkey") && scheme != "sentinel")
+  if (!has("redis") && !has("valkey")
+      && !is_one_of(scheme, {"sentinel", "unix"}))
     return {};
   auto is_secure = has("rediss") || has("valkeys") || has("tls") || has("ssl");
   auto start = std::string{is_secure ? "rediss" : "redis"} + "://:PASSWORD@";
@@ -184,7 +186,8 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
       if (!is_alphanumeric(c) && !std::string_view{"-._,:[]%"}.contains(c))
         return fail(
           "contains a character that cannot be part of a host; percent-encode "
-          "reserved characters in the user and password, such as %2F for /");
+          "reserved characters in the user and password, such as %2F for /"
+          + socket_advice(result.scheme));
     result.hosts = authority;
     if (auto rest = std::string{text} + std::string{query};
         !authority.empty() && rest.contains('@'))

@@ -5,6 +5,7 @@
 #include "leasehold/session/password.hpp"
 #include "leasehold/support/socket.hpp"
 #include "leasehold/support/text.hpp"
+#include "leasehold/url/socket_advice.hpp"
 #include "leasehold/url/url_login.hpp"
 
 #include <algorithm>
@@ -192,16 +193,20 @@ void url_reader::check_port(std::string_view port) const {
 std::string url_reader::database(const std::string& example) const {
   if (!has_authority)
     refuse("needs two slashes, as in " + example);
+  auto name = path.substr(path.empty() ? 0 : 1);
+  if (name.ends_with('/'))
+    name.pop_back();
+  if (hosts.empty() && name.contains('/'))
+    refuse("has a path in the place of its host" + socket_advice(scheme)
+           + (user ? "; before a host's name, remove the slash"
+                   : "; before a host's name, write two slashes"));
+  if (hosts.ends_with(':') && name.contains('/'))
+    refuse("has a path in the place of its port" + socket_advice(scheme));
   for (auto& each : split(hosts, ','))
     if (auto [host, port] = split_address(each); port)
       // An address with a second colon is refused like a port that is not a
       // number.
       check_port(split_address(host).port ? "" : *port);
-  auto name = path.substr(path.empty() ? 0 : 1);
-  if (name.ends_with('/'))
-    name.pop_back();
-  if (hosts.empty() && name.contains('/'))
-    refuse("has three slashes; write two before a host");
   return name;
 }
 
@@ -209,8 +214,7 @@ url_reader::address url_reader::single_host() const {
   if (hosts.contains(','))
     refuse("names more than one host, which is not supported");
   if (hosts.contains('%'))
-    refuse(
-      "has a % in its host; for a Unix socket write ?socket=/path/to/socket");
+    refuse("has a % in its host" + socket_advice(scheme));
   auto parts = split_address(hosts);
   return {parts.bare_host(), std::string{parts.port.value_or("")}};
 }

@@ -75,13 +75,16 @@ class TlsTest(PasswordTest):
         self.expect(code, text, "schema", "apply", "--timeout=20s", "-s",
                     self.world.url.replace("127.0.0.1", host) + parameters)
 
-    def through_soci(self, code, text, host, parameters, port=None):
+    def soci_url(self, host, parameters, port=None):
         backend = worlds.STORE.replace("postgres", "postgresql")
         name = self.account.name
+        return (f"soci:{backend}://host={host} user={name} table=s{name} "
+                f"port={port or self.account.admin.port} dbname=lease "
+                f"password={FIRST} {parameters}")
+
+    def through_soci(self, code, text, host, parameters, port=None):
         self.expect(code, text, "schema", "apply", "--timeout=20s", "-s",
-                    f"soci:{backend}://host={host} user={name} table=s{name} "
-                    f"port={port or self.account.admin.port} dbname=lease "
-                    f"password={FIRST} {parameters}")
+                    self.soci_url(host, parameters, port))
 
     def without_tls(self):
         proxy = WithoutTls(self.world.url)
@@ -99,7 +102,7 @@ class Names(TlsTest):
         self.account.set_password("another")
         self.reach(77, "", "db.test", self.named)
         for host in "wrong.test", "127.0.0.1":
-            self.reach(69, "certificate for", host, self.named)
+            self.reach(78, "certificate for", host, self.named)
 
     def test_a_certificate_may_name_an_address(self):
         if not os.path.exists("/proc/net/if_inet6"):
@@ -111,7 +114,7 @@ class Names(TlsTest):
         self.account.set_password("another")
         for host in "db.test", "wrong.test", "127.0.0.1":
             for mode in self.signed, self.named:
-                self.reach(69, "certificate", host, mode)
+                self.reach(78, "certificate", host, mode)
 
     def test_without_parameters_no_certificate_is_checked(self):
         for host in "wrong.test", "127.0.0.1":
@@ -123,7 +126,7 @@ class Names(TlsTest):
         cause = ("the server does not offer it" if worlds.STORE == "mysql"
                  else "server does not support SSL")
         for mode in self.named, self.signed, self.required:
-            self.reach(69, cause, "db.test", mode)
+            self.reach(78, cause, "db.test", mode)
         self.assertEqual(proxy.heard, [])
         self.reach(0, "", "db.test")
         self.assertNotIn(FIRST.encode(), b"".join(proxy.heard))
@@ -133,9 +136,42 @@ class Names(TlsTest):
         self.trust("other/ca.pem")
         self.account.cut()
         self.await_refusal(pool, "certificate")
+        self.assertNotIn("store_failed", str(pool.having("renew_failing")))
         self.trust("ca.pem")
         self.await_renewals("c")
         self.finish(pool)
+
+    def test_a_start_does_not_wait_for_a_file_or_another_certificate(self):
+        self.reach(0, "", "db.test", self.named)
+        url = self.world.url.replace("127.0.0.1", "db.test") + self.named
+        through_soci = f"sslca={self.ca}"
+        if worlds.STORE == "postgres":
+            through_soci = f"sslrootcert={self.ca} sslmode=verify-full"
+        for spoil, cause in (
+                (lambda: self.trust("other/ca.pem"), "certificate"),
+                (lambda: self.world.write("ca.pem", "empty"), self.ca),
+                (lambda: os.remove(self.ca), self.ca)):
+            spoil()
+            self.expect(78, cause, "run", "w", "--every", "day", "-s", url,
+                        "--", "true")
+            self.through_soci(78, "ssl", "db.test", through_soci)
+        with socket.socket() as closed:
+            closed.bind(("127.0.0.1", 0))
+            port = closed.getsockname()[1]
+            self.expect(78, self.ca, "list", "-s", url.replace(
+                f":{self.account.admin.port}/", f":{port}/"))
+            self.through_soci(78, self.ca, "db.test", through_soci, port)
+
+    def test_a_start_does_not_wait_for_its_own_certificate(self):
+        key = self.world.write("client.key", "no key")
+        os.chmod(key, 0o600)
+        own = f"&ssl-cert={CERTIFICATES}/client.pem&ssl-key={key}"
+        cause = " ssl-key"
+        if worlds.STORE == "postgres":
+            own, cause = own.replace("&ssl-", "&ssl"), "and sslkey"
+        self.reach(78, cause, "db.test", self.named + own)
+        os.remove(key)
+        self.reach(78, cause, "db.test", self.named + own)
 
     def test_a_wait_goes_on_while_the_name_is_unknown(self):
         self.expect(69, "waiting: ", "run", "w", "--wait", "5s", "-s",
@@ -152,6 +188,9 @@ class Names(TlsTest):
             self.reach(0, "", "two.test", self.named)
             frozen.settimeout(0)
             frozen.accept()[0].close()
+        # Nor does one without a server hide a wrong certificate.
+        self.trust("other/ca.pem")
+        self.reach(78, "certificate", "two.test", self.named)
 
 
 class Mysql(TlsTest):
@@ -174,7 +213,7 @@ class Mysql(TlsTest):
 
     def test_a_named_authority_is_checked_also_with_required(self):
         for mode in self.required, "&ssl-mode=VERIFY_IDENTITY":
-            self.reach(69, "ssl-mode=verify-ca", "wrong.test",
+            self.reach(78, "ssl-mode=verify-ca", "wrong.test",
                        self.named + mode)
 
     def test_a_socket_is_encrypted_on_request_and_has_no_name(self):
@@ -186,7 +225,7 @@ class Mysql(TlsTest):
         self.reach(0, "", "", self.required)
         self.reach(0, "", "", self.named)
         self.trust("other/ca.pem")
-        self.reach(69, "signed by ssl-ca", "", self.named)
+        self.reach(78, "signed by ssl-ca", "", self.named)
 
     def test_an_error_in_place_of_the_greeting_keeps_its_meaning(self):
         with socket.create_server(("127.0.0.1", 0)) as door:
@@ -211,9 +250,9 @@ class Mysql(TlsTest):
 
     def test_soci_does_no_work_on_a_server_that_is_not_verified(self):
         signed = f"sslca={self.ca}"
-        self.through_soci(69, "certificate for wrong", "wrong.test", signed)
+        self.through_soci(78, "certificate for wrong", "wrong.test", signed)
         port = self.without_tls().listener.getsockname()[1]
-        self.through_soci(69, "TLS", "db.test", signed, port)
+        self.through_soci(78, "TLS", "db.test", signed, port)
         self.assertEqual(self.account.ask(
             f"show tables in lease like 's{self.account.name}%'"), "")
         self.through_soci(0, "", "db.test", signed)
@@ -234,8 +273,27 @@ class Postgres(TlsTest):
                           "sslrootcert=no sslmode=require")
         self.through_soci(0, "", "wrong.test",
                           f"sslrootcert='{self.ca}' sslmode=require")
-        self.reach(78, "add sslmode=verify-full", "db.test",
-                   "&sslrootcert=system&sslmode=require")
+        for mode in "require", "verify-ca":
+            self.reach(78, "add sslmode=verify-full", "db.test",
+                       f"&sslrootcert=system&sslmode={mode}")
+
+    def test_the_authorities_of_the_system_check_issuer_and_name(self):
+        def reach(code, host, parameters, **variables):
+            for url in (
+                    self.world.url.replace("127.0.0.1", host)
+                    + "".join("&" + x for x in parameters),
+                    self.soci_url(host, " ".join(parameters))):
+                got = self.world.run("schema", "apply", "--timeout=20s", "-s",
+                                     url, env=variables)
+                self.assertEqual(got.code, code, got.err)
+
+        system, full = "sslrootcert=system", "sslmode=verify-full"
+        for parameters in [system], [system, full]:
+            reach(0, "db.test", parameters, SSL_CERT_FILE=self.ca)
+            reach(78, "wrong.test", parameters, SSL_CERT_FILE=self.ca)
+        reach(0, "db.test", [full], SSL_CERT_FILE=self.ca,
+              PGSSLROOTCERT="system")
+        reach(78, "db.test", [system, full])
 
     def test_the_mode_may_come_from_a_variable_or_a_service(self):
         services = self.world.write("services", (
