@@ -60,9 +60,9 @@ class Logins(busy.Busy):
         self.assertIsNone(waiter.poll(), self.world.read("waiter"))
         return waiter
 
-    def assert_misconfigured(self, url, cause):
+    def assert_misconfigured(self, url, cause, *options):
         got = self.world.run("run", "nightly", "--every", "day", "-s", url,
-                             "--", "true", limit=3)
+                             *options, "--", "true", limit=5)
         self.assertEqual(got.code, BAD_CONFIG, got.err)
         self.assertIn(cause, got.err)
 
@@ -238,8 +238,12 @@ class Pooler(Postgres):
                     "dbname=lease", "dbname=" + database))
 
     def test_a_start_does_not_wait_for_what_is_wrong_behind_the_pooler(self):
-        for url in self.urls_of("unknown"):
-            self.assert_misconfigured(url, '"absent" does not exist')
+        """After the first refusal, logins wait longer than a call lasts."""
+        self.console("SET server_login_retry = 3")
+        self.addCleanup(self.console, "SET server_login_retry = 1")
+        native, through_soci = self.urls_of("unknown")
+        for url in native, native, through_soci:
+            self.assert_misconfigured(url, '"absent" does not exist', *BRIEF)
 
     def test_a_start_waits_for_a_database_that_is_disabled(self):
         self.console("DISABLE lease")

@@ -69,6 +69,37 @@ BOOST_AUTO_TEST_CASE(a_refusal_arrives_whole_while_newer_attempts_wait) {
   BOOST_TEST(why.detail == "no");
 }
 
+BOOST_AUTO_TEST_CASE(a_lasting_refusal_counts_though_its_call_has_ended) {
+  using leasehold::ec;
+  for (auto is_between_calls : {true, false}) {
+    auto is_queued = std::make_shared<std::atomic<bool>>(true);
+    auto has_begun = std::make_shared<std::atomic<bool>>(false);
+    auto open = [=](const opening&) -> std::unique_ptr<int> {
+      if (has_begun->exchange(true))
+        throw std::runtime_error{"queued again"};
+      is_queued->wait(true);
+      throw session_error{ec::store_failed, ec::config_invalid, "no"};
+    };
+    session_opener<int> opener{open, 60s, 1h};
+    auto call = [&](auto limit) {
+      std::unique_ptr<int> none;
+      return opener.connect(none, limit_clock::now() + limit,
+                            ok_reply<server_reply>);
+    };
+    auto without_attempt = has_begun.use_count();
+    while (!*has_begun)
+      BOOST_TEST((call(1ms).code == ec::unavailable));
+    const std::jthread pooler{[&] {
+      std::this_thread::sleep_for(is_between_calls ? 0ms : 50ms);
+      *is_queued = false;
+      is_queued->notify_all();
+    }};
+    while (is_between_calls && has_begun.use_count() > without_attempt)
+      std::this_thread::yield();
+    BOOST_TEST(call(60s).detail == "no");
+  }
+}
+
 // contract 460
 BOOST_AUTO_TEST_CASE(an_answered_login_outlasts_calls_and_has_few_rivals) {
   auto logins = std::make_shared<std::atomic<int>>(0);

@@ -77,7 +77,8 @@ public:
     auto is_old = is_under_way();
     auto problem = connect_once(to, end, start);
     // A session that an earlier call asked for may have ended since.
-    if (!problem.ok() && is_old && limit_clock::now() < end) {
+    if (!problem.ok() && !is_mistake(problem) && is_old
+        && limit_clock::now() < end) {
       next_ = {};
       problem = connect_once(to, end, start);
     }
@@ -128,6 +129,12 @@ private:
     return {ec::unavailable, ec::none, std::move(why)};
   }
 
+  /// Such a refusal counts however old its attempt is. A pooler may queue each
+  /// login for longer than a call lasts, before it refuses it.
+  static bool is_mistake(const failure& problem) {
+    return problem.also == ec::config_invalid;
+  }
+
   /// Whether an earlier call left an attempt, or what came of it.
   bool is_under_way() const {
     std::lock_guard guard{state_->mtx};
@@ -160,7 +167,7 @@ private:
   std::unique_ptr<Session> open(limit_clock::time_point end, failure& problem) {
     std::unique_lock guard{state_->mtx};
     // Of an attempt that an earlier call began: the server may be back.
-    state_->is_refused = false;
+    state_->is_refused = state_->is_refused && is_mistake(state_->problem);
     for (;;) {
       if (state_->session) {
         next_ = {};

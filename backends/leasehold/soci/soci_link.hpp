@@ -14,8 +14,10 @@ public:
   explicit soci_link(const soci_options& options)
     : timeout_(options.timeout), login_(options.login),
       opener_(
-        [options](const opening& how) {
-          return std::make_unique<session>(options, how);
+        [options, late = std::make_shared<late_refusal>()](const opening& how) {
+          if (auto earlier = late->exchange(nullptr))
+            throw session_error{*earlier};
+          return std::make_unique<session>(options, how, late);
         },
         timeout_) {
     // nop
@@ -72,8 +74,13 @@ public:
 private:
   using job = std::function<void(soci_table&)>;
 
+  /// A lasting refusal of a login that was given up, for the next attempt. A
+  /// pooler may queue each login for longer than its limit, and then refuse it.
+  using late_refusal = std::atomic<std::shared_ptr<failure>>;
+
   struct session {
-    session(soci_options options, const opening& how) {
+    session(soci_options options, const opening& how,
+            const std::shared_ptr<late_refusal>& late) {
       how.progress->ignores_stop = true;
       options.open = [open = options.open, how](soci::session& sql) {
         const login_watch watch{how};
@@ -81,11 +88,17 @@ private:
         open(sql);
         login_watch::note_answer();
       };
-      if (!call_until(limit_clock::now() + options.timeout
-                        + default_attempt_delay,
-                      [options, to = table] {
-                        *to = std::make_unique<soci_table>(options);
-                      }))
+      auto end = limit_clock::now() + options.timeout + default_attempt_delay;
+      auto log_in = [options, end, late, to = table] {
+        try {
+          *to = std::make_unique<soci_table>(options);
+        } catch (const session_error& e) {
+          if (e.also == ec::config_invalid && limit_clock::now() >= end)
+            *late = std::make_shared<failure>(e.code, e.also, e.what());
+          throw;
+        }
+      };
+      if (!call_until(end, log_in))
         throw std::runtime_error{how.progress->explain_timeout()};
     }
 
