@@ -1,10 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/globals.hpp"
 
-#include <fmt/format.h>
-#include <pwd.h>
-#include <unistd.h>
-
 #include <cstdlib>
 
 namespace leasehold::app {
@@ -17,14 +13,6 @@ std::optional<std::string> from_environment(const std::string& name) {
 
 bool is_exported(const std::string& name, const std::string& value) {
   return from_environment(name) == value;
-}
-
-std::string operator_name() {
-  auto* user = getpwuid(getuid());
-  return fmt::format("{}@{}",
-                     user == nullptr ? std::to_string(getuid())
-                                     : std::string{user->pw_name},
-                     internal::host_name());
 }
 
 } // namespace leasehold::app

@@ -3,8 +3,6 @@
 // The flags that all commands share, and the environment they may come from.
 #pragma once
 
-#include "leasehold/support/default_holder.hpp"
-
 #include <optional>
 #include <string>
 #include <vector>
@@ -38,10 +36,5 @@ std::optional<std::string> from_environment(const std::string& name);
 /// that a flag got its value from there. Every command sees the variable, so a
 /// command that does not support such a value ignores it instead of failing.
 bool is_exported(const std::string& name, const std::string& value);
-
-using internal::default_holder;
-
-/// The operator who runs this command: user@host.
-std::string operator_name();
 
 } // namespace leasehold::app

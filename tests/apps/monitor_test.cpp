@@ -1,7 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/client.hpp"
+#include "leasehold/http/fleet_page.hpp"
 #include "leasehold/http/page.hpp"
 #include "leasehold/http/server.hpp"
+#include "leasehold/http/unit_page.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/log/outage_log.hpp"
 #include "leasehold/metrics/metrics.hpp"

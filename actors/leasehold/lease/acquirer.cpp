@@ -459,7 +459,8 @@ void acquirer::abandon(std::uint64_t id, caf::error why, duration limit) {
     lost->second.debt = id;
   limit = std::min(limit, max_duration);
   // The debt comes first, because the answer may make the process exit.
-  auto& window = debts_[id] = releases_.new_debt(limit);
+  auto window = releases_.new_debt(limit);
+  debts_[id] = window;
   releases_.add(window, x.request.work_id, nullptr);
   refuse(id, std::move(why));
   if (debts_.contains(id))
@@ -562,9 +563,12 @@ bool acquirer::is_first(std::uint64_t id, const acquisition& x) {
 void acquirer::arm(std::uint64_t id, const acquisition& x) {
   auto polls = !x.in_flight && !x.is_in_line && x.next_poll != time_point{}
                && is_first(id, x);
-  auto when = polls ? std::min(x.next_poll, x.deadline) : x.deadline;
-  if (when != time_point::max())
-    alarms_.set(id, when);
+  if (polls && x.deadline)
+    alarms_.set(id, std::min(x.next_poll, *x.deadline));
+  else if (polls)
+    alarms_.set(id, x.next_poll);
+  else if (x.deadline)
+    alarms_.set(id, *x.deadline);
   else
     alarms_.clear(id);
 }
@@ -582,7 +586,7 @@ void acquirer::on_wake() {
       continue;
     }
     auto& x = acquisitions_.at(*id);
-    if (x.deadline <= now)
+    if (x.deadline && *x.deadline <= now)
       on_deadline(*id, x);
     else if (!x.in_flight && is_first(*id, x))
       attempt(*id);

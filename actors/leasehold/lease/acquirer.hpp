@@ -89,7 +89,7 @@ private:
   /// A call to acquire that is not answered yet.
   struct acquisition : grant_call {
     lease_terms_ptr terms;
-    time_point deadline = time_point::max();
+    std::optional<time_point> deadline;
     time_point next_poll;
     /// The token and the ID of the holder that the call has last found, and
     /// when it first found them.

@@ -74,7 +74,10 @@ lease::behavior_type lease::make_behavior() {
     [this](release_request& x) { return release(x); },
     [this](forget_request& x) { return forget(x); },
     [this](const await_releases& x) {
-      return answer_later([&](auto& then) { await(x, [then] { then({}); }); });
+      return answer_later([&](const lock_share::on_end& reply) {
+        auto confirm = [reply] { reply(caf::error{}); };
+        await(x, confirm);
+      });
     },
     [this](const flush&) { outbox_.on_flush(); },
     [this](const wake&) {

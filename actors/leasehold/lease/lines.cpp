@@ -30,9 +30,10 @@ void lines::close(const position_ptr& x) {
   x->is_over = true;
   rounds_.clear(x->key);
   open_.erase(x->key);
-  if (x->is_writing)
-    releases_.add(x->debt = releases_.new_debt(overtime),
-                  fleet::waiter_work_id(x->claim.name, 0), nullptr);
+  if (x->is_writing) {
+    x->debt = releases_.new_debt(overtime);
+    releases_.add(x->debt, fleet::waiter_work_id(x->claim.name, 0), nullptr);
+  }
   for (const auto& record : std::exchange(x->records, {}))
     erase(record);
 }

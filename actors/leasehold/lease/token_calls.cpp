@@ -173,7 +173,10 @@ caf::result<confirmation> lease::answer_later(
   auto promise = make_promise(nullptr);
   caf::result<confirmation> result = *promise;
   begin([promise](const caf::error& why) {
-    why ? promise->deliver(why) : promise->deliver(confirmation{});
+    if (why)
+      promise->deliver(why);
+    else
+      promise->deliver(confirmation{});
   });
   return result;
 }

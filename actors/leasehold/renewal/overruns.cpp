@@ -57,19 +57,23 @@ void overruns::watch(const keep& ended) {
 
 void overruns::look(const lease_options& options) {
   auto now = self_->clock().now();
-  while (auto id = alarms_.pop_due(now)) {
-    auto node = watched_.extract(*id);
-    auto& x = node.mapped();
-    if (!hold::is_busy(x.held.hold))
-      continue;
-    if (now >= x.limit) {
-      report_overrun(x.held, options);
-    } else {
-      alarms_.set(*id, std::min(x.limit, now + overrun_poll));
-      watched_.insert(std::move(node));
-    }
-  }
+  while (auto id = alarms_.pop_due(now))
+    check(*id, now, options);
   alarms_.arm(self_, renewal_impl{self_});
+}
+
+void overruns::check(caf::actor_id id, caf::actor_clock::time_point now,
+                     const lease_options& options) {
+  auto node = watched_.extract(id);
+  auto& x = node.mapped();
+  if (!hold::is_busy(x.held.hold))
+    return;
+  if (now >= x.limit) {
+    report_overrun(x.held, options);
+    return;
+  }
+  alarms_.set(id, std::min(x.limit, now + overrun_poll));
+  watched_.insert(std::move(node));
 }
 
 } // namespace leasehold::internal

@@ -41,6 +41,10 @@ private:
     caf::actor_clock::time_point limit;
   };
 
+  /// Reports one watched lease, forgets it, or plans the next look at it.
+  void check(caf::actor_id id, caf::actor_clock::time_point now,
+             const lease_options& options);
+
   renewal_impl::base* self_;
   /// The watched leases, by the ID of their HOLD: the actor that lives while
   /// the lease is held.

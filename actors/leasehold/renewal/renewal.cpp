@@ -25,6 +25,12 @@ duration quantum_of(duration renew) {
   return renew / 64;
 }
 
+const backend::outcome& worse_of(const backend::outcome& x,
+                                 const backend::outcome& y) {
+  // NOLINTNEXTLINE(bugprone-return-const-ref-from-parameter): no temporaries
+  return x.ok() ? y : x;
+}
+
 } // namespace
 
 renewal::renewal(caf::actor_config& cfg, backend_actor store,
@@ -255,7 +261,7 @@ void renewal::send_due() {
                   // The share of a lock needs both of its renewals.
                   if (i + 1 < ids.size() && ids[i + 1] == ids[i]) {
                     ++i;
-                    got = got->ok() ? &reply.outcomes[i] : got;
+                    got = &worse_of(*got, reply.outcomes[i]);
                   }
                   settle(ids[i], sent, began, *got);
                 }

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/catalogue.hpp"
+#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/fleet/line_records.hpp"

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `pause` and `resume`.
+#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/fleet_actor/namesakes.hpp"
 #include "leasehold/identifier.hpp"

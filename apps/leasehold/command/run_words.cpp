@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/run_words.hpp"
 
+#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/exit_code.hpp"
-#include "leasehold/globals.hpp"
 #include "leasehold/process/start_failure.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/schedule/period.hpp"

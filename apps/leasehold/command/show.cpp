@@ -4,6 +4,7 @@
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/store/entities.hpp"
+#include "leasehold/store/readers.hpp"
 #include "leasehold/support/shared_holder.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/fleet.hpp"

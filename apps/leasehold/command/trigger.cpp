@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `trigger` and `reset`.
+#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/identifier.hpp"

@@ -2,6 +2,7 @@
 #include "leasehold/daemon/pool_program.hpp"
 
 #include "leasehold/child_worker/child_worker.hpp"
+#include "leasehold/child_worker/holder.hpp"
 #include "leasehold/daemon/failure_hook.hpp"
 #include "leasehold/daemon/reload.hpp"
 #include "leasehold/daemon/running_pools.hpp"
@@ -9,7 +10,6 @@
 #include "leasehold/daemon/serving.hpp"
 #include "leasehold/daemon/status_log.hpp"
 #include "leasehold/exit_code.hpp"
-#include "leasehold/globals.hpp"
 #include "leasehold/log/certificate_watch.hpp"
 #include "leasehold/log/log_files.hpp"
 #include "leasehold/log/supervisor_log.hpp"

@@ -3,8 +3,12 @@
 
 #include "leasehold/daemon/holdings.hpp"
 #include "leasehold/fleet/control.hpp"
+#include "leasehold/http/fleet_json.hpp"
+#include "leasehold/http/fleet_page.hpp"
 #include "leasehold/http/page.hpp"
 #include "leasehold/http/server.hpp"
+#include "leasehold/http/status_json.hpp"
+#include "leasehold/http/unit_page.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/metrics/monitor.hpp"
 #include "leasehold/run/poller.hpp"

@@ -4,12 +4,10 @@
 // concerns its lease and its command. This file only chooses the next line.
 #include "leasehold/each/each_program.hpp"
 
-#include "leasehold/backend/store.hpp"
+#include "leasehold/each/done_lines.hpp"
 #include "leasehold/each/lines.hpp"
 #include "leasehold/each/progress_bar.hpp"
 #include "leasehold/exit_code.hpp"
-#include "leasehold/fleet/row_finder.hpp"
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/log/outage_log.hpp"
 #include "leasehold/process/shortage.hpp"
@@ -23,44 +21,13 @@
 #include <fmt/format.h>
 
 #include <atomic>
-#include <cstdint>
 #include <deque>
 #include <future>
-#include <string>
-#include <unordered_set>
 #include <utility>
-#include <vector>
 
 namespace leasehold::app {
 
 namespace {
-
-bool has_succeeded_for(std::int64_t due_us, const backend::row& record,
-                       std::int64_t now_us) {
-  if (due_us == 0)
-    return record.details.success_began_us != 0;
-  auto ledger = fleet::past_of(record, now_us).ledger;
-  return ledger && ledger->done.contains(due_us);
-}
-
-/// Removes the units that have succeeded for `due_us`, or at all if that is 0.
-/// It reads their records in pages, and only saves time: for a unit that stays,
-/// also after an error, the run itself finds out whether it is done.
-void remove_done(std::vector<std::string>& work_ids, std::int64_t due_us,
-                 backend::store& from) {
-  std::unordered_set<std::string> done;
-  for (fleet::row_finder finder{work_ids}; !finder.done();) {
-    auto page = from.list(
-      finder.query({.with_details = true, .with_history = due_us != 0}));
-    if (page.code != ec::none)
-      break;
-    finder.take(page, [&](const std::string& id, const backend::row* record) {
-      if (record != nullptr && has_succeeded_for(due_us, *record, page.now_us))
-        done.insert(id);
-    });
-  }
-  std::erase_if(work_ids, [&done](auto& id) { return done.contains(id); });
-}
 
 /// The main thread of `leasehold each`. It tries each line without waiting, and
 /// then waits for those that others held, since their holders may fail.

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/http/page.hpp"
+#include "leasehold/http/fleet_json.hpp"
+
+#include "leasehold/overview/packed_runs.hpp"
 #include "leasehold/overview/summary.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/remedy.hpp"

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/http/page.hpp"
+#include "leasehold/http/status_json.hpp"
+
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"

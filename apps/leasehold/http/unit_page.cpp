@@ -1,10 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/http/unit_page.hpp"
+
 #include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/http/document.hpp"
 #include "leasehold/http/fleet_parts.hpp"
-#include "leasehold/http/page.hpp"
 #include "leasehold/http/timeline.hpp"
-#include "leasehold/overview/summary.hpp"
+#include "leasehold/overview/packed_runs.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"

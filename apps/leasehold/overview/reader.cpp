@@ -6,10 +6,10 @@
 #include "leasehold/fleet/absent_units.hpp"
 #include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
-#include "leasehold/overview/summary.hpp"
+#include "leasehold/overview/packed_runs.hpp"
 #include "leasehold/store/entities.hpp"
-#include "leasehold/store/fleet.hpp"
 #include "leasehold/store/query.hpp"
+#include "leasehold/store/readers.hpp"
 #include "leasehold/support/threads.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 

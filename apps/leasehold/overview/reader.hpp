@@ -14,7 +14,7 @@ namespace leasehold::app {
 using run_holders = std::map<std::string, bool>;
 
 /// The latest snapshot of a fleet. The runs of its units are packed; see
-/// `pack_runs`.
+/// packed_runs.hpp.
 struct fleet_snapshot {
   /// Empty, with a time of 0, until a read has succeeded. Never null.
   std::shared_ptr<const fleet::overview> all

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/overview/summary.hpp"
 
-#include "leasehold/store/fleet.hpp"
+#include "leasehold/store/readers.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
@@ -168,31 +168,6 @@ const fleet::unit_report* find_unit(const fleet::overview& all,
   auto pos = std::ranges::lower_bound(all.units, work_id, std::less{},
                                       &fleet::unit_report::work_id);
   return pos != all.units.end() && pos->work_id == work_id ? &*pos : nullptr;
-}
-
-void pack_runs(fleet::unit_report& x) {
-  if (!x.record || !x.record->history)
-    return;
-  const auto* failure = x.last_failure();
-  const auto* trouble = trouble_run(x);
-  std::vector<run_record> kept;
-  for (auto& run : x.runs)
-    if (&run == failure || &run == trouble
-        || (failure != nullptr && &run == &x.runs.front()))
-      kept.push_back(std::move(run));
-  x.runs = std::move(kept);
-}
-
-fleet::unit_report unpacked(const fleet::unit_report& x, std::int64_t now_us) {
-  auto result = x;
-  if (auto& record = result.record; record && record->history) {
-    // A lease that was held when it was listed has not lapsed since.
-    result.runs = runs_of(*record, x.holder_id.empty()
-                                     ? now_us
-                                     : std::min(now_us, record->expires_us));
-    record->history.reset();
-  }
-  return result;
 }
 
 } // namespace leasehold::app

@@ -69,14 +69,4 @@ unit_refs find_units(const fleet::overview& all, std::string_view text);
 const fleet::unit_report* find_unit(const fleet::overview& all,
                                     std::string_view work_id);
 
-/// A parsed run takes eight times the memory of its line in a history. So the
-/// units of a snapshot keep their histories as text until they are shown.
-///
-/// Drops the runs of a unit whose record has its history. Of a unit that has
-/// failed, those stay by which units are counted, filtered and grouped.
-void pack_runs(fleet::unit_report& x);
-
-/// Returns a unit with all its runs.
-fleet::unit_report unpacked(const fleet::unit_report& x, std::int64_t now_us);
-
 } // namespace leasehold::app

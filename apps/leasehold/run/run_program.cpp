@@ -9,16 +9,13 @@
 #include "leasehold/log/event_log.hpp"
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
-#include "leasehold/protocol/run_terms.hpp"
+#include "leasehold/run/choices.hpp"
 #include "leasehold/run/command_actors.hpp"
 #include "leasehold/run/leased_command.hpp"
 #include "leasehold/run/poller.hpp"
-#include "leasehold/run/run_settings.hpp"
 #include "leasehold/runner/runner.hpp"
-#include "leasehold/schedule/due_text.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/quota_watch.hpp"
-#include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <fcntl.h>
@@ -46,33 +43,6 @@ constexpr duration hook_timeout = 10s;
 // The pause between two attempts to acquire a lease whose holder stays, between
 // two runs of the command under `lead`, and between two updates of the display.
 constexpr duration poll_interval = 1s;
-
-/// The command line of `settings`, changed by `choice`. Arguments that could be
-/// secrets are left out. What stands for them keeps a shell from running the
-/// line.
-std::string command_with(const run_settings& settings,
-                         const internal::state_choice& choice) {
-  auto name = ' ' + shell_word(as_name(settings.work_id));
-  auto has_dash = settings.work_id.starts_with('-');
-  auto line = "leasehold run" + (has_dash ? "" : name) + settings.store_flags
-              + settings.other_flags;
-  if (choice.afresh)
-    line += *choice.afresh ? " --afresh" : " --no-afresh";
-  line += choice.is_daily      ? " --every day"
-          : choice.due_us != 0 ? " --due " + internal::due_text(choice.due_us)
-                               : settings.time_flags;
-  line += choice.discards ? " --discard --" : " --";
-  line += has_dash ? name + " --" : "";
-  for (const auto& word : settings.argv) {
-    auto is_flag
-      = word.starts_with("--") && word.find('=') == std::string::npos;
-    if (&word != &settings.argv.front() && !is_flag
-        && access(word.c_str(), F_OK) != 0)
-      return line + " <ARGUMENTS>";
-    line += ' ' + shell_word(word);
-  }
-  return line;
-}
 
 /// Connects the command to the actors, and runs the main thread's event loop.
 class run_program {

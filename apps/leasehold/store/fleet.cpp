@@ -3,16 +3,13 @@
 
 #include "leasehold/backend/conflicts.hpp"
 #include "leasehold/fleet/absent_units.hpp"
-#include "leasehold/fleet/share_records.hpp"
 #include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/identifier.hpp"
-#include "leasehold/support/shared_holder.hpp"
+#include "leasehold/store/readers.hpp"
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
-#include <algorithm>
 #include <optional>
 
 namespace leasehold::app {
@@ -117,31 +114,6 @@ for_each_unit(const backend::store_source& source, const std::string& prefix,
       finder != nullptr && got.code == ec::none && got.detail.empty())
     got.detail = finder->find_conflict(prefix);
   return got;
-}
-
-bool has_readers(const fleet::unit_report& x) {
-  return internal::is_joint_holder(x.holder_id);
-}
-
-void name_readers(backend::store& from, fleet::unit_report& x) {
-  if (!has_readers(x))
-    return;
-  auto got = from.list(internal::share_query(x.work_id));
-  auto seen
-    = internal::view_of_share(got, x.work_id, x.record->number, got.now_us);
-  auto& all = x.readers;
-  all.resize(seen.readers.size());
-  std::ranges::transform(seen.readers, all.begin(), &backend::row::holder_id);
-  std::ranges::sort(all);
-  if (all.empty())
-    return;
-  auto first = std::span{all}.first(all.size() == 2 ? 2 : 1);
-  auto text = fmt::format("{}", fmt::join(first, " and "));
-  if (all.size() > first.size())
-    text += fmt::format(" and {} more", all.size() - first.size());
-  x.holder_id = text.append(internal::is_shared_holder(x.holder_id)
-                              ? internal::shared_suffix
-                              : internal::places_suffix);
 }
 
 } // namespace leasehold::app

@@ -3,7 +3,6 @@
 // A fleet's requirements of a store, and blocking calls for its records.
 #pragma once
 
-#include "leasehold/backend/store.hpp"
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/store/query.hpp"
@@ -55,13 +54,5 @@ T require_value(const backend::store_source& source, blocking::result<T> got) {
   require_ok(source, got.why());
   return std::move(got).value();
 }
-
-/// Whether readers hold the unit's lease. Its record names only the one that
-/// opened it.
-bool has_readers(const fleet::unit_report& x);
-
-/// Sets the unit's `readers` in order, and names the first of them as its
-/// holder. Does nothing without `has_readers` or if the store fails.
-void name_readers(backend::store& from, fleet::unit_report& x);
 
 } // namespace leasehold::app

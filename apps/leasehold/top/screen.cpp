@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/top/screen.hpp"
 
-#include "leasehold/overview/summary.hpp"
+#include "leasehold/overview/packed_runs.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"

@@ -204,8 +204,9 @@ std::string holder_in_words(std::string_view holder_id) {
 }
 
 std::string marked_name_problem(const std::string& name, const char* kind) {
-  // The work ID of a mark adds at most 48 bytes to the name.
-  constexpr auto longest = internal::max_identifier_bytes - 48;
+  // The most that the work ID of a mark adds to the name of its lock.
+  constexpr std::size_t mark_suffix_bytes = 48;
+  constexpr auto longest = internal::max_identifier_bytes - mark_suffix_bytes;
   auto title = "the name " + internal::printable(name) + " of a " + kind + " ";
   if (auto problem = work_id_problem(name); !problem.empty())
     return title.append(problem);
