@@ -61,12 +61,13 @@ void activation::refuse_waiting(const std::string& why, ec also,
 }
 
 void activation::expire_waiting(host_time now) {
-  auto phase = state_.phase;
-  auto why = problem_ ? "it cannot start: " + *problem_
-             : phase == entity_phase::acquiring
-               ? "its lease was not free in time"
-             : phase == entity_phase::busy ? "it was busy with earlier requests"
-                                           : "its time was up";
+  std::string why = "its time was up";
+  if (problem_)
+    why = "it cannot start: " + *problem_;
+  else if (state_.phase == entity_phase::acquiring)
+    why = "its lease was not free in time";
+  else if (state_.phase == entity_phase::busy)
+    why = std::string{"it was busy with earlier requests"} + mutual_wait_hint;
   refuse_waiting(why, ec::deadline_exceeded, now + expiry_step);
 }
 
@@ -182,7 +183,7 @@ void activation::time_out() {
                                  : "it did not answer within "
                                    + format_duration(host.options.timeout);
   control_->link->has_served = true;
-  fail_call(why);
+  fail_call(host.is_hurried ? why : why + mutual_wait_hint);
   if (state_.phase == entity_phase::stopping)
     stop_worker(
       fail(host.is_hurried ? ec::cancelled : ec::deadline_exceeded, why));

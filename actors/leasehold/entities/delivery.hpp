@@ -47,6 +47,10 @@ inline caf::error perhaps_handled(std::string_view name, const std::string& why,
               as_second_code(also));
 }
 
+/// Ends the error for an entity that is alive, but has not answered in time.
+inline constexpr const char* mutual_wait_hint
+  = "; entities that ask each other wait like this";
+
 /// The detail text of a leasehold error, or CAF's text for any other error.
 inline std::string describe_error(const caf::error& x) {
   return error_as<ec>(x) ? detail_of(x) : caf::to_string(x);

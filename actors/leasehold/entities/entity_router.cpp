@@ -457,6 +457,8 @@ void entity_router::expire(call& x, fleet::moment now) {
   auto why = x.via != nullptr ? "there is no answer"
              : way.host       ? "an earlier one is still unanswered"
                               : way.problem;
+  if (x.via != nullptr || way.host)
+    why += mutual_wait_hint;
   settle(x, failure(x, "after " + format_duration(x.timeout) + ", " + why,
                     way.also));
   if (now - trouble_report_delay >= way.asked_since)
