@@ -233,9 +233,9 @@ struct run_options {
   /// The client then goes on with them. Zero or less means 5 s.
   duration cleanup = std::chrono::seconds{5};
 
-  /// How long the lease is kept alive for work that continues after a stop,
-  /// plus 1.5 s of escalation. It then lapses, and the run ends with
-  /// `cancelled` whatever the work returns.
+  /// How long work may continue after a stop or a limit, plus 1.5 s of
+  /// escalation. After a limit, its lease then lapses. After a stop it keeps
+  /// its lease, and `leasehold check` says that the stop is overdue.
   duration grace = std::chrono::seconds{10};
 
   /// Fail with not_due if the last success, in any process, began less than
@@ -456,7 +456,8 @@ public:
   /// abandoned or retired; any other mode fails with invalid_exit_mode and does
   /// nothing. It reports an outage at once, and the client goes on trying until
   /// the window ends; repeat the call to learn the result. Other errors:
-  /// fenced, lease_expired, and store errors.
+  /// fenced, lease_expired, and store errors. If the last checkpoint_in was not
+  /// committed, it releases as abandoned, and a success fails with work_failed.
   result<void> release(exit_mode mode);
 
   /// Ends managed renewal, then deletes the lease's record with its state.
@@ -557,8 +558,8 @@ public:
   /// and releases: as finished if it succeeded, retired if it said so, else
   /// abandoned. A lease that was lost is neither written nor released.
   ///
-  /// If `work` throws, renewal is stopped, nothing is stored or released, and
-  /// the exception goes on to the caller.
+  /// If `work` throws, nothing is stored, the lease is released as abandoned,
+  /// and the exception goes on to the caller.
   ///
   /// Errors: worker_work_fn_required; those of acquire; what the work reported;
   /// fenced and lease_window_exhausted if the lease was lost; the error of the
@@ -578,7 +579,7 @@ public:
   /// runs, until all of them are retired or dead, or options.stop is triggered.
   /// Calls copies of `work` on threads of the client, several at a time, and
   /// returns when all of them have returned. An exception that leaves `work`
-  /// is a failure of that run: its lease lapses, the pool goes on.
+  /// is a failure of that run, and the pool goes on.
   ///
   /// Work that was retired earlier, or by another pool, is not called.
   ///

@@ -120,7 +120,8 @@ struct assignment {
 ///    store a last checkpoint, but must end within the pool's grace,
 ///    after which worker_of lets no handler begin;
 ///    `matches(reason, ec::handover)` or `ec::paused` tells it why,
-///  - ends with a work_result to `assignment::slot` and quits, or just quits.
+///  - ends with a work_result to `assignment::slot` and quits, as by `finish`.
+///    If it quits unasked and without a result, it has failed for good.
 /// A factory that throws ends the run as work_threw.
 using worker_factory
   = std::function<caf::actor(caf::actor_system&, assignment)>;
@@ -168,12 +169,12 @@ private:
   caf::scoped_actor self_;
 };
 
-/// Runs until it returns; must ask its `control` for a stop often enough to
+/// Runs until it returns; should ask its `control` for a stop often enough to
 /// return within the pool's grace, since a thread cannot be killed.
 using work_function = std::function<work_result(work_context&)>;
 
 /// Runs a function on a thread of its own. An exception that leaves it ends
-/// the run as work_threw: nothing is released and the lease lapses.
+/// the run as work_threw.
 worker_factory run_function(work_function fn);
 
 } // namespace internal

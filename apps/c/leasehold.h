@@ -132,7 +132,8 @@ typedef struct leasehold_terms {
   double at_most_every; /* fail with NOT_DUE after a more recent success */
   int64_t afresh;       /* start anew after a success, and for each `due` */
   double time_limit;    /* none: a longer run is stopped, and has failed */
-  double grace;         /* 10: from the time limit to the end of renewals */
+  double grace;         /* 10: from the time limit to the end of renewals, and
+                         * from a stop until `leasehold check` names it */
   int64_t dry_run;      /* stores nothing, and is no run */
   /* `due` is the date or time that the run is for, as in "2027-03-01" or
    * "2027-03-01T02:00:00Z". */

@@ -41,6 +41,7 @@ void each_note_field(Note& x, F&& f) {
   f("lock", x.is_lock);
   f("discarded", x.discarded_us);
   f("dry", x.is_dry_run);
+  f("stuck", x.is_stuck);
   f("standing", x.standing);
   f("pool", x.pool);
   f("by", x.by);

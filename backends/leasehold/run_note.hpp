@@ -224,6 +224,8 @@ struct run_note {
 
   /// Whether the run's command has declared itself a dry run.
   bool is_dry_run = false;
+  /// Whether the run was asked to stop, and has outlasted its grace period.
+  bool is_stuck = false;
 
   friend bool operator==(const run_note&, const run_note&) = default;
 };

@@ -12,6 +12,7 @@ namespace leasehold {
 
 namespace internal {
 
+class state_trail;
 struct token_access;
 
 } // namespace internal
@@ -105,14 +106,14 @@ namespace internal {
 /// The one door to a token's fields, for those who issue or serialize tokens.
 struct token_access {
   static token make(std::string work_id, std::string holder_id,
-                    std::int64_t number, std::int64_t expires_us) {
-    token result;
-    result.names_ = std::make_shared<token::name_pair>(
-      token::name_pair{std::move(work_id), std::move(holder_id)});
-    result.number_ = number;
-    result.expires_us_ = expires_us;
-    return result;
-  }
+                    std::int64_t number, std::int64_t expires_us);
+
+  /// The trail that all copies of `tok` share.
+  /// @pre `tok` is not empty.
+  static state_trail& trail_of(const token& tok) noexcept;
+
+private:
+  struct shared_part;
 };
 
 } // namespace internal

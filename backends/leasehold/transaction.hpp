@@ -66,7 +66,8 @@ struct job_token {
 
 /// Stores `state` (empty clears it) and extends the lease if and when the open
 /// transaction of `sql` commits. Call it last: it locks the lease's record.
-/// Throws transaction_error.
+/// Throws transaction_error. If the work's last checkpoint is one of these and
+/// was not committed, the run fails, whatever result the work reports.
 ///
 ///     soci::transaction all{sql};
 ///     sql << "insert into orders ...";
@@ -94,7 +95,9 @@ struct sql_statement {
 };
 
 /// The statement of `checkpoint_in`, for a connection without SOCI. Throws
-/// transaction_error for an empty token or a bad table name.
+/// transaction_error for an empty token or a bad table name. The run expects
+/// that the statement is committed, as with `checkpoint_in`. So pass an empty
+/// state if you want only the text.
 sql_statement checkpoint_statement(sql_dialect kind, const job_token& job,
                                    std::string_view state,
                                    std::string_view table = default_table);

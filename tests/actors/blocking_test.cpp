@@ -6,6 +6,7 @@
 #include "leasehold/backend/memory.hpp"
 #include "leasehold/blocking.hpp"
 #include "leasehold/lock.hpp"
+#include "leasehold/transaction.hpp"
 
 #include "support/observer.hpp"
 #include "support/temporary_folder.hpp"
@@ -928,7 +929,7 @@ BOOST_AUTO_TEST_CASE(two_runs_at_a_time_of_one_unit_are_one) {
 }
 
 // contract 145
-BOOST_AUTO_TEST_CASE(an_exception_reaches_the_caller_and_releases_nothing) {
+BOOST_AUTO_TEST_CASE(an_exception_reaches_the_caller_after_the_release) {
   struct oops {
     int number;
   };
@@ -944,13 +945,21 @@ BOOST_AUTO_TEST_CASE(an_exception_reaches_the_caller_and_releases_nothing) {
     caught = x.number;
   }
   BOOST_TEST(caught == 7);
-  BOOST_TEST((exit_of("w") == exit_mode::none));
-  // It lapses although the client lives: renewal was stopped.
-  auto next = b.acquire("w", waiting());
+  auto next = b.acquire("w");
   BOOST_TEST_REQUIRE(next.ok());
-  BOOST_TEST((next->found().exit == exit_mode::expired));
+  BOOST_TEST((next->found().exit == exit_mode::abandoned));
   BOOST_TEST(next->found().state.value() == "half");
-  BOOST_TEST(how->count(backend::op_kind::release) == 0u);
+}
+
+// contract 564
+BOOST_AUTO_TEST_CASE(a_held_lease_is_not_finished_without_its_last_commit) {
+  auto held = a.acquire("w");
+  BOOST_TEST_REQUIRE(held.ok());
+  // The statement is never executed.
+  (void)checkpoint_statement(sql_dialect::sqlite, held->token(), "all");
+  BOOST_TEST(
+    (held->release(exit_mode::finished).why().code == ec::work_failed));
+  BOOST_TEST((exit_of("w") == exit_mode::abandoned));
 }
 
 // contract 131, 133
@@ -1179,14 +1188,13 @@ BOOST_AUTO_TEST_CASE(a_fenced_leader_is_told_at_once) {
 }
 
 // contract 169
-BOOST_AUTO_TEST_CASE(a_leader_that_throws_releases_nothing) {
+BOOST_AUTO_TEST_CASE(a_leader_that_throws_is_released) {
   campaign x;
   auto lead = [](blocking::work_context&) -> blocking::work_result {
     throw std::runtime_error("boom");
   };
   BOOST_CHECK_THROW((void)a.elect("boss", lead, x.options), std::runtime_error);
-  BOOST_TEST((exit_of("boss") == exit_mode::none));
-  BOOST_TEST(how->count(backend::op_kind::release) == 0u);
+  BOOST_TEST((exit_of("boss") == exit_mode::abandoned));
 }
 
 BOOST_AUTO_TEST_SUITE_END()
@@ -1286,7 +1294,7 @@ BOOST_AUTO_TEST_CASE(a_stop_ends_the_pauses_of_a_pool) {
   stop.request_stop();
   BOOST_TEST(get(call).ok());
   // contract 145
-  BOOST_TEST((exit_of("u") == exit_mode::none));
+  BOOST_TEST((exit_of("u") == exit_mode::abandoned));
 }
 
 BOOST_AUTO_TEST_CASE(a_pool_returns_when_its_functions_have) {

@@ -99,18 +99,21 @@ struct fixture {
   }
 
   /// Starts a worker with children. It ignores a request to stop, and ends when
-  /// it receives a number: with an error for 0, and normally otherwise.
+  /// it receives a number: with an error for 0, and with a success otherwise.
   const test_run& start() {
-    const auto& run = kit.start(
-      "w", worker_from([this](plain* self, const assignment& job) {
-        spawn_each_form(self, job);
-        return exit_aware(
-          self, [](caf::exit_msg&) {},
-          [this, self](int n) {
-            flood();
-            self->quit(n == 0 ? fail(ec::work_failed) : caf::error{});
-          });
-      }));
+    const auto& run
+      = kit.start("w", worker_from([this](plain* self, const assignment& job) {
+                    spawn_each_form(self, job);
+                    return exit_aware(
+                      self, [](caf::exit_msg&) {},
+                      [this, self, job](int n) {
+                        flood();
+                        if (n == 0)
+                          self->quit(fail(ec::work_failed));
+                        else
+                          finish(self, job, succeeded());
+                      });
+                  }));
     kit.run();
     check_all_serve();
     return run;
@@ -330,7 +333,7 @@ BOOST_AUTO_TEST_CASE(the_first_result_counts_even_if_the_factory_is_slow) {
 }
 
 // contract 145
-BOOST_AUTO_TEST_CASE(only_an_exception_keeps_a_lease_from_being_released) {
+BOOST_AUTO_TEST_CASE(an_exception_is_told_from_an_error_and_both_are_released) {
   auto refuser = [] {
     return caf::behavior{[](int) -> caf::result<int> {
       return caf::make_error(caf::sec::runtime_error, "busy");
@@ -354,10 +357,9 @@ BOOST_AUTO_TEST_CASE(only_an_exception_keeps_a_lease_from_being_released) {
        {"refused", "child refuses", "child throws", "own handler"}) {
     const auto& run = kit.start(id, work);
     BOOST_TEST(kit.await(run, 1s));
-    auto is_released = id.find("refuse") != id.npos;
     BOOST_TEST(code_of(run.error)
-               == (is_released ? ec::work_failed : ec::work_threw));
-    BOOST_TEST((kit.record(id)->exit == exit_mode::abandoned) == is_released);
+               == (id.contains("refuse") ? ec::work_failed : ec::work_threw));
+    BOOST_TEST(kit.record(id)->exit == exit_mode::abandoned);
   }
 }
 

@@ -2,6 +2,7 @@
 //
 // The end of a run loses no checkpoint, and hides neither a hang nor the work
 // that a child has left.
+#include "leasehold/backend/state_trail.hpp"
 #include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/run_history.hpp"
 #include "leasehold/test_kit.hpp"
@@ -270,6 +271,91 @@ BOOST_AUTO_TEST_CASE(the_exit_reason_of_a_worker_that_throws_reads_as_that) {
                       })));
   BOOST_TEST(said.find("thrown an exception") != said.npos, said);
   BOOST_TEST(said.find("disk full") != said.npos, said);
+}
+
+// contract 563
+BOOST_AUTO_TEST_CASE(a_worker_without_a_result_fails_and_is_not_repeated) {
+  auto runs = 0;
+  auto options
+    = nightly("w", worker_from([&runs](const assignment&) { ++runs; }));
+  options.timing = {};
+  start(options);
+  kit.advance(1h);
+  BOOST_TEST(runs == 1);
+  BOOST_TEST(to_string(last_run("w").ending) == "failed");
+  BOOST_TEST(last_run("w").note.detail.contains("call finish"));
+}
+
+// contract 563
+BOOST_AUTO_TEST_CASE(a_worker_that_just_quits_at_a_stop_has_not_failed) {
+  const auto& run
+    = kit.start("w", worker_from([](plain* self, const assignment&) {
+                  return exit_aware(
+                    self, [self](caf::exit_msg&) { self->quit(); }, [](int) {});
+                }));
+  BOOST_TEST(kit.stop(run));
+  BOOST_TEST(code_of(run.error) == ec::cancelled);
+  BOOST_TEST(to_string(last_run("w").ending) == "stopped");
+}
+
+// contract 145
+BOOST_AUTO_TEST_CASE(a_factory_that_throws_is_released_after_its_children) {
+  auto held_at_end = false;
+  const auto& run = kit.start(
+    "w", [&](caf::actor_system& sys, const assignment& job) -> caf::actor {
+      auto child = spawn_worker_child(
+        &sys, job, [](plain*) -> caf::behavior { return {[](int) {}}; });
+      child->attach_functor([&held_at_end, hold = job.hold] {
+        held_at_end
+          = !internal::is_gone(caf::actor_cast<caf::strong_actor_ptr>(hold));
+      });
+      throw std::runtime_error{"no thread"};
+    });
+  BOOST_TEST((kit.await(run) && code_of(run.error) == ec::work_threw));
+  BOOST_TEST(held_at_end);
+  BOOST_TEST(to_string(last_run("w").ending) == "failed");
+}
+
+// contract 564
+BOOST_AUTO_TEST_CASE(only_the_last_transaction_of_a_run_must_be_committed) {
+  // A capital letter is a plain checkpoint. A small one is offered to a
+  // transaction, which "!" commits. "?" is a state from the user's own SQL.
+  const std::map<std::string, bool> succeeds{
+    {"a", false},   {"a!", true},    {"a!b", false},
+    {"ab!", true},  {"Ab", false},   {"aB", true},
+    {"a!b?", true}, {"a!bc", false}, {"a!Bc", false}};
+  for (const auto& [script, is_success] : succeeds) {
+    BOOST_TEST_INFO_SCOPE(script);
+    assignment job;
+    const auto& run
+      = kit.start(script, worker_from([&](plain* self, assignment own) {
+                    job = std::move(own);
+                    return caf::behavior{
+                      [self, &job](int) { finish(self, job, completed()); }};
+                  }));
+    kit.run();
+    std::string offered;
+    for (auto c : script) {
+      if (c == '!' || c == '?') {
+        auto op = backend::operation::checkpoint(job.tok, 30s,
+                                                 c == '!' ? offered : "own");
+        kit.ask<store_reply>(kit.store(), store_request{{op}}).value();
+      } else if (c >= 'a') {
+        offered = c;
+        internal::token_access::trail_of(job.tok).note_offer(offered);
+      } else {
+        kit
+          .ask<confirmation>(job.lease,
+                             checkpoint_request{job.tok, std::string{c}})
+          .value();
+      }
+    }
+    post_anon(run.worker, 0);
+    BOOST_TEST(kit.await(run));
+    BOOST_TEST(code_of(run.error) == (is_success ? ec::none : ec::work_failed));
+    BOOST_TEST(last_run(script).note.detail.contains("never committed")
+               != is_success);
+  }
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -2,6 +2,7 @@
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/view_reading.hpp"
+#include "leasehold/worker/family.hpp"
 
 #include "support/fleet_world.hpp"
 
@@ -72,6 +73,7 @@ BOOST_AUTO_TEST_CASE(a_pool_notes_why_a_run_failed) {
 // contract 340
 BOOST_AUTO_TEST_CASE(work_that_throws_has_failed_and_not_crashed) {
   join("a");
+  jobs.at("w").control->family().may_have_remains = true;
   tell("w", {ec::work_threw, "boom", {}});
   advance(32s);
   BOOST_TEST(endings() == "running failed");

@@ -2,6 +2,7 @@
 //
 // A standby takes over from work that keeps failing.
 #include "leasehold/fleet/records.hpp"
+#include "leasehold/worker/family.hpp"
 
 #include "support/failure_world.hpp"
 
@@ -124,6 +125,7 @@ BOOST_AUTO_TEST_CASE(nobody_waits_for_an_unnamed_pool_with_other_units) {
 BOOST_AUTO_TEST_CASE(the_chance_of_the_others_begins_when_the_lease_lapses) {
   join_by_weight("ab");
   for (const auto* heir : {"a", "b"}) {
+    jobs.at("w").control->family().may_have_remains = true;
     tell("w", {ec::work_threw, "no", {}});
     BOOST_TEST(await_start() < 100);
     BOOST_TEST(holder() == heir);

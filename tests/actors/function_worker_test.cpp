@@ -177,7 +177,7 @@ BOOST_FIXTURE_TEST_CASE(a_stopped_pool_wakes_a_function_that_waits, fixture) {
 }
 
 // contract 145
-BOOST_FIXTURE_TEST_CASE(an_exception_releases_nothing, fixture) {
+BOOST_FIXTURE_TEST_CASE(an_exception_abandons_the_run, fixture) {
   std::promise<void> threw;
   run([&](internal::work_context&) -> work_result {
     threw.set_value();
@@ -186,7 +186,7 @@ BOOST_FIXTURE_TEST_CASE(an_exception_releases_nothing, fixture) {
   threw.get_future().wait();
   post_anon(pool, stop_pool{});
   (void)wait_for_end();
-  BOOST_TEST((row().exit == exit_mode::none));
+  BOOST_TEST((row().exit == exit_mode::abandoned));
 }
 
 // contract 131, 164: a thread cannot be killed, but its loss can be told

@@ -342,13 +342,13 @@ BOOST_AUTO_TEST_CASE(events_are_optional) {
 }
 
 // contract 169
-BOOST_AUTO_TEST_CASE(work_that_throws_releases_nothing) {
+BOOST_AUTO_TEST_CASE(work_that_throws_is_released_as_failed) {
   auto out = start(make());
   post_anon(workers.at("crown"), std::string{"throw"});
   run();
   check_failed(out, ec::work_threw);
-  BOOST_TEST(script->count(backend::op_kind::release) == 0u);
-  check_events({"elected crown"});
+  BOOST_TEST(script->count(backend::op_kind::release) == 1u);
+  check_events({"elected crown", "relinquished crown abandoned"});
   advance(1h);
   BOOST_TEST(script->count(backend::op_kind::renew) == 0u);
 }

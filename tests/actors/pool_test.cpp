@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/pool.hpp"
 #include "leasehold/worker.hpp"
+#include "leasehold/worker/family.hpp"
 
 #include "support/observer.hpp"
 #include "support/pool_world.hpp"
@@ -266,8 +267,21 @@ BOOST_AUTO_TEST_CASE(a_lost_window_ends_the_worker_without_the_store) {
 }
 
 // contract 145
-BOOST_AUTO_TEST_CASE(work_that_throws_releases_nothing) {
+BOOST_AUTO_TEST_CASE(work_that_throws_is_released_as_failed) {
   run_it(make(options_for_pool({"w"})));
+  post_anon(workers.at("w"), std::string{"throw"});
+  run();
+  BOOST_TEST((row_of("w")->exit == exit_mode::abandoned));
+  BOOST_TEST(logged("backoff w work_threw 1s"));
+  advance(2s);
+  BOOST_TEST(starts == 2);
+  BOOST_TEST((jobs.at("w").found.exit == exit_mode::abandoned));
+}
+
+// contract 145
+BOOST_AUTO_TEST_CASE(work_that_throws_and_may_have_remains_releases_nothing) {
+  run_it(make(options_for_pool({"w"})));
+  jobs.at("w").control->family().may_have_remains = true;
   post_anon(workers.at("w"), std::string{"throw"});
   run();
   BOOST_TEST((row_of("w")->exit == exit_mode::none));

@@ -96,8 +96,10 @@ const char* broken_promise(const run_facts& x, const run_verdict& got) {
   if (is_stored_success && is_refused)
     return "a success needs its final state";
   if (x.work == ec::work_threw
-      && (got.stores_state || (is_released && !x.releases_thrower)))
-    return "a thrower stores nothing, and keeps its lease";
+      && (got.stores_state || (is_released && x.may_have_remains)))
+    return "a thrower stores nothing, and keeps its lease for its remains";
+  if (is_stored_success && x.source == result_source::exit && !is_complete)
+    return "a worker without a result has not succeeded";
   if (x.is_dropped && x.source == result_source::exit && !is_complete
       && x.declared == exit_mode::none && got.result == ec::none)
     return "an actor that follows its HOLD has no result";
@@ -117,9 +119,10 @@ const char* broken_promise(const run_facts& x, const run_verdict& got) {
                         && !is_refused && is_confirmed
                         && x.reason == release_reason::none
                         && x.declared == exit_mode::none && !x.has_ending;
+  auto is_silent = x.source == result_source::exit && x.work == ec::none;
+  auto is_good = did_not_fail(x.work) && !is_silent;
   if (is_undisturbed && !is_fenced
-      && got.tally
-           != (did_not_fail(x.work) ? run_tally::succeeded : run_tally::failed))
+      && got.tally != (is_good ? run_tally::succeeded : run_tally::failed))
     return "otherwise the result of the work counts";
   return nullptr;
 }
@@ -142,7 +145,7 @@ BOOST_AUTO_TEST_CASE(each_combination_of_facts_keeps_every_promise) {
            {ec::none, ec::fenced, ec::lease_window_exhausted, ec::cancelled});
   for (auto flag :
        {&f::has_state, &f::has_ending, &f::is_cut_short, &f::is_overdue,
-        &f::is_stalled, &f::is_dropped, &f::releases_thrower})
+        &f::is_stalled, &f::is_dropped, &f::may_have_remains})
     all.vary(flag, {false, true});
   all.vary(all.now.terms.afresh, {false, true});
   for (auto answer : {&f::stored, &f::released})
@@ -244,8 +247,8 @@ BOOST_AUTO_TEST_CASE(a_declared_exit_is_recorded_unless_work_may_be_running) {
   check_plan({lost, lost, true, retired}, false, exit_mode::abandoned, lost);
   check_plan({ec::work_threw, lost, true, retired}, false, exit_mode::none,
              lost);
-  check_plan({ec::work_threw, ec::none, true, retired}, false, exit_mode::none,
-             ec::work_threw);
+  check_plan({ec::work_threw, ec::none, true, retired}, false,
+             exit_mode::abandoned, ec::work_threw);
   check_plan({ec::none, ec::fenced, true, retired}, false, exit_mode::none,
              ec::fenced);
   check_plan({ec::none, ec::none, false, exit_mode::expired}, false,
@@ -253,9 +256,11 @@ BOOST_AUTO_TEST_CASE(a_declared_exit_is_recorded_unless_work_may_be_running) {
 }
 
 // contract 145
-BOOST_AUTO_TEST_CASE(work_that_threw_releases_nothing) {
-  check_plan({ec::work_threw, ec::none, true}, false, exit_mode::none,
+BOOST_AUTO_TEST_CASE(work_that_threw_is_released_unless_it_has_remains) {
+  check_plan({ec::work_threw, ec::none, true}, false, exit_mode::abandoned,
              ec::work_threw);
+  auto got = verdict_on({.work = ec::work_threw, .may_have_remains = true});
+  BOOST_TEST((got.release == exit_mode::none));
 }
 
 // contract 140, 141

@@ -212,16 +212,14 @@ BOOST_AUTO_TEST_CASE(a_silent_store_ends_a_run_at_the_cleanup_limit) {
 }
 
 // contract 145 and A16 of its decisions
-BOOST_AUTO_TEST_CASE(work_that_throws_releases_nothing) {
+BOOST_AUTO_TEST_CASE(work_that_throws_is_released_as_failed) {
   auto out = start("w");
   post_anon(workers.at("w"), std::string{"throw"});
   run();
   check_failed(out, ec::work_threw);
-  BOOST_TEST((row_of("w")->exit == exit_mode::none));
-  BOOST_TEST(script->count(backend::op_kind::release) == 0u);
-  advance(30s + 1ms);
+  BOOST_TEST(script->count(backend::op_kind::release) == 1u);
   auto next = acquire(node("node-b"), "w");
-  BOOST_TEST((next.found.exit == exit_mode::expired));
+  BOOST_TEST((next.found.exit == exit_mode::abandoned));
 }
 
 // contract 137, 146

@@ -130,7 +130,7 @@ private:
 
   void hear_of_worker() {
     auto event = one_of<ev::any>({ev::worker_down{}, ev::lost{}, ev::overdue{},
-                                  ev::grace_over{}, ev::grace_over{}});
+                                  ev::grace_over{}, ev::grace_over{true}});
     if (std::holds_alternative<ev::grace_over>(event)
         && !std::exchange(in_grace_, false))
       return;
@@ -219,7 +219,7 @@ private:
         abandoned_ = true;
         break;
       default:
-        if (what > effect::start_worker && what < effect::abandon_worker) {
+        if (what > effect::start_worker && what < effect::await_worker) {
           check(working_, "only a living worker is asked to stop");
           in_grace_ = true;
         }

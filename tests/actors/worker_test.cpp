@@ -216,13 +216,13 @@ BOOST_AUTO_TEST_CASE(a_refused_checkpoint_ends_a_worker_that_does_not_look) {
 }
 
 // contract 145
-BOOST_AUTO_TEST_CASE(a_worker_function_that_throws_releases_nothing) {
+BOOST_AUTO_TEST_CASE(a_worker_function_that_throws_is_released) {
   auto out = start(
     worker_from([](caf::event_based_actor*, assignment) -> caf::behavior {
       throw std::runtime_error("boom");
     }));
   BOOST_TEST(out->ended);
-  BOOST_TEST(script->count(backend::op_kind::release) == 0u);
+  BOOST_TEST(script->count(backend::op_kind::release) == 1u);
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -4,7 +4,7 @@ endif()
 
 add_executable(ending_holder holder.cpp)
 target_link_libraries(ending_holder PRIVATE
-  leasehold::actors leasehold::sql leasehold_warnings)
+  leasehold::actors leasehold::sql SOCI::sqlite3 leasehold_warnings)
 leasehold_use_precompiled(ending_holder)
 
 add_executable(ending_job job.cpp)

@@ -4,6 +4,10 @@
 // It prints the name of the code that its caller gets.
 #include "leasehold/blocking.hpp"
 #include "leasehold/leasehold.hpp"
+#include "leasehold/transaction.hpp"
+
+#include <soci/soci.h>
+#include <soci/sqlite3/soci-sqlite3.h>
 
 #include <cstdlib>
 #include <fstream>
@@ -22,11 +26,31 @@ std::string ending;
 std::stop_source stop;
 
 bool is_stopped() {
-  return ending == "completes" || ending == "read" || ending == "unread";
+  return ending == "completes" || ending == "outlasts" || ending == "read"
+         || ending == "unread";
 }
 
-/// Causes the stop or the loss. A second run tells the test what it has found.
-void begin(const prior& found) {
+duration grace() {
+  return ending == "outlasts" ? 100ms : ending == "child" ? 1s : 10min;
+}
+
+void run_script(const char* path) {
+  // NOLINTNEXTLINE(cert-env33-c,*-mt-unsafe)
+  if (std::system(path) != 0)
+    std::_Exit(64);
+}
+
+/// Commits the checkpoint that the run has found, and rolls the next back.
+void forget_commit(const token& tok) {
+  soci::session sql{soci::sqlite3, "db=leases.db timeout=10"};
+  checkpoint_in(sql, tok, "1");
+  const soci::transaction never_committed{sql};
+  checkpoint_in(sql, tok, "2");
+}
+
+/// Does what comes before the result, such as a stop or a loss. A second run
+/// tells the test what it has found.
+void begin(const token& tok, const prior& found) {
   static std::atomic<bool> has_run{false};
   if (has_run.exchange(true)) {
     std::ofstream{"found"} << to_string(found.exit) << ' '
@@ -35,9 +59,14 @@ void begin(const prior& found) {
   }
   if (is_stopped())
     stop.request_stop();
-  // NOLINTNEXTLINE(cert-env33-c,*-mt-unsafe)
-  if (ending == "lost" && std::system("./take-away") != 0)
-    std::_Exit(64);
+  if (ending == "outlasts")
+    run_script("./outlast");
+  if (ending == "lost")
+    run_script("./take-away");
+  if (ending == "uncommitted")
+    forget_commit(tok);
+  if (ending == "throws")
+    throw std::range_error{"as ordered"};
 }
 
 work_result result() {
@@ -45,11 +74,14 @@ work_result result() {
     return succeeded(std::string(default_max_state_bytes + 1, 'x'));
   if (ending == "fails")
     return failed("as ordered");
-  return ending == "completes" ? completed() : succeeded();
+  if (ending == "uncommitted")
+    return completed("3");
+  return ending == "completes" || ending == "outlasts" ? completed()
+                                                       : succeeded();
 }
 
 work_result function(blocking::work_context& job) {
-  begin(job.found());
+  begin(job.token(), job.found());
   if (ending == "read" || ending == "late")
     job.wait_for(10min);
   return result();
@@ -61,7 +93,9 @@ caf::behavior busy_child(plain* self) {
 }
 
 caf::behavior actor(plain* self, const assignment& job) {
-  begin(job.found);
+  begin(job.tok, job.found);
+  if (ending == "silent")
+    return {};
   if (ending == "child")
     spawn_worker_child(self, job, busy_child);
   if (!is_stopped() && ending != "late")
@@ -70,19 +104,27 @@ caf::behavior actor(plain* self, const assignment& job) {
     self, [=](caf::exit_msg&) { finish(self, job, result()); }, [](int) {});
 }
 
-ec run_function(const std::string& way, duration limit) {
+ec run_function(const std::string& way, duration limit) try {
   blocking::client leases{url, {.holder_id = "a"}};
   if (way == "function")
     return leases
       .run("w", function,
-           {.stop = stop.get_token(), .time_limit = limit, .afresh = true})
+           {.stop = stop.get_token(),
+            .grace = grace(),
+            .time_limit = limit,
+            .afresh = true})
       .why()
       .code;
   blocking::pool_options options;
   options.stop = stop.get_token();
   options.failures.time_limit = limit;
   options.afresh = true;
+  options.grace = grace();
   return leases.run_pool({"w"}, function, options).why().code;
+
+} catch (const std::range_error&) {
+
+  return ec::work_threw;
 }
 
 template <class Stop, class Handle, class Call>
@@ -104,7 +146,7 @@ ec run_actor(caf::actor_system& sys, const std::string& way, duration limit) {
   auto fill = [&](auto options) {
     options.lease = *open_lease(sys, url, holder);
     options.work = worker_from<caf::detached>(actor);
-    options.grace = ending == "child" ? 1s : 10min;
+    options.grace = grace();
     return options;
   };
   if (way == "election")

@@ -15,14 +15,19 @@ int main(int argc, char** argv) {
   terms.size = sizeof terms;
   terms.afresh = 1;
   terms.time_limit = ending == "late" ? 1 : 0;
+  terms.grace = ending == "outlasts" ? 0.1 : 0;
+  auto completes = ending == "completes" || ending == "outlasts";
   leasehold_client* client = nullptr;
   leasehold_job* job = nullptr;
   const leasehold_grant* grant = nullptr;
   if (leasehold_open(nullptr, nullptr, &client) != 0
       || leasehold_acquire(client, "w", &terms, &job, &grant) != 0)
     return 64;
-  if (ending == "completes" || ending == "unread")
+  if (completes || ending == "unread")
     leasehold_stop(client);
+  // NOLINTNEXTLINE(cert-env33-c,*-mt-unsafe)
+  if (ending == "outlasts" && std::system("./outlast") != 0)
+    return 64;
   // NOLINTNEXTLINE(cert-env33-c,*-mt-unsafe)
   if (ending == "lost" && std::system("./take-away") != 0)
     return 64;
@@ -31,8 +36,7 @@ int main(int argc, char** argv) {
   if (ending == "unstored")
     leasehold_checkpoint(job, "", SIZE_MAX);
   auto code = leasehold_release(
-    job, ending == "completes" ? LEASEHOLD_FINISHED : LEASEHOLD_RETURNED,
-    nullptr);
+    job, completes ? LEASEHOLD_FINISHED : LEASEHOLD_RETURNED, nullptr);
   std::puts(leasehold_code_name(code));
   return leasehold_close(client);
 }

@@ -18,23 +18,28 @@ sys.path.append(str(HERE.parent / "apps/program"))
 import worlds  # noqa: E402
 
 #: The rows of the table, in its order.
-ENDINGS = ("done", "completes", "read", "unread", "fails", "child", "lost",
-           "late", "unstored")
+ENDINGS = ("done", "completes", "outlasts", "read", "unread", "fails",
+           "throws", "silent", "child", "lost", "late", "unstored",
+           "uncommitted")
+#: A command is killed after its grace period, and always has an exit code.
+NO_COMMAND = {"outlasts", "throws", "silent", "uncommitted"}
 #: For each way: the column with what its caller gets, if one has that, and the
-#: endings that it cannot have.
+#: endings that it cannot have. The stop of an actor does not wait for work
+#: that outlasts it; stuck_work_test.cpp follows such work to its end.
 WAYS = {
-    "run": ("run", set()),
-    "lock": ("run", {"completes", "late", "unstored"}),
-    "lead": (None, {"late"}),
-    "pool": (None, set()),
-    "current-job": ("run", set()),
-    "hold": ("hold", {"child"}),
-    "async": ("hold", {"child"}),
-    "c": ("code", {"read", "fails", "child"}),
-    "function": ("code", {"child"}),
-    "function-pool": (None, {"child"}),
-    "actor": ("code", set()),
-    "election": (None, {"late"})}
+    "run": ("run", NO_COMMAND),
+    "lock": ("run", NO_COMMAND | {"completes", "late", "unstored"}),
+    "lead": (None, NO_COMMAND | {"late"}),
+    "pool": (None, NO_COMMAND),
+    "current-job": ("run", {"outlasts", "silent"}),
+    "hold": ("hold", {"silent", "child"}),
+    "async": ("hold", {"silent", "child"}),
+    "c": ("code", {"read", "fails", "throws", "silent", "child",
+                   "uncommitted"}),
+    "function": ("code", {"silent", "child"}),
+    "function-pool": (None, {"silent", "child"}),
+    "actor": ("code", {"outlasts"}),
+    "election": (None, {"outlasts", "late"})}
 #: The words of the table that stand for a value.
 MEANINGS = {"the signal": str(-signal.SIGTERM), "a success": "none",
             "the store's error": "state_too_large"}
@@ -44,6 +49,16 @@ TAKE_AWAY = """
 token=$(leasehold show w -s {url} -o json |
   sed -n 's/^  "token": \\([0-9]*\\).*/\\1/p')
 leasehold break w -s {url} --expect-token "$token" --reason test --yes >&2
+"""
+#: A step that lasts until `check` names its stop, and then finds that nobody
+#: else can begin it.
+OUTLAST = """
+until leasehold check w -s {url} | grep -q 'stop is overdue'; do
+  kill -0 "$PPID" || exit 1
+  sleep 0.2
+done
+leasehold run w -s {url} --no-afresh -- true
+[ $? = 75 ]
 """
 
 
@@ -90,6 +105,7 @@ class Scene(worlds.World):
     def play(self):
         """Returns the cell as it has turned out."""
         self.script(TAKE_AWAY.format(url=self.url), "take-away")
+        self.script(OUTLAST.format(url=self.url), "outlast")
         self.run("run", "w", "--afresh", "--", "sh", "-c",
                  'printf 1 | leasehold checkpoint put; kill "$PPID"; sleep 60')
         env = self.environment({

@@ -5,6 +5,7 @@ It prints what the `with` statement does, in the words of the manual's table.
 """
 
 import asyncio
+import contextlib
 import io
 import logging
 import os
@@ -20,7 +21,7 @@ WAY, ENDING = sys.argv[1:]
 signals, warnings = [], io.StringIO()
 
 
-def work(job):
+def work(job, leases=None):
     if ENDING in ("completes", "read", "unread"):
         os.kill(os.getppid() if WAY == "current-job" else os.getpid(),
                 signal.SIGTERM)
@@ -28,15 +29,21 @@ def work(job):
             time.sleep(0.02)
     while ENDING in ("read", "late") and not job.stop_requested:
         time.sleep(0.02)
-    if ENDING == "completes":
+    if ENDING == "outlasts":
+        leases.stop()
+        subprocess.run("./outlast", check=True)
+    if ENDING in ("completes", "outlasts"):
         job.complete()
-    if ENDING == "fails":
+    if ENDING in ("fails", "throws"):
         raise OSError("as ordered")
     if ENDING == "child":
         subprocess.Popen(["sleep", "600"])
     if ENDING == "lost":
         subprocess.run("./take-away", check=True)
     if ENDING == "unstored":
+        with contextlib.suppress(leasehold.Error):
+            job.checkpoint("x" * 20_000_000)
+    if ENDING == "uncommitted":
         db = sqlite3.connect("leases.db")
         with db:
             job.checkpoint_in(db, 1)
@@ -44,9 +51,9 @@ def work(job):
         db.rollback()
 
 
-async def in_task(block):
+async def in_task(block, leases):
     async with block as job:
-        work(job)
+        work(job, leases)
 
 
 def main():
@@ -55,15 +62,16 @@ def main():
         with leasehold.current_job() as job:
             return work(job)
     logging.basicConfig(stream=warnings)
-    block = leasehold.open().hold(
-        "w", afresh=True, grace=600,
+    leases = leasehold.open()
+    block = leases.hold(
+        "w", afresh=True, grace=0.1 if ENDING == "outlasts" else 600,
         time_limit=1 if ENDING == "late" else None)
     try:
         if WAY == "async":
-            asyncio.run(in_task(block))
+            asyncio.run(in_task(block, leases))
         else:
             with block as job:
-                work(job)
+                work(job, leases)
     except OSError:
         print("raises")
     except leasehold.Error as why:

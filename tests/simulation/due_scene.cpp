@@ -14,6 +14,7 @@
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/worker.hpp"
+#include "leasehold/worker/family.hpp"
 
 #include "simulation/bystander.hpp"
 #include "simulation/users.hpp"
@@ -399,6 +400,8 @@ private:
           .then([=](const confirmation&) { go_on(count); },
                 [](const caf::error&) {});
       } else if (fate != hangs) {
+        // The lease of every second thrower lapses.
+        job.control->family().may_have_remains = count % 2 == 0;
         finish(self, job,
                fate == succeeds ? succeeded()
                : fate == fails  ? failed("not today")

@@ -2,6 +2,7 @@
 #include "simulation/users.hpp"
 
 #include "leasehold/worker.hpp"
+#include "leasehold/worker/family.hpp"
 
 #include <memory>
 
@@ -138,6 +139,9 @@ private:
       case 1:
         return finish(this, job_, failed_for_good("no use", state));
       case 2:
+        // The lease then lapses.
+        job_.control->family().may_have_remains = true;
+        [[fallthrough]];
       case 3:
         return finish(this, job_, {ec::work_threw, "thrown", {}});
       case 4:

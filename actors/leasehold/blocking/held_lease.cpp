@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // client::acquire and the lease that it returns.
+#include "leasehold/backend/state_trail.hpp"
 #include "leasehold/blocking.hpp"
 #include "leasehold/blocking/host.hpp"
 #include "leasehold/protocol/run_end.hpp"
@@ -162,6 +163,20 @@ public:
     return client_is_gone();
   }
 
+  /// Fails unless the store shows that the last `checkpoint_in` was committed.
+  failure check_last_commit() {
+    const auto& trail = leasehold::internal::token_access::trail_of(tok);
+    if (!trail.ends_with_offer())
+      return {};
+    auto stored = ask<prior>(read_request{tok});
+    if (!stored.ok())
+      return stored.why();
+    if (!trail.lacks_last_offer(found, *stored))
+      return {};
+    return {ec::work_failed, ec::none,
+            std::string{leasehold::internal::uncommitted_text}};
+  }
+
   const leasehold::token tok;
   const prior found;
   const lease_window_ptr window;
@@ -291,13 +306,21 @@ void held_lease::stop_renewal() {
 result<void> held_lease::release(exit_mode mode) {
   if (!impl_)
     return no_lease();
+  auto denial = mode == exit_mode::finished || mode == exit_mode::retired
+                  ? impl_->check_last_commit()
+                  : failure{};
   if (leasehold::internal::is_declarable(mode))
     impl_->give_up();
   release_request request{impl_->tok, mode};
   // Work that was asked to stop has not failed.
   if (mode == exit_mode::abandoned && impl_->stop.stop_requested())
     request.reason = release_reason::stop;
-  return impl_->ask(std::move(request)).why();
+  if (denial.code != ec::none) {
+    request.exit = exit_mode::abandoned;
+    request.note.detail = denial.detail;
+  }
+  auto released = impl_->ask(std::move(request)).why();
+  return released.code != ec::none ? released : denial;
 }
 
 result<void> held_lease::forget() {

@@ -7,6 +7,7 @@
 #include "leasehold/runner/periods.hpp"
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/worker/stuck_work.hpp"
 
 #include <utility>
 
@@ -72,8 +73,9 @@ rendezvous::start(host& owner, std::string_view work_id,
       tell(job);
     return self->offer(sys, std::move(job));
   };
-  runner_options setup{owner.lease(), std::move(work), options.cleanup,
-                       options.grace, owner.random};
+  runner_options setup{owner.lease(),
+                       leasehold::internal::awaited(std::move(work)),
+                       options.cleanup, options.grace, owner.random};
   setup.policy = std::move(policy);
   setup.policy.runs_again = options.again;
   setup.policy.reads_dates = leasehold::internal::parse_date(options.due) != 0;

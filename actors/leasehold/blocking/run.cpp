@@ -9,6 +9,7 @@
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/work.hpp"
+#include "leasehold/worker/stuck_work.hpp"
 
 #include <atomic>
 #include <exception>
@@ -99,12 +100,8 @@ run_report run_here(host& owner, std::string_view work_id,
     handoff->finish(std::move(got));
   }
   auto report = *handoff->wait_for_answer();
-  if (thrown) {
-    // The SLOT stops the renewals too, but they must have stopped before the
-    // caller sees the exception.
-    owner.stop_renewal(tok);
+  if (thrown)
     std::rethrow_exception(thrown);
-  }
   return report;
 }
 
@@ -199,8 +196,8 @@ result<pool_outcome> client::run_pool(std::vector<std::string> work_ids,
   if (options.finish <= duration::zero())
     shared->stop = options.stop;
   if (shared->fn)
-    real.work = leasehold::internal::run_function(
-      std::bind_front(&pool_function::call, shared));
+    real.work = actors::awaited(
+      actors::run_function(std::bind_front(&pool_function::call, shared)));
   real.timing = {options.idle,    options.rerun, options.backoff,
                  options.cleanup, options.grace, options.finish};
   real.failures = options.failures;

@@ -79,6 +79,7 @@ void activation::conclude(const entity_state& before) {
   if (facts.source == result_source::work)
     x.reported = result;
   x.result = std::move(*result);
+  facts.terms.owner = run_owner::host;
   if (auto work = verdict_on(facts).work; work != x.result.code)
     x.result = {work, std::move(x.result.detail), {}};
   auto code = lost != ec::none ? lost : x.result.code;
@@ -109,11 +110,6 @@ void activation::conclude(const entity_state& before) {
       finish_call({queue_.pop(), {}, fail(ec::work_failed, why)});
     refuse_waiting(why, code);
   }
-  // With work_threw, the lease would be left to lapse, and the next request
-  // would have to wait for that. The worker is gone, so report work_failed,
-  // with which the lease is released.
-  if (x.result.code == ec::work_threw)
-    x.result.code = ec::work_failed;
   inspect();
 }
 

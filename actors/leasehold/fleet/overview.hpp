@@ -67,7 +67,8 @@ struct unit_report {
   /// When the unit is, or was, to run next; 0 if that is not known.
   std::int64_t due_us = 0;
 
-  /// The unit is overdue, even if `condition` names a more urgent problem.
+  /// The unit or its stop is overdue, even if `condition` names a more urgent
+  /// problem.
   bool is_late = false;
 
   std::optional<run_progress> progress{};
@@ -95,6 +96,13 @@ struct unit_report {
   std::string holder_id{};
   /// All readers of a shared lock, if the caller has looked them up.
   std::vector<std::string> readers{};
+
+  /// Whether the unit's run was asked to stop, and goes on beyond its grace
+  /// period.
+  bool is_stuck() const {
+    return !runs.empty() && runs.front().ending == run_ending::running
+           && runs.front().note.is_stuck;
+  }
 
   /// The newest run that went wrong; null if none is known.
   const run_record* last_failure() const;

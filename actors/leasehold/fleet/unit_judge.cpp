@@ -383,6 +383,7 @@ void unit_judge::decide(unit_report& x, const list_status& listed,
               && !is_paused;
   if (x.is_late && x.due_us == 0)
     x.due_us = waits_us;
+  x.is_late = x.is_late || x.is_stuck();
   // A member that lists the unit has given its grant back only to run it later.
   auto is_lapsed
     = before_idle

@@ -3,6 +3,7 @@
 
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/lease/acquirer.hpp"
+#include "leasehold/lease/lone_slots.hpp"
 #include "leasehold/lease/outer_leases.hpp"
 #include "leasehold/lease/refusals.hpp"
 #include "leasehold/lease/repeater.hpp"
@@ -24,7 +25,8 @@ struct last_checkpoint;
 /// the grant.
 class lease : public lease_impl::base,
               public shares<const fleet::lease_facts>,
-              public shares<release_gauge> {
+              public shares<release_gauge>,
+              public shares<lone_slots> {
 public:
   lease(caf::actor_config& cfg, backend_actor store, lease_options options)
     : lease_impl::base(cfg),
@@ -256,6 +258,8 @@ private:
   std::size_t prune_at_ = 1000;
   /// Set by an exit message.
   caf::error exit_reason_;
+  /// The reason of an exit message that waits for the end of `lone_slots`.
+  caf::error postponed_exit_;
 };
 
 } // namespace leasehold::internal

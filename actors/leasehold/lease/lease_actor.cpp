@@ -88,6 +88,8 @@ lease::behavior_type lease::make_behavior() {
       outbox_.on_wake();
       repeater_.on_wake();
       releases_.on_wake();
+      if (postponed_exit_)
+        wind_down(std::exchange(postponed_exit_, {}));
     },
     [this](const freed& x) {
       // A POOL sends this message too, but only within this process.
@@ -100,7 +102,7 @@ lease::behavior_type lease::make_behavior() {
 caf::result<grant> lease::accept(acquire_request& request, bool is_reader) {
   if (is_remote(this, current_sender()))
     return local_only_error(request.work_id);
-  if (exit_reason_)
+  if (exit_reason_ || postponed_exit_)
     return ended_error();
   prune();
   // Other stores wake a subscriber at each release of any process, so only a
@@ -243,6 +245,10 @@ void lease::report_loss(const held& x, ec why) {
 void lease::wind_down(const caf::error& reason) {
   if (!reason || exit_reason_)
     return;
+  if (shares<lone_slots>::shared.count > 0) {
+    postponed_exit_ = reason;
+    return;
+  }
   exit_reason_ = reason;
   watch_store();
   for (auto& [work_id, entry] : held_) {

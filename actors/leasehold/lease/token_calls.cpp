@@ -3,6 +3,7 @@
 // The calls of a LEASE that take a token.
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/due.hpp"
+#include "leasehold/backend/state_trail.hpp"
 #include "leasehold/fleet/counting.hpp"
 #include "leasehold/lease/lease.hpp"
 #include "leasehold/protocol/run_end.hpp"
@@ -120,6 +121,8 @@ caf::result<confirmation> lease::checkpoint(checkpoint_request& request) {
   auto digest = last != nullptr && last->is_watched
                   ? fleet::state_digest(request.state)
                   : 0;
+  if (entry != nullptr)
+    token_access::trail_of(entry->tok).note_checkpoint(request.state);
   auto op = backend::operation::checkpoint(request.tok, ttl,
                                            std::move(request.state), sequence);
   // Check the operation only if its token is unknown or its state is too large.
@@ -381,6 +384,13 @@ caf::result<confirmation> lease::annotate(note_request& request) {
     if (!note.standing && entry->note
         && (entry->note->standing || entry->note->is_afresh))
       note = with_start(std::move(note), *entry->note);
+    // Neither the SLOT's report of stuck work nor the work's own progress may
+    // erase the other.
+    if (entry->note) {
+      if (note.is_stuck && !note.progress)
+        note.progress = entry->note->progress;
+      note.is_stuck = note.is_stuck || entry->note->is_stuck;
+    }
     entry->note = std::make_unique<run_note>(note);
     // On a slow store, the note may keep a renewal out for the whole window.
     if (entry->managed && !entry->stopped && entry->window->held()

@@ -111,6 +111,11 @@ pool::behavior_type pool::make_behavior() {
     [this](const remove_work& x) { remove(x); },
     [this](const slot_is& x) {
       follow(x.index, {x.phase, x.is_stuck}, x.tally);
+      // Such a SLOT completes its run alone, and may end much later.
+      if (x.phase == unit_phase::stopped && x.is_stuck) {
+        watches_.remove(this, slots_[x.index].actor.address());
+        on_slot_down(x.index);
+      }
     },
     [this](const slot_sleeps& x) { on_sleep(x); },
     [this](const slot_asks& x) {

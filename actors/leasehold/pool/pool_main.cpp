@@ -77,8 +77,7 @@ int pool_main(caf::actor_system& sys, const caf::expected<lease_actor>& lease,
   std::optional<stop_mode> stop;
   auto got = run_pool_here(sys, std::move(options), watcher, stop);
   auto is_cut_short = stop == stop_mode::now;
-  caf::anon_send_exit(*lease, is_cut_short ? caf::exit_reason::kill
-                                           : caf::exit_reason::user_shutdown);
+  caf::anon_send_exit(*lease, internal::lease_exit(is_cut_short, is_stuck));
   if (!got)
     print_error(render(got.error()));
   auto has_failed = (!got || got->dead > 0) && (!stop || *has_failed_here);

@@ -78,7 +78,7 @@ LEASEHOLD_INSPECT(run_note, ending, exit_code, signal, progress, detail, by,
                   reason, pool, rerun, due_us, next_us, period, late_after,
                   attempt, skipped, skipped_us, is_unstarted, is_overdue,
                   output, standing, is_afresh, list, is_removed, is_place,
-                  is_lock, discarded_us, is_dry_run)
+                  is_lock, discarded_us, is_dry_run, is_stuck)
 LEASEHOLD_INSPECT(prior, state, exit, holder_id, reason)
 
 namespace backend {

@@ -52,9 +52,7 @@ std::string problem_in(const event_view& x) {
     case event_kind::leader_lost:
       return "was lost";
     case event_kind::slot_backoff:
-      return code == ec::work_threw
-               ? "will be tried again once its lease is free"
-               : "will be tried again";
+      return "will be tried again";
     case event_kind::slot_dead:
       return "is given up";
     case event_kind::slot_gave_up:
@@ -63,8 +61,7 @@ std::string problem_in(const event_view& x) {
                : "gets no further attempt";
     case event_kind::slot_stuck:
       return "did not stop within " + internal::format_duration(x.span)
-             + ", so its lease is left to lapse; make its work look at its "
-               "stop token";
+             + "; make its work look at its stop token";
     case event_kind::entity_failed:
     case event_kind::term_failed:
       return "failed";

@@ -8,14 +8,17 @@ namespace leasehold::internal {
 
 namespace {
 
-/// Sets `work`, `is_overdue` and `reason` of the verdict. Returns the exit that
-/// the work has declared if that is valid, and otherwise `none`.
+/// On a schedule, a permanent failure ends only the attempts for this due time.
+/// The unit runs again at the next one.
+ec permanent_failure(const run_facts& x) {
+  return x.terms.has_schedule ? ec::work_failed : ec::work_permanent;
+}
+
+/// Sets `work`, `is_overdue`, `lacks_result` and `reason` of the verdict.
+/// Returns the exit that the work has declared if that is valid, and otherwise
+/// `none`.
 exit_mode judge_work(const run_facts& x, run_verdict& out) {
-  // On a schedule, a permanent failure ends only the attempts for this due
-  // time. The unit runs again at the next one.
-  out.work = x.work == ec::work_permanent && x.terms.has_schedule
-               ? ec::work_failed
-               : x.work;
+  out.work = x.work == ec::work_permanent ? permanent_failure(x) : x.work;
   out.reason = x.reason;
   auto declared = is_declarable(x.declared) ? x.declared : exit_mode::none;
   auto is_foreign = x.terms.owner == run_owner::foreign;
@@ -54,6 +57,15 @@ exit_mode judge_work(const run_facts& x, run_verdict& out) {
     if (x.source == result_source::exit)
       out.work = ec::cancelled;
   }
+  // Nothing tells whether a worker without a result has done its work. If it
+  // has, each further attempt would repeat that work, so the failure is final.
+  auto has_ended_unasked
+    = out.reason == release_reason::none && x.lost == ec::none;
+  if (x.source == result_source::exit && out.work == ec::none
+      && has_ended_unasked && x.terms.owner != run_owner::host) {
+    out.lacks_result = true;
+    out.work = permanent_failure(x);
+  }
   return declared;
 }
 
@@ -75,6 +87,15 @@ void judge_held(const run_facts& x, exit_mode declared, run_verdict& out) {
                                                       : exit_mode::abandoned;
   if (out.release == exit_mode::retired && x.terms.never_retires)
     out.release = exit_mode::finished;
+  // The final state is not stored either, or the next run would skip the work
+  // of the transaction.
+  if (x.uncommitted != ec::none && is_success(out.release, out.reason)) {
+    out.is_uncommitted = true;
+    out.work = ec::work_failed;
+    out.release = exit_mode::abandoned;
+    out.result = x.uncommitted;
+    return;
+  }
   if (x.unstored != ec::none && !x.has_state && x.terms.owner != run_owner::host
       && is_success(out.release, out.reason)) {
     out.work = ec::work_failed;
@@ -162,8 +183,9 @@ run_facts facts_in(const work_result& result) {
 run_verdict verdict_on(const run_facts& facts) {
   run_verdict out;
   auto declared = judge_work(facts, out);
-  out.is_permanent = facts.work == ec::work_permanent && !out.is_overdue;
-  out.may_go_on = out.work == ec::work_threw && !facts.releases_thrower;
+  out.is_permanent
+    = (facts.work == ec::work_permanent && !out.is_overdue) || out.lacks_result;
+  out.may_go_on = out.work == ec::work_threw && facts.may_have_remains;
   if (facts.work == ec::fenced || facts.lost == ec::fenced)
     out.result = ec::fenced;
   else if (facts.lost != ec::none)

@@ -45,6 +45,11 @@ struct run_facts {
   bool is_cut_short = false;
   /// The error of the last checkpoint that the work has tried to store.
   ec unstored = ec::none;
+  /// `work_failed` if the work's last `checkpoint_in` was not committed, or the
+  /// error that has kept the SLOT from finding out.
+  ec uncommitted = ec::none;
+  /// Something of the work may run although its actors have ended.
+  bool may_have_remains = false;
 
   // -- why the hold ended -----------------------------------------------------
 
@@ -75,9 +80,6 @@ struct run_facts {
   run_terms terms = {};
   /// The unit was retired before this run.
   bool was_retired = false;
-  /// Release the lease even if the work threw, because nothing of the work runs
-  /// any more.
-  bool releases_thrower = false;
 
   // -- the answers of the store, once it has given them -----------------------
 
@@ -95,6 +97,10 @@ struct run_verdict {
   ec work = ec::none;
   /// The run has failed because of its time limit or its lack of progress.
   bool is_overdue = false;
+  /// The worker has ended by itself, and has reported no result.
+  bool lacks_result = false;
+  /// The run has failed because of run_facts::uncommitted.
+  bool is_uncommitted = false;
   /// No further attempt will help, at least for this due time.
   bool is_permanent = false;
   /// Something of the work may still run, so its leases have to lapse.

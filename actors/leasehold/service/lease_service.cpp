@@ -392,8 +392,7 @@ private:
     // Nobody may open the store any more.
     std::call_once(opens_, [] {});
     if (lease_)
-      self->send_exit(lease_, is_hurried_ ? caf::exit_reason::kill
-                                          : caf::exit_reason::user_shutdown);
+      self->send_exit(lease_, internal::lease_exit(is_hurried_, is_stuck_));
     threads_.clear();
     std::lock_guard guard{mtx_};
     for (auto& x : std::exchange(parts_, {})) {

@@ -5,6 +5,7 @@
 // a run, and writes the updated one into the run's history entry (a `run_note`)
 // at the end.
 #include "leasehold/backend/due.hpp"
+#include "leasehold/backend/state_trail.hpp"
 #include "leasehold/renewal/hold.hpp"
 #include "leasehold/slot/old_state.hpp"
 #include "leasehold/slot/slot.hpp"
@@ -169,7 +170,6 @@ void slot::end_attempt() {
   // The down message that reports a lost lease may still be on its way, so
   // `facts.lost` below also asks the lease's `window` object, which knows of a
   // loss at once.
-  watches_.remove(this, x.held.hold.address());
   facts.is_dropped
     = is_gone(caf::actor_cast<caf::strong_actor_ptr>(x.held.hold));
   facts.lost = x.lost != ec::none ? x.lost : x.held.window->why_lost();
@@ -187,18 +187,26 @@ void slot::end_attempt() {
   if (x.control->link)
     facts.terms.owner = run_owner::host;
   facts.was_retired = x.held.found.exit == exit_mode::retired;
-  // If a singleton threw and has ended, release its lease, so that its callers
-  // need not wait for the lease to lapse.
-  facts.releases_thrower = has_singleton_ended();
+  // The worker of a singleton may outlive a HOST that has failed.
+  if (x.control->link && !has_singleton_ended())
+    facts.may_have_remains = true;
   auto verdict = verdict_on(facts);
   if (place_) {
-    watches_.remove(this, place_->held.hold.address());
     place_->lapses = verdict.may_go_on;
     place_.reset();
   }
   auto& result = *x.result;
   if (verdict.is_overdue)
     mark_overdue(result);
+  else if (verdict.lacks_result)
+    result.detail = "its worker ended without a result; call finish(self, job, "
+                    "...) on each path, also in the handlers of errors";
+  else if (verdict.is_uncommitted && facts.uncommitted == ec::work_failed)
+    result.detail = uncommitted_text;
+  else if (verdict.is_uncommitted)
+    result.detail = "the store did not say whether its last checkpoint_in was "
+                    "committed: "
+                    + std::string{explain(facts.uncommitted)};
   else if (verdict.work == ec::cancelled && facts.work == ec::none)
     result.detail = "its lease was stopped before it gave a result";
   else if (verdict.result == ec::cancelled && facts.work == ec::none)

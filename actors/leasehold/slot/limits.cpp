@@ -61,6 +61,9 @@ void slot::check_progress(bool has_read) {
 void slot::on_overdue(ec why) {
   if (run_->passed_limit == ec::none)
     run_->passed_limit = why;
+  // Stuck work has had its grace period, and only a limit ends its renewals.
+  if (state_.is_stuck())
+    return escalate();
   // Work that is ending already needs no second stop. Work behind the C
   // interface (`foreign`) does, because an earlier stop sets no deadline for
   // it.

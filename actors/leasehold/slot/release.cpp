@@ -155,7 +155,8 @@ void slot::on_release(const run_facts& answered, std::string detail) {
       recorded != exit_mode::none && !is_vetoed && x.lost == ec::none)
     options_->observer->on_event(
       {.kind = event_kind::slot_released, .tok = x.held.tok, .exit = recorded});
-  if (!detail.empty())
+  // A transaction that is still open blocks the release, and is the true cause.
+  if (!detail.empty() && !verdict_on(x.facts).is_uncommitted)
     x.detail = std::move(detail);
   settle();
 }

@@ -4,6 +4,8 @@
 #include "leasehold/messages.hpp"
 #include "leasehold/support/immovable.hpp"
 
+#include <atomic>
+
 namespace leasehold::internal {
 
 /// A place in the semaphore that limits how many runs go on at once. The place
@@ -33,8 +35,8 @@ public:
   bool is_used = false;
   const grant held;
   /// The work may still be running, so the place must lapse and not be
-  /// released.
-  bool lapses = false;
+  /// released. A SLOT that has left its POOL may write it at any time.
+  std::atomic<bool> lapses{false};
 
 private:
   lease_actor lease_;

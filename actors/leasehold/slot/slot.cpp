@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/slot/slot.hpp"
 
+#include "leasehold/lease/lone_slots.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/protocol/invariant.hpp"
 #include "leasehold/retry.hpp"
@@ -125,7 +126,9 @@ void slot::on_exit() {
   }
   run_.reset();
   place_.reset();
-  if (single_)
+  if (is_alone_)
+    remove_lone_slot(options_->lease);
+  if (single_ && !is_alone_)
     single_->promise.deliver(fail(ec::work_threw, "the slot actor failed"));
   single_.reset();
   pool_ = nullptr;
@@ -158,8 +161,8 @@ void slot::step(const unit_events::any& event, const run_report& cause,
   perform(effect, cause, due_in);
   if (after.has_ended()) {
     run_.reset();
-    if (single_)
-      std::exchange(single_, nullptr)->promise.deliver(cause);
+    if (auto call = std::exchange(single_, nullptr); call && !is_alone_)
+      call->promise.deliver(cause);
     tell_pool();
     quit();
   }
@@ -208,6 +211,7 @@ void slot::on_stop(stop_mode how) {
     how = stop_mode::drain;
   }
   step(unit_events::stop{how});
+  limit_commit_wait();
   limit_count_wait();
   watch_release();
 }
@@ -245,6 +249,10 @@ void slot::on_alarm(slot_alarm which) {
       return end_grace();
     case slot_alarm::escalation:
       return escalate();
+    case slot_alarm::stuck:
+      return note_overdue_stop();
+    case slot_alarm::commit:
+      return on_last_commit(ec::deadline_exceeded);
     case slot_alarm::count:
       return conclude();
     case slot_alarm::release:
@@ -308,11 +316,13 @@ void slot::perform(unit_effect effect, const run_report& cause,
       run_->control->request_stop(cause.code == ec::paused
                                     ? release_reason::pause
                                     : release_reason::handover);
+      watch_foreign_stop();
       return ask_worker(stop_for(cause.code, cause.detail), timing.grace);
     case unit_effect::stop_worker:
     case unit_effect::stop_worker_now:
       if (!has_result())
         run_->control->request_stop(release_reason::stop);
+      watch_foreign_stop();
       if (effect == unit_effect::stop_worker)
         return ask_worker(caf::exit_reason::user_shutdown, timing.grace);
       // Do not send a kill: a worker that owns child processes must have ended
@@ -339,10 +349,12 @@ void slot::perform(unit_effect effect, const run_report& cause,
       // The worker's child processes may live on for a while, so the lease is
       // not released but lapses.
       return ask_worker(caf::exit_reason::kill, 0s);
+    case unit_effect::await_worker:
+      return await_worker(cause);
     case unit_effect::abandon_worker:
       return abandon_worker();
     case unit_effect::release:
-      return end_attempt();
+      return check_last_commit();
     case unit_effect::hurry_release:
       if (run_->repeats)
         run_->repeats->is_given_up = true;

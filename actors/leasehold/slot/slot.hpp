@@ -103,6 +103,10 @@ inline bool follows_success(const prior& found) {
 /// Answers slot_asks.
 void answer_grant(const slot_impl& whom, slot_start start, fleet::veto why);
 
+/// Added to the grace period, so that a worker that stops on time is not
+/// killed.
+inline constexpr duration kill_slack = std::chrono::milliseconds{500};
+
 /// The deadlines of a SLOT. Each lasts only for the phase in which it was set.
 enum class slot_alarm : std::uint8_t {
   /// A stop no longer waits for the acquire in flight.
@@ -115,6 +119,10 @@ enum class slot_alarm : std::uint8_t {
   finish,
   grace,
   escalation,
+  /// Work behind the C interface has outlasted the grace period of a stop.
+  stuck,
+  /// A stop no longer waits for the read that shows the work's last commit.
+  commit,
   /// A stop no longer waits for the read that the count of failures needs.
   count,
   release,
@@ -122,8 +130,7 @@ enum class slot_alarm : std::uint8_t {
 
 /// Runs one unit: turns messages into the events of unit_state.hpp, and carries
 /// out the effects. Unless it fails, a SLOT ends normally, and only after its
-/// worker. The exception is a worker function that ignores its stop token
-/// beyond the grace period of a shutdown.
+/// worker. The exception is a stuck worker whose lease is lost or given up.
 class slot : public slot_impl::base {
 public:
   slot(caf::actor_config& cfg, std::string work_id, std::uint32_t index,
@@ -163,6 +170,11 @@ private:
     /// Set until the worker and all its children have ended.
     caf::actor worker;
     bool awaits_children = false;
+    /// The work has been reported as stuck.
+    bool is_stuck = false;
+    /// Set while the SLOT reads whether the work's last transaction was
+    /// committed. It controls the retries of that read.
+    repeats_ptr commit_read;
     caf::error exit_reason;
     std::optional<work_result> result;
     /// The text of the slot_interrupt that has stopped the work, if any.
@@ -269,6 +281,9 @@ private:
 
   void on_worker_down(const caf::error& reason);
 
+  /// Called when the worker has ended, or its factory has failed.
+  void await_children();
+
   /// Called when the worker and all its children have ended.
   void on_work_over();
 
@@ -287,8 +302,41 @@ private:
   /// Takes the next step against a worker that outlasts its grace period.
   void escalate();
 
+  // -- a worker that nothing ends: stuck.cpp ----------------------------------
+
+  /// Sets the time at which work behind the C interface counts as stuck.
+  void watch_foreign_stop();
+
+  /// Writes to the history that the work has outlasted its grace period.
+  void note_overdue_stop();
+
+  /// Tells the observer or the log that the work is stuck, and what follows.
+  void report_stuck(const char* consequence);
+
+  /// Keeps the lease of a worker that does not end. `cause` is the answer for a
+  /// RUNNER whose stop cannot wait.
+  void await_worker(const run_report& cause);
+
+  /// Lets the POOL or the RUNNER end, and completes the run alone.
+  void leave_owner(const run_report& cause);
+
+  /// Writes to the history why the lease will lapse.
+  void send_last_note(const run_note& failure);
+
   /// Gives up on a worker that does not end, and lets its lease lapse.
   void abandon_worker();
+
+  // -- the work's own transactions: last_commit.cpp ---------------------------
+
+  /// Finds out whether the last `checkpoint_in` of the ended work was
+  /// committed, and then calls `end_attempt`.
+  void check_last_commit();
+
+  /// `got` is the value for run_facts::uncommitted.
+  void on_last_commit(ec got);
+
+  /// After a stop, limits the wait in `check_last_commit`.
+  void limit_commit_wait();
 
   // -- the time limit and the watch on progress: limits.cpp -------------------
 
@@ -376,6 +424,8 @@ private:
   run_tally tally_ = run_tally::none;
   /// This SLOT has reported that it gives its unit up.
   bool has_given_up_ = false;
+  /// This SLOT has left its owner, and keeps the LEASE from ending.
+  bool is_alone_ = false;
   /// Null under a RUNNER.
   slot_keeper pool_;
   /// Null if pauses and handovers do not apply.

@@ -5,21 +5,13 @@
 #include "leasehold/slot/slot.hpp"
 #include "leasehold/worker/family.hpp"
 #include "leasehold/worker/start.hpp"
-#include "leasehold/worker/stuck_work.hpp"
 
 #include <typeinfo>
 #include <utility>
 
 namespace leasehold::internal {
 
-namespace {
-
 using namespace std::chrono_literals;
-
-// Added to the grace period, so that a worker that stops on time is not killed.
-constexpr duration kill_slack = 500ms;
-
-} // namespace
 
 void slot::start_worker() {
   auto& held = run_->held;
@@ -50,7 +42,7 @@ void slot::start_worker() {
   run_->worker = start_work(options_->work, system(), std::move(job),
                             options_->timing.grace, run_->result);
   if (!run_->worker)
-    return on_work_over();
+    return await_children();
   watches_.add(this, run_->worker,
                [this](const caf::error& reason) { on_worker_down(reason); });
   set_limits();
@@ -82,9 +74,16 @@ void slot::on_worker_down(const caf::error& reason) {
     family.on_worker_end(reason);
   run_->exit_reason = reason;
   if (!run_->result && state_.force >= escalation::killed
-      && reason == caf::exit_reason::kill)
+      && reason == caf::exit_reason::kill) {
+    family.may_have_remains = true;
     run_->result
       = work_result{ec::work_threw, "the worker had to be killed", {}};
+  }
+  await_children();
+}
+
+void slot::await_children() {
+  auto& family = run_->control->family();
   if (!family.has_children())
     return on_work_over();
   run_->awaits_children = true;
@@ -116,6 +115,11 @@ bool slot::hurry_if_ending() {
 }
 
 void slot::on_work_over() {
+  // From now on, a loss shows in the lease's window. A down message would be an
+  // event that the next phase cannot have.
+  watches_.remove(this, run_->held.hold.address());
+  if (place_)
+    watches_.remove(this, place_->held.hold.address());
   run_->facts
     = end_work(*run_->control, run_->worker, run_->exit_reason, run_->result);
   run_->worker = nullptr;
@@ -135,7 +139,8 @@ void slot::end_grace() {
 
 void slot::escalate() {
   auto lost = is_loss(run_->lost) ? run_->lost : ec::none;
-  step(unit_events::grace_over{},
+  auto gives_up = run_->lost != ec::none || run_->passed_limit != ec::none;
+  step(unit_events::grace_over{gives_up},
        {run_->held.tok, lost == ec::none ? ec::cancelled : lost, ec::none,
         "the work did not stop within its grace period and was left running",
         exit_mode::none, lost});
@@ -153,35 +158,6 @@ void slot::ask_worker(const caf::error& reason, duration grace) {
   // exit message.
   set_alarm(slot_alarm::grace, grace > 0s ? grace : kill_slack);
   set_alarm(slot_alarm::escalation, grace + kill_slack);
-}
-
-void slot::abandon_worker() {
-  if (!options_->foreign)
-    note_stuck_work(system(), work_id_, run_->control, run_->worker);
-  auto& observer = *options_->observer;
-  observer.on_event({.kind = event_kind::slot_stuck,
-                     .tok = run_->held.tok,
-                     .span = options_->timing.grace});
-  // Log the problem here if no observer of the user reports it.
-  if (single_ || !observer.has_readers())
-    log_line("the work on " + printable(work_id_)
-             + " has not stopped within its grace period, so its lease "
-               "will lapse; make it end when it is asked to stop");
-  // Record which limit the work has passed, or the history would show a crash.
-  if (run_->lost == ec::none && !run_->is_in_history) {
-    work_result failure;
-    if (run_->passed_limit != ec::none) {
-      run_->is_in_history = true;
-      mark_overdue(failure);
-      failure.note.ending = run_ending::failed;
-      failure.note.detail = failure.detail;
-    }
-    add_child_failures(*run_->control, failure.note.detail);
-    if (!failure.note.detail.empty())
-      post_anon(options_->lease,
-                note_request(run_->held.tok, with_run_details(failure.note)));
-  }
-  post(this, stop_request{run_->held.tok}).send(options_->lease);
 }
 
 } // namespace leasehold::internal

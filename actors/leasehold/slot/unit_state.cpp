@@ -52,7 +52,7 @@ struct unit_rules {
       return effect::illegal;
     if (what.phase <= checking)
       x.veto = ec::none;
-    x.force = what.is_stuck ? escalation::abandoned : escalation::none;
+    x.force = what.is_stuck ? escalation::stuck : escalation::none;
     return to(what.phase);
   }
 
@@ -133,7 +133,7 @@ struct unit_rules {
     return x.phase == running ? effect::stop_overdue_worker : effect::none;
   }
 
-  effect operator()(unit_events::grace_over) {
+  effect operator()(unit_events::grace_over what) {
     if (x.phase != running)
       return effect::illegal;
     if (x.force == escalation::none) {
@@ -145,9 +145,13 @@ struct unit_rules {
       return effect::kill_worker;
     }
     // Even the kill has not ended the worker, as with a function that does not
-    // return. A unit that was asked to stop ends without waiting for it. Any
-    // other unit stays `running`, so that no second run starts meanwhile.
-    x.force = escalation::abandoned;
+    // return. Work that still runs keeps its lease, so that nobody begins it a
+    // second time.
+    x.force = escalation::stuck;
+    if (!what.gives_up)
+      return effect::await_worker;
+    // A unit that was asked to stop ends without its worker. Any other unit
+    // stays `running`, so that no second run starts here meanwhile.
     return x.stop ? leave(stopped, effect::abandon_worker)
                   : effect::abandon_worker;
   }

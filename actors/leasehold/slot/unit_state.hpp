@@ -59,7 +59,7 @@ enum class unit_phase : std::uint8_t {
 };
 
 /// The steps against a worker that outlasts its grace period.
-enum class escalation : std::uint8_t { none, asked_again, killed, abandoned };
+enum class escalation : std::uint8_t { none, asked_again, killed, stuck };
 
 struct unit_state {
   unit_phase phase = unit_phase::resting;
@@ -105,9 +105,9 @@ struct unit_state {
     return is_active() && phase != unit_phase::acquiring;
   }
 
-  /// Whether the worker has not ended, so that its lease is left to lapse.
+  /// Whether not even a kill has ended the worker.
   bool is_stuck() const {
-    return force == escalation::abandoned;
+    return force == escalation::stuck;
   }
 
   bool has_ended() const {
@@ -187,7 +187,11 @@ struct lost {};
 /// The run has reached its time limit, or has made no progress.
 struct overdue {};
 
-struct grace_over {};
+struct grace_over {
+  /// The run has passed a limit or lost its lease, so nothing is gained by
+  /// waiting for a worker that does not end.
+  bool gives_up = false;
+};
 
 struct worker_down {};
 
@@ -237,7 +241,9 @@ enum class unit_effect : std::uint8_t {
   shorten_grace,
   ask_worker_again,
   kill_worker,
-  /// Stop renewing, and report that the worker is stuck.
+  /// Both report that the worker is stuck, but only `abandon_worker` stops
+  /// renewing.
+  await_worker,
   abandon_worker,
 
   release,

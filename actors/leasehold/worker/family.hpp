@@ -100,6 +100,14 @@ public:
   std::atomic<bool> is_given_up{false};
   std::shared_ptr<std::atomic<bool>> is_stuck;
 
+  /// The owner of the run is blocked for as long as the work runs. So a stop
+  /// waits for the result, also after the grace period.
+  std::atomic<bool> is_awaited{false};
+
+  /// The worker owns something that may outlive it, such as a process. If it
+  /// then throws, its lease lapses.
+  std::atomic<bool> may_have_remains{false};
+
 private:
   struct child {
     std::shared_ptr<gate> own;

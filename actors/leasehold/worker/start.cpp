@@ -70,7 +70,7 @@ caf::actor start_work(const worker_factory& make, caf::actor_system& sys,
   } catch (...) {
     result = {ec::work_threw, "an exception of unknown type", {}};
   }
-  control->family().end_children(fail(result->code, result->detail));
+  control->family().end_all(fail(result->code, result->detail));
   return nullptr;
 }
 
@@ -93,6 +93,7 @@ run_facts end_work(work_control& control, const caf::actor& worker,
   facts.source = source;
   facts.is_cut_short = !family.cut_work.empty() && did_not_fail(facts.work);
   facts.stop = control.stop_reason();
+  facts.may_have_remains = control.family().may_have_remains;
   if (facts.is_cut_short)
     result->detail = std::move(family.cut_work);
   return facts;

@@ -40,7 +40,6 @@ struct numbered_steps : std::enable_shared_from_this<numbered_steps> {
            std::size_t done) const {
     if (done < total && job.control->stop_requested())
       return finish(self, job, {ec::cancelled, "it stopped between steps", {}});
-    // An exception that left the worker would keep the lease until it lapses.
     try {
       if (done < total)
         step(job, done++);

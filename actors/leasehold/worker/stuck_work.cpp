@@ -42,6 +42,13 @@ worker_factory internal::flag_if_stuck(stuck_flag flag, worker_factory work) {
   };
 }
 
+worker_factory internal::awaited(worker_factory work) {
+  return [work = std::move(work)](caf::actor_system& sys, assignment job) {
+    job.control->family().is_awaited = true;
+    return work(sys, std::move(job));
+  };
+}
+
 void internal::note_stuck_work(const caf::actor_system& sys,
                                const std::string& work_id,
                                const std::shared_ptr<work_control>& control,

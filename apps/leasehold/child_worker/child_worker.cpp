@@ -6,8 +6,10 @@
 #include "leasehold/child_worker/transaction_time.hpp"
 #include "leasehold/child_worker/worker_state.hpp"
 #include "leasehold/protocol/invariant.hpp"
+#include "leasehold/protocol/run_end.hpp"
 #include "leasehold/renewal/hold.hpp"
 #include "leasehold/slot.hpp"
+#include "leasehold/support/text.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/worker.hpp"
 #include "leasehold/worker/family.hpp"
@@ -182,6 +184,12 @@ private:
         tell(how);
       post_anon(me, actor_task{[this, how] { on_child_end(how, false); }});
     };
+    if (plan_.spares_daemons)
+      events.on_rest_outlasts = [this, me](const auto& how) {
+        post_anon(me, actor_task{[this, how] {
+                    children_.end_rest(child_, will_succeed(how));
+                  }});
+      };
     events.on_request = [this, me](auto request, auto reply) {
       auto call
         = std::make_shared<child_call>(std::move(request), std::move(reply));
@@ -199,6 +207,7 @@ private:
     if (plan_.keeps_stderr)
       spec.error_tail = errors_ = std::make_shared<process::output_tail>();
     stop_before_ = spec.stop_before;
+    job_.control->family().may_have_remains = true;
     child_ = children_.start(std::move(spec), std::move(events));
     if (plan_.on_start)
       plan_.on_start(child_);
@@ -219,6 +228,18 @@ private:
       return overdue_ == ec::deadline_exceeded ? "timeout" : "stuck";
     auto why = job_.control->stop_reason();
     return to_string(why == release_reason::none ? release_reason::stop : why);
+  }
+
+  /// Whether the run is a success if nothing is cut off after the command has
+  /// ended in this way.
+  bool will_succeed(const process::child_exit& how) const {
+    const auto* last
+      = internal::shared_by<internal::last_checkpoint>(job_.hold);
+    auto result = plan_.result(how);
+    auto is_stored
+      = result.state || last == nullptr || last->failure == ec::none;
+    return internal::did_not_fail(result.code) && is_stored
+           && !has_stopped_itself_ && !job_.control->stop_requested();
   }
 
   /// With `has_waited`, the signal that ended the child has had time to reach
@@ -243,6 +264,9 @@ private:
     if (how.killed && how.stop_requested && !how.is_cut_off
         && job_.window->held() && plan_.on_killed)
       plan_.on_killed(job_);
+    job_.control->family().may_have_remains = how.is_uncertain;
+    if (!how.daemons.empty())
+      note_.detail = "it left running: " + internal::join(how.daemons, ", ");
     exit_ = how;
     ended_at_ = steady_clock::now();
     result_ = plan_.result(how);

@@ -109,6 +109,8 @@ worker_factory command_workers(const pool_context& context,
                                                      assignment job) {
     auto settings = live->get();
     auto plan = plan_of(context, settings, job);
+    plan.spares_daemons = settings->has_rerun || settings->only_triggered
+                          || !settings->schedule.cron.empty();
     plan.events.on_exit = watched.on_exit;
     if (watched.on_lost)
       plan.on_lost = [note = watched.on_lost](auto& x) { note(x.tok); };

@@ -103,6 +103,7 @@ private:
     plan.spec = std::bind_front(&each_program::spec_for, this);
     plan.result = [](auto& how) { return result_of(how, {}); };
     plan.is_afresh = true;
+    plan.spares_daemons = true;
     plan.is_stopping = [this] { return stop_signal_ != 0; };
     plan.events.on_exit = [this](const process::child_exit& how) {
       // Then no other line could start either.

@@ -50,6 +50,10 @@ std::string plain(std::string name) {
   return name;
 }
 
+std::string name_with_pid(const std::string& name, pid_t pid) {
+  return fmt::format("{} ({})", name, pid);
+}
+
 } // namespace
 
 int shell_exit_code(const child_exit& x) noexcept {
@@ -235,13 +239,10 @@ void child::check() {
     return;
   auto now = context_.loop.now();
   auto next = window_time::max();
+  if (grace_end_ && *grace_end_ <= now && phase_ == phase::leaving
+      && !is_stopping_)
+    on_leftovers_late();
   if (grace_end_) {
-    if (*grace_end_ <= now && phase_ == phase::leaving && !is_stopping_) {
-      // The leftovers have not had the stop signal yet.
-      is_stopping_ = true;
-      ask(spec_.stop_signal);
-      grace_end_ = now + std::min<window_time>(spec_.grace, escalation_delay);
-    }
     if (*grace_end_ <= now) {
       kill();
       return;
@@ -386,6 +387,18 @@ void child::on_message(const guard_message& message) {
       if (context_.options.on_stop_failed)
         context_.options.on_stop_failed(spec_.label, explain_end(message));
       break;
+    case guard_message::spared:
+      result_.daemons.push_back(
+        name_with_pid(plain(message.name), message.pid));
+      break;
+    case guard_message::not_spared:
+      end_rest(false);
+      break;
+    case guard_message::detached:
+      // The guard lives on, and is later collected like an orphan.
+      has_guard_ = false;
+      is_over_ = true;
+      break;
     case guard_message::all_gone:
       is_over_ = true;
       break;
@@ -430,6 +443,30 @@ void child::await_leftovers() {
                           spec_.label, spec_.grace - escalation_delay);
                       });
   check();
+}
+
+void child::on_leftovers_late() {
+  if (!events_.on_rest_outlasts)
+    return stop_leftovers();
+  grace_end_.reset();
+  events_.on_rest_outlasts(declared_result());
+}
+
+void child::end_rest(bool spares_daemons) {
+  // A stop or a loss may have come first.
+  if (!alive() || is_stopping_)
+    return;
+  if (spares_daemons)
+    return tell(guard_message::spare_daemons);
+  stop_leftovers();
+  check();
+}
+
+void child::stop_leftovers() {
+  is_stopping_ = true;
+  ask(spec_.stop_signal);
+  grace_end_ = context_.loop.now()
+               + std::min<window_time>(spec_.grace, escalation_delay);
 }
 
 void child::set_result(const guard_message& message) {
@@ -494,6 +531,10 @@ void child::finish() {
   }
   capture_watch_.reset();
   for (auto& pump : pumps_) {
+    if (!result_.daemons.empty()) {
+      context_.keep_daemon_pump(std::move(pump));
+      continue;
+    }
     pump->drain();
     if (!pump->done())
       context_.keep_pump(std::move(pump));
@@ -512,29 +553,34 @@ void child::finish() {
   });
 }
 
-void child::report_exit() {
-  if (result_.how == child_exit::kind::exited && result_.code == 0) {
-    // After a stop, incomplete work has not failed.
-    if (has_reported_failure_
-        || (is_complete_ == false && !result_.stop_requested)) {
-      result_.code = 1;
-      result_.detail = "the command exited with 0, but has reported that its "
-                       "work failed or is incomplete";
-    } else {
-      result_.is_complete = is_complete_;
-    }
+child_exit child::declared_result() const {
+  auto result = result_;
+  if (result.how != child_exit::kind::exited || result.code != 0)
+    return result;
+  // After a stop, incomplete work has not failed.
+  if (has_reported_failure_
+      || (is_complete_ == false && !result.stop_requested)) {
+    result.code = 1;
+    result.detail = "the command exited with 0, but has reported that its "
+                    "work failed or is incomplete";
+  } else {
+    result.is_complete = is_complete_;
   }
+  return result;
+}
+
+void child::report_exit() {
   if (!left_over_.empty() && !result_.stop_requested
       && context_.options.on_left_over) {
     std::vector<std::string> names;
     for (auto& [pid, name] : left_over_)
-      names.push_back(fmt::format("{} ({})", name, pid));
+      names.push_back(name_with_pid(name, pid));
     if (left_over_.size() == max_names)
       names.emplace_back("possibly more");
     context_.options.on_left_over(spec_.label, names);
   }
   if (auto tell = std::exchange(events_.on_exit, nullptr))
-    tell(result_);
+    tell(declared_result());
   context_.on_gone(id_);
 }
 

@@ -51,6 +51,8 @@ struct child_context {
   const supervisor_options& options;
   /// Takes pipes of a child that has ended and whose lines have no room yet.
   std::function<void(std::unique_ptr<output_pump>)> keep_pump;
+  /// Takes pipes that a daemon may still write to, which must stay open.
+  std::function<void(std::unique_ptr<output_pump>)> keep_daemon_pump;
   /// Destroys the child; called last in a handler, right after on_exit.
   std::function<void(child_id)> on_gone;
   /// Kills what a command whose guard is gone has left to us. Returns whether
@@ -72,6 +74,8 @@ public:
   void stop(std::string_view reason = "stop", int number = 0);
 
   void kill();
+
+  void end_rest(bool spares_daemons);
 
   void signal(int number);
 
@@ -120,6 +124,12 @@ private:
   void on_end(const guard_message& message);
   void set_result(const guard_message& message);
   void await_leftovers();
+  /// Called when the leftovers of a command that ended unasked have had their
+  /// grace.
+  void on_leftovers_late();
+  void stop_leftovers();
+  /// The result with what the command has said of its work.
+  child_exit declared_result() const;
   /// Sends a signal that asks for a stop.
   void ask(int number);
   void on_guard_gone();

@@ -39,6 +39,7 @@ public:
                relay_,
                options_,
                [this](auto pump) { keep(std::move(pump)); },
+               [this](auto pump) { keep_for_daemons(std::move(pump)); },
                [this](child_id id) { on_gone(id); },
                [this](pid_t command) { return kill_strays(command); }} {
     // While SIGCHLD is ignored, the kernel discards exit statuses.
@@ -182,6 +183,11 @@ private:
     watch_pump(pumps_.emplace(pumps_.end(), std::move(pump)), loop_.now());
   }
 
+  void keep_for_daemons(std::unique_ptr<output_pump> pump) {
+    std::erase_if(daemon_pumps_, [](auto& x) { return x->done(); });
+    daemon_pumps_.push_back(std::move(pump));
+  }
+
   void watch_pump(std::list<kept_pump>::iterator at, window_time since) {
     loop_.arm(at->timer, loop_.now() + 20ms, [this, at, since] {
       if (at->pump->done() || loop_.now() - since >= options_.drain_limit) {
@@ -206,6 +212,11 @@ private:
   void end_if_idle() {
     if (!ending_ || !children_.empty() || !queued_.empty())
       return;
+    for (auto& pump : std::exchange(daemon_pumps_, {})) {
+      pump->drain();
+      if (!pump->done())
+        keep(std::move(pump));
+    }
     if ((pumps_.empty() && sink_.pending() == 0)
         || loop_.now() >= flush_until_) {
       pumps_.clear();
@@ -229,6 +240,7 @@ private:
   std::map<child_id, std::unique_ptr<child>> children_;
   std::unordered_map<pid_t, child*> guards_;
   std::list<kept_pump> pumps_;
+  std::vector<std::unique_ptr<output_pump>> daemon_pumps_;
   /// Tells that children have ended.
   descriptor ended_;
   event_loop::watch ended_watch_;
@@ -266,6 +278,10 @@ void supervisor::stop(child_id id, std::string reason, int number) {
 
 void supervisor::kill(child_id id) {
   impl_->post(id, &child::kill, true);
+}
+
+void supervisor::end_rest(child_id id, bool spares_daemons) {
+  impl_->post(id, [spares_daemons](child& x) { x.end_rest(spares_daemons); });
 }
 
 void supervisor::signal(child_id id, int number) {

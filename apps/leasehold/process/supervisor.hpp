@@ -132,6 +132,9 @@ struct child_exit {
   /// The name of a process that it has left behind, that has no session of its
   /// own, and that had to be signalled. Empty if there was none.
   std::string cut_process = {};
+  /// The processes that live on after `supervisor::end_rest`, each as
+  /// "NAME (PID)".
+  std::vector<std::string> daemons = {};
 };
 
 /// What a shell would report: the code, 128 + signal, 127 for a program that
@@ -154,8 +157,11 @@ struct child_events {
   std::function<void(int)> on_stopped;
   /// The program has ended, but others that it has started have not.
   std::function<void(const child_exit&)> on_rest;
+  /// The program has ended unasked, and others that it has started have
+  /// outlasted the grace. If this is set, they wait for `supervisor::end_rest`.
+  std::function<void(const child_exit&)> on_rest_outlasts;
   /// Called exactly once, and last: nothing that the child has started is alive
-  /// any more, but for what it has detached.
+  /// any more, but for what it has detached, and `child_exit::daemons`.
   std::function<void(const child_exit&)> on_exit;
   /// The child asks for its state or stores it. `answer` may be called later
   /// and from any thread, also when the child or the supervisor is gone; calls
@@ -253,6 +259,10 @@ public:
 
   /// Sends SIGKILL to all of it.
   void kill(child_id child);
+
+  /// Answers `on_rest_outlasts`. With `spares_daemons`, the processes live on
+  /// if each has a session of its own. Otherwise they are all stopped.
+  void end_rest(child_id child, bool spares_daemons);
 
   /// Forwards a signal to its process group.
   void signal(child_id child, int number);

@@ -42,6 +42,8 @@ child_plan leased_command::plan() {
   result.is_stopping = [this] { return stop_signal_ != 0; };
   result.keeps_stderr = settings_.keeps_stderr;
   result.is_afresh = settings_.afresh.value_or(settings_.has_period());
+  result.spares_daemons = settings_.has_period() || settings_.due_us != 0
+                          || settings_.at_most_every > duration::zero();
   result.retires_on_success = std::ranges::contains(settings_.retired_codes, 0);
   result.is_lock = settings_.is_lock;
   return result;

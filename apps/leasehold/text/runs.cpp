@@ -65,7 +65,15 @@ std::string uncovered_text(const fleet::unit_report& x, std::int64_t now_us) {
   return "nobody works on it; its last run " + run_text(x.runs.front(), now_us);
 }
 
+std::string overdue_stop_text(const fleet::unit_report& x) {
+  return "its stop is overdue: the work on " + x.holder_id
+         + " has outlasted its grace period, and keeps the lease until it or "
+           "its process ends";
+}
+
 std::string late_text(const fleet::unit_report& x, std::int64_t now_us) {
+  if (x.is_stuck())
+    return overdue_stop_text(x);
   if (x.is_misdated)
     return "its record is dated "
            + time_ago(
@@ -325,6 +333,8 @@ std::string brief_text(const fleet::unit_report& x, const fleet::view& all) {
        || x.condition == unit_condition::failed)
       && run != x.runs.end())
     return why_text(*run);
+  if (x.condition == unit_condition::late && x.is_stuck())
+    return "its stop is overdue";
   if (x.condition == unit_condition::late && !x.has_skipped && !x.is_misdated)
     return "due " + time_ago(x.due_us, all.now_us);
   auto* pause = pause_of(all, x.work_id);
@@ -339,7 +349,9 @@ std::string condition_text(const fleet::unit_report& x,
   if (x.is_removed)
     return "was taken off its list";
   auto text = text_by_condition(x, all);
-  if (x.is_unlisted && is_trouble(x.condition))
+  if (x.is_stuck() && x.condition < unit_condition::late)
+    text += "; " + overdue_stop_text(x);
+  else if (x.is_unlisted && is_trouble(x.condition) && !x.is_stuck())
     text += "; no running member of pool " + internal::printable(x.pool)
             + " lists it, so start one, or run: " + remedy_of(x, all);
   return text;

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/transaction.hpp"
 
+#include "leasehold/backend/state_trail.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/transaction/routines.hpp"
@@ -69,6 +70,8 @@ void run_call(soci::session& sql, const token& tok, new_state state,
         "SOCI backend " + internal::printable(sql.get_backend_name())
           + " keeps no leases; use postgresql, mysql or sqlite3"};
     auto call = make_call(*kind, tok, state, table);
+    if (state)
+      internal::token_access::trail_of(tok).note_offer(*state);
     soci::statement stmt{sql};
     for (auto& value : call.parameters)
       stmt.exchange(soci::use(value));
@@ -109,7 +112,11 @@ void verify_in(soci::session& sql, const job_token& job,
 sql_statement checkpoint_statement(sql_dialect kind, const job_token& job,
                                    std::string_view state,
                                    std::string_view table) {
-  return native_call(kind, job.tok, state, table);
+  auto result = native_call(kind, job.tok, state, table);
+  // With an empty state, the caller may want only the text, to prepare it.
+  if (!state.empty())
+    internal::token_access::trail_of(job.tok).note_offer(state);
+  return result;
 }
 
 sql_statement verify_statement(sql_dialect kind, const job_token& job,

@@ -12,6 +12,7 @@ import threading
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
 import worlds
 from test_run import RunTest
@@ -216,6 +217,70 @@ class Descendants(RunTest):
         self.assertEqual(self.world.run("detach").code, 64)
 
 
+#: Restarts a daemon, which prints a line when it is told to, and then runs its
+#: arguments.
+RESTART = """mkfifo "$OUT/up"
+setsid -f sh -c 'echo $$ >"$OUT/daemon"; echo >"$OUT/up"
+  until [ -e "$OUT/speak" ] || [ ! -d "$OUT" ]; do sleep 0.05; done
+  echo spoken; echo yes >"$OUT/spoken"' {streams}
+read -r _ <"$OUT/up"; rm "$OUT/up"
+eval "$@"
+"""
+SILENT = RESTART.format(streams="</dev/null >/dev/null 2>&1")
+
+
+# contract 565
+class Daemons(RunTest):
+    stores = ("sqlite",)
+
+    def play(self, *words, then="true", outer=()):
+        """Returns the result of the job, and whether its daemon lives on."""
+        got = self.world.run(*outer, *words, "--grace", "200ms", "--",
+                             self.world.script(SILENT), then)
+        self.daemon = int(self.world.read("daemon"))
+        is_alive = worlds.is_alive(self.daemon)
+        if is_alive:
+            os.kill(self.daemon, signal.SIGKILL)
+        return got.code, is_alive
+
+    def why(self, work):
+        history = self.world.run("history", work, "-o", "json").json()
+        return history["runs"][0]["why"]
+
+    def test_the_daemon_of_a_job_lives_on_and_is_named(self):
+        for option in "--every=day", "--once", "--at-most-every=1h":
+            with self.subTest(option):
+                work = option.strip("-")
+                self.assertEqual(self.play("run", work, option), (0, True))
+                self.assertEqual(self.why(work),
+                                 f"it left running: sh ({self.daemon})")
+
+    def test_any_other_ending_kills_it(self):
+        too_large = "head -c 20000000 /dev/zero | leasehold checkpoint put; :"
+        for number, then in enumerate(("exit 3", "sleep 600 &", too_large,
+                                       'kill "$PPID"; sleep 600')):
+            with self.subTest(then):
+                code, is_alive = self.play("run", f"w{number}", "--once",
+                                           then=then)
+                self.assertEqual((code != 0, is_alive), (True, False))
+
+    def test_the_end_of_an_outer_run_spares_it(self):
+        outer = "lock", "outer", "--grace", "1m", "--", worlds.PROGRAM
+        self.assertEqual(self.play("run", "w", "--once", outer=outer),
+                         (0, True))
+
+    def test_in_a_pool_it_may_still_print(self):
+        pool = self.world.pool(self.world.config(
+            command=[self.world.script(RESTART.format(streams=""))],
+            rerun="1h", stop={"grace": "200ms"}, run={"output": "prefix"}))
+        self.await_file("daemon")
+        worlds.wait_for(lambda: self.why("w"), 10, pool.told)
+        self.assertIn("it left running", self.why("w"))
+        self.world.write("speak", "")
+        self.await_file("spoken")
+        self.assertEqual(pool.stop(), 0)
+
+
 def cgroup_root():
     """Where the unified hierarchy is, if we may make a cgroup there."""
     with open("/proc/self/mountinfo") as f:
@@ -256,6 +321,16 @@ class Delegated(worlds.ProgramTest):
                  '--regid=65534 --clear-groups "$@"')
         return self.world.run(*args,
                               prefix=("sh", "-c", enter, self.own))
+
+    def test_the_daemon_of_a_job_leaves_the_cgroup_of_its_run(self):
+        got = self.run_as_nobody("run", "w", "--once", "--grace", "200ms",
+                                 "--", self.world.script(SILENT))
+        daemon = int(self.world.read("daemon"))
+        self.assertEqual((got.code, worlds.is_alive(daemon)), (0, True))
+        self.assertEqual([x for x in os.listdir(self.own) if "lease" in x], [])
+        self.world.write("speak", "")
+        members = Path(self.own, "cgroup.procs")
+        worlds.wait_for(lambda: not members.read_text(), 10, "an empty cgroup")
 
     def test_a_step_that_has_become_root_ends_too(self):
         got = self.run_as_nobody(

@@ -135,7 +135,10 @@ void pid_list::add(pid_t pid) noexcept {
 }
 
 bool pid_list::add_listed(const char* path) noexcept {
-  auto fd = open_to_read(path);
+  return add_listed(open_to_read(path));
+}
+
+bool pid_list::add_listed(int fd) noexcept {
   if (fd < 0)
     return false;
   char text[1024];

@@ -32,6 +32,9 @@ public:
   /// be opened.
   bool add_listed(const char* path) noexcept;
 
+  /// The same for an open file, which it closes. `fd` may be negative.
+  bool add_listed(int fd) noexcept;
+
   /// False if process IDs were left out for lack of memory.
   bool is_complete() const noexcept {
     return is_complete_;

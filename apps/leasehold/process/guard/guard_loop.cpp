@@ -14,11 +14,13 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <charconv>
 #include <csignal>
 #include <cstdlib>
 #include <cstring>
 #include <ctime>
 #include <initializer_list>
+#include <utility>
 
 namespace leasehold::process {
 
@@ -55,12 +57,17 @@ bool has_name(pid_t pid, const char* wanted) noexcept {
   return std::strcmp(name, wanted) == 0;
 }
 
-void write_file(const char* folder, const char* name, const char* text) {
+int open_in(const char* folder, const char* name, int flags) noexcept {
   auto at = ::open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
-  auto fd = ::openat(at, name, O_WRONLY | O_CLOEXEC);
+  auto fd = ::openat(at, name, flags | O_CLOEXEC);
+  ::close(at);
+  return fd;
+}
+
+void write_file(const char* folder, const char* name, const char* text) {
+  auto fd = open_in(folder, name, O_WRONLY);
   [[maybe_unused]] auto n = ::write(fd, text, std::strlen(text));
   ::close(fd);
-  ::close(at);
 }
 
 class guard_loop {
@@ -88,6 +95,8 @@ public:
       reap();
       if (!is_killing_ && task_.kill_at != 0 && task_.kill_at <= now())
         kill_all();
+      if (std::exchange(is_asked_to_spare_, false))
+        spare_daemons();
       if (is_killing_ && next_round_ <= now())
         kill_round();
       end_if_done();
@@ -155,6 +164,9 @@ private:
           signal_group(SIGCONT);
           ask(task_.command, received.number);
         }
+        break;
+      case guard_message::spare_daemons:
+        is_asked_to_spare_ = true;
         break;
       case guard_message::kill_at:
         task_.kill_at = received.time;
@@ -249,6 +261,65 @@ private:
     }
   }
 
+  // -- daemons that outlive a job ---------------------------------------------
+
+  bool has_own_session(pid_t pid) const noexcept {
+    auto session = ::getsid(pid);
+    return session != ::getsid(0) && session != task_.command;
+  }
+
+  /// Returns only if the processes that are left cannot all be spared.
+  void spare_daemons() noexcept {
+    pid_list children;
+    children.add_children(::getpid());
+    auto are_daemons = !is_killing_ && !is_stopping_ && children.size() > 0
+                       && children.is_complete();
+    for (auto pid : children)
+      are_daemons = are_daemons && (has_own_session(pid) || is_detached(pid));
+    if (!are_daemons)
+      return report({.what = guard_message::not_spared});
+    std::size_t named = 0;
+    for (auto pid : children)
+      if (!is_detached(pid) && ++named <= max_names)
+        report_process(guard_message::spared, pid);
+    become_detached();
+  }
+
+  /// Moves the command's processes from its cgroup to the parent cgroup.
+  void dissolve_cgroup() const noexcept {
+    // A process may start another while it is being moved.
+    for (auto round = 0; round < 8 && ::rmdir(task_.cgroup) != 0; ++round) {
+      pid_list all;
+      all.add_listed(open_in(task_.cgroup, "cgroup.procs", O_RDONLY));
+      for (auto pid : all) {
+        char digits[12] = {};
+        std::to_chars(digits, digits + sizeof(digits) - 1, pid);
+        write_file(task_.cgroup, "../cgroup.procs", digits);
+      }
+    }
+  }
+
+  /// Ends the watch, and stays the parent of the daemons until they are gone.
+  /// Its new name keeps the guard of an outer run from killing them.
+  [[noreturn]] void become_detached() const noexcept {
+    aim_tripwire(tripwire_ends, 0);
+    ::prctl(PR_SET_PDEATHSIG, 0);
+    ::prctl(PR_SET_NAME, detached_name);
+    if (task_.cgroup != nullptr)
+      dissolve_cgroup();
+    report({.what = guard_message::detached});
+    close_from(STDIN_FILENO);
+    [[maybe_unused]] auto there = ::chdir("/");
+    sigset_t term;
+    ::sigemptyset(&term);
+    ::sigaddset(&term, SIGTERM);
+    ::sigprocmask(SIG_UNBLOCK, &term, nullptr);
+    while (::waitpid(-1, nullptr, __WALL) > 0 || errno == EINTR) {
+      // nop
+    }
+    ::_exit(0);
+  }
+
   // -- killing and reaping the command's processes ----------------------------
 
   void kill_all() noexcept {
@@ -270,8 +341,7 @@ private:
     std::size_t named = 0;
     auto has_named_work = false;
     for (auto pid : children) {
-      auto session = ::getsid(pid);
-      auto is_work = session == ::getsid(0) || session == task_.command;
+      auto is_work = !has_own_session(pid);
       if ((named < max_names || (is_work && !has_named_work))
           && !is_detached(pid)) {
         report_process(guard_message::left_over, pid, is_work ? 1 : 0);
@@ -507,6 +577,7 @@ private:
   bool has_exited_itself_ = false;
   bool has_children_ = true;
   bool is_stopping_ = false;
+  bool is_asked_to_spare_ = false;
   bool is_killing_ = false;
   std::int64_t killing_since_ = 0;
   std::int64_t next_round_ = 0;

@@ -28,6 +28,9 @@ struct guard_message {
     /// CLOCK_BOOTTIME; 0 means never.
     kill_at = 'e',
     kill_now = 'k',
+    /// The command has succeeded. If each process that is left has a session of
+    /// its own, let them live on. Otherwise answer with `not_spared`.
+    spare_daemons = 'd',
 
     // Messages to the owner.
     /// The command has ended: `code` and `number` are si_code and si_status,
@@ -46,8 +49,14 @@ struct guard_message {
     /// The stop command has failed. `code` and `number` are as in `ended`, or 0
     /// if it has taken too long.
     stop_failed = 'f',
+    /// The process `pid`, `name` lives on.
+    spared = 'p',
+    not_spared = 'n',
     /// The final message: no descendant is left.
     all_gone = 'g',
+    /// The final message after `spared`. The guard does not exit, but stays the
+    /// parent of those processes, under `detached_name`.
+    detached = 'h',
   };
 
   std::int64_t time = 0;
@@ -74,7 +83,8 @@ struct numeric_identity {
 bool become(const numeric_identity& who) noexcept;
 
 /// Guards do not kill a process with this name, nor its descendants: a command
-/// has started it with `leasehold detach`, to outlive the run.
+/// has started it with `leasehold detach`, to outlive the run, or it was the
+/// guard of a job that has left a daemon.
 inline constexpr char detached_name[] = "lease-detached";
 
 bool is_detached(pid_t pid) noexcept;

@@ -14,7 +14,7 @@ namespace leasehold::process {
 /// Identifies the format of start orders and messages, and must change when
 /// that does. The guard's program contains this text.
 struct protocol_signature {
-  char text[20] = "lease-guard order 1";
+  char text[20] = "lease-guard order 2";
 };
 
 /// The position of each word in a start order; `launch_plan` and `guard_task`
