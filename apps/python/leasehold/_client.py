@@ -29,6 +29,11 @@ def sqlite_path(url: str) -> str:
     return rest if scheme in ("sqlite", "sqlite3") else ""
 
 
+#: Lets the SQLite file of a test lie on a shared file system, as in many
+#: containers. Only the test's own processes open it.
+SINGLE_MOUNT = "single-mount=on"
+
+
 def sqlite_url(file: "str | os.PathLike[str]") -> str:
     from urllib.parse import quote
     return f"sqlite://{quote(os.fsencode(os.path.abspath(file)))}"

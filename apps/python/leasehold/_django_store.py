@@ -6,7 +6,7 @@ import re
 from typing import Any
 from urllib.parse import quote, urlencode
 
-from ._client import sqlite_url
+from ._client import SINGLE_MOUNT, sqlite_url
 from ._errors import Error, error
 
 #: The OPTIONS of a PostgreSQL database that its URL needs too.
@@ -42,7 +42,7 @@ def url_of_test_database(connection: Any) -> str:
                       "committed; use django_db(transaction=True), or a "
                       "TransactionTestCase")
     if vendor == "sqlite":
-        return f"{sqlite_url(name)}?"
+        return f"{sqlite_url(name)}?{SINGLE_MOUNT}&"
     if vendor not in ("postgresql", "mysql"):
         raise refusal(name, f"{vendor} has no checkpoint routine; test on a "
                       "Store without django=")

@@ -88,12 +88,29 @@ def variable(name: str) -> Any:
     return os.environ.get(f"LEASEHOLD_{name}", "")
 
 
+def is_overflow_user(user: int) -> bool:
+    """Whether the ID may stand for anybody. In a user namespace, all users
+    that it does not map have the overflow ID, usually that of `nobody`."""
+    overflow = 65534
+    with suppress(OSError), open("/proc/sys/kernel/overflowuid", "rb") as text:
+        overflow = int(text.read())
+    if user != overflow:
+        return False
+    # A kernel without user namespaces lacks the file.
+    if not os.path.exists("/proc/self/uid_map"):
+        return not os.path.exists("/proc/self")
+    with open("/proc/self/uid_map", "rb") as ranges:
+        mapped = sum(int(x.split()[2]) for x in ranges)
+    return mapped != 2**32 - 1
+
+
 def is_foreign(link: socket.socket) -> bool:
     """Whether the socket's listener belongs to another user than us or root,
     and is not an ancestor of this process."""
     peer, user, _ = struct.unpack(
         "iII", link.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
-    process = peer if user in (0, os.geteuid()) or not peer else os.getppid()
+    is_ours = user in (0, os.geteuid()) and not is_overflow_user(user)
+    process = peer if is_ours or not peer else os.getppid()
     while process not in (0, peer):
         with open(f"/proc/{process}/stat", "rb") as facts:
             process = int(facts.read().rpartition(b")")[2].split()[1])

@@ -9,7 +9,7 @@ from typing import Any, Iterator
 
 import pytest
 
-from ._client import sqlite_url
+from ._client import SINGLE_MOUNT, sqlite_url
 from ._redirect import Redirect
 from .testing import Store, variables
 
@@ -17,7 +17,7 @@ from .testing import Store, variables
 # test. They must not reach the real store either.
 between_tests = ExitStack()
 folder = between_tests.enter_context(tempfile.TemporaryDirectory())
-url = f"{sqlite_url(folder)}/leases.db"
+url = f"{sqlite_url(folder)}/leases.db?{SINGLE_MOUNT}"
 between_tests.enter_context(Redirect(url))
 atexit.register(between_tests.close)
 

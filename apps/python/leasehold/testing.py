@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Iterator
 from urllib.parse import quote
 
-from ._client import sqlite_url
+from ._client import SINGLE_MOUNT, sqlite_url
 from ._django_store import clear_table, url_of_test_database
 from ._errors import error
 from ._leases import Leases
@@ -53,7 +53,7 @@ class Store:
             elif self._django is None:
                 self.path = Path(undo.enter_context(
                     tempfile.TemporaryDirectory()), "leases.db")
-                url = f"{sqlite_url(self.path)}?"
+                url = f"{sqlite_url(self.path)}?{SINGLE_MOUNT}&"
             else:
                 url = url_of_test_database(self._django)
             self.url = f"{url}table={quote(self._table)}"

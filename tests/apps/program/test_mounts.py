@@ -8,7 +8,7 @@ import subprocess
 import worlds
 
 
-class Fuse(worlds.ProgramTest):
+class OnFuse(worlds.ProgramTest):
     stores = ("sqlite",)
 
     def setUp(self):
@@ -23,6 +23,8 @@ class Fuse(worlds.ProgramTest):
         self.addCleanup(subprocess.run, ["fusermount", "-uz", self.mount],
                         check=True)
 
+
+class Urls(OnFuse):
     def once(self, url, code):
         got = self.world.run("run", "w", "--once", "-s", url, "--", "echo",
                              "ran")

@@ -1,6 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 """leasehold.current_job(), in scripts that the program starts."""
 
+import os
+import socket
+import subprocess
 import time
 
 from holders import LONG, HolderTest
@@ -142,6 +145,23 @@ class Scripts(HolderTest):
             print(signal.getsignal(signal.SIGTERM).name)
             """))
         self.assertEqual(got.out, "state_too_large 41 True\nSIG_DFL\n")
+
+    def test_nobody_in_a_user_namespace_trusts_no_strangers_socket(self):
+        inside = ["unshare", "--user", "--map-user=65534", "--map-group=65534"]
+        if os.geteuid() != 0 or subprocess.run([*inside, "true"]).returncode:
+            self.skipTest("needs root and user namespaces")
+        door = self.enterContext(socket.socket(socket.AF_UNIX))
+        door.bind(path := self.world.path("socket"))
+        # A socket belongs to the process that has called `listen`.
+        subprocess.run(["/bin/true"], user=4002, preexec_fn=door.listen)
+        got = self.world.run("run", "w", "--", *self.python(f"""
+            with leasehold.current_job() as job:
+                job.checkpoint(1)
+                os.replace({path!r}, os.environ["LEASEHOLD_SOCKET"])
+                job.checkpoint(2)
+            """), prefix=inside, limit=3)
+        self.assertIn("job.checkpoint(2)", got.err)
+        self.assertIn("belongs to another user", got.err)
 
     def test_a_forked_child_can_be_terminated_at_once(self):
         got = self.command("run", "w", "--", *self.python("""

@@ -13,6 +13,7 @@ from unittest import mock
 
 import db_clients
 import leasehold
+import test_mounts
 import worlds
 from holders import LONG, HolderTest, meanwhile
 from leasehold.testing import Store
@@ -56,6 +57,14 @@ def test_a_child(way, pool):
         child.join()
     assert count() == 2
 """
+
+
+class OnFuse(test_mounts.OnFuse):
+    def test_the_file_of_a_test_may_lie_on_a_shared_file_system(self):
+        with mock.patch("tempfile.tempdir", self.mount), Store() as store:
+            self.assertTrue(store.path.is_relative_to(self.mount))
+            with leasehold.open().hold("w") as job:
+                job.checkpoint(1)
 
 
 class Stores(unittest.TestCase):
