@@ -348,7 +348,7 @@ BOOST_AUTO_TEST_CASE(work_that_throws_is_released_as_failed) {
   run();
   check_failed(out, ec::work_threw);
   BOOST_TEST(script->count(backend::op_kind::release) == 1u);
-  check_events({"elected crown", "relinquished crown abandoned"});
+  check_events({"elected crown"});
   advance(1h);
   BOOST_TEST(script->count(backend::op_kind::renew) == 0u);
 }

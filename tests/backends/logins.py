@@ -251,6 +251,7 @@ class Pooler(Postgres):
         for url in self.urls_of("lease"):
             self.call("list", "-s", url, code=UNAVAILABLE)
 
+    # contract 572
     def test_a_lasting_refusal_is_an_outage_once_a_process_has_connected(self):
         settings = Path(os.environ["LEASEHOLD_TEST_POOLER_SETTINGS"])
         usual = settings.read_text()

@@ -121,6 +121,7 @@ struct shared_folder : fixture {
 
 BOOST_FIXTURE_TEST_SUITE(sqlite_fault_suite, fixture)
 
+// contract 571
 BOOST_FIXTURE_TEST_CASE(a_file_on_a_shared_file_system_is_refused,
                         shared_folder) {
   std::ofstream{path("on-shared/old.db")};

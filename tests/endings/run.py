@@ -19,10 +19,10 @@ import worlds  # noqa: E402
 
 #: The rows of the table, in its order.
 ENDINGS = ("done", "completes", "outlasts", "read", "unread", "fails",
-           "throws", "silent", "child", "lost", "late", "unstored",
+           "throws", "exits", "silent", "child", "lost", "late", "unstored",
            "uncommitted")
 #: A command is killed after its grace period, and always has an exit code.
-NO_COMMAND = {"outlasts", "throws", "silent", "uncommitted"}
+NO_COMMAND = {"outlasts", "throws", "exits", "silent", "uncommitted"}
 #: For each way: the column with what its caller gets, if one has that, and the
 #: endings that it cannot have. The stop of an actor does not wait for work
 #: that outlasts it; stuck_work_test.cpp follows such work to its end.
@@ -34,12 +34,12 @@ WAYS = {
     "current-job": ("run", {"outlasts", "silent"}),
     "hold": ("hold", {"silent", "child"}),
     "async": ("hold", {"silent", "child"}),
-    "c": ("code", {"read", "fails", "throws", "silent", "child",
+    "c": ("code", {"read", "fails", "throws", "exits", "silent", "child",
                    "uncommitted"}),
-    "function": ("code", {"silent", "child"}),
-    "function-pool": (None, {"silent", "child"}),
-    "actor": ("code", {"outlasts"}),
-    "election": (None, {"outlasts", "late"})}
+    "function": ("code", {"exits", "silent", "child"}),
+    "function-pool": (None, {"exits", "silent", "child"}),
+    "actor": ("code", {"outlasts", "exits"}),
+    "election": (None, {"outlasts", "exits", "late"})}
 #: The words of the table that stand for a value.
 MEANINGS = {"the signal": str(-signal.SIGTERM), "a success": "none",
             "the store's error": "state_too_large"}

@@ -36,6 +36,13 @@ def work(job, leases=None):
         job.complete()
     if ENDING in ("fails", "throws"):
         raise OSError("as ordered")
+    if ENDING == "exits":
+        # A step takes no checkpoint of another kind.
+        job.checkpoint(None)
+        try:
+            job.step("main", sys.exit)
+        finally:
+            job.checkpoint(1)
     if ENDING == "child":
         subprocess.Popen(["sleep", "600"])
     if ENDING == "lost":
@@ -74,6 +81,8 @@ def main():
                 work(job, leases)
     except OSError:
         print("raises")
+    except SystemExit as ending:
+        print("exits" if ending.code else "exits with 0")
     except leasehold.Error as why:
         print(type(why).__name__)
     else:

@@ -200,6 +200,7 @@ class BothWays:
             self.assertRaisesRegex(TypeError, "'s' has run", self.attempt,
                                    lambda job: job.step("s", lambda: result))
 
+    # contract 568
     def test_a_result_that_stands_for_undone_work_is_refused(self):
         pool = self.enterContext(multiprocessing.pool.ThreadPool(1))
         go = threading.Event()
@@ -230,6 +231,7 @@ class BothWays:
                    [finished, future]]
         self.assertTrue(self.each(range(3), results.__getitem__))
 
+    # contract 568
     def test_an_exit_with_0_in_an_item_or_a_step_fails_the_run(self):
         for code in None, 0, 256:
             def leave(*_):

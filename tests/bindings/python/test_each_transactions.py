@@ -208,6 +208,7 @@ class Transactions(WithTable):
                 self.play(run)
             loop.run(settled(db.close()))
 
+    # contract 566
     def test_an_item_that_begins_with_a_savepoint_is_in_the_transaction(self):
         def check(db, execute, run):
             async def insert(job, n):
@@ -228,6 +229,7 @@ class Transactions(WithTable):
 
         self.in_each_way(check)
 
+    # contract 566
     def test_an_item_that_ends_its_transaction_fails_the_run_at_once(self):
         def check(db, execute, run):
             async def insert(job, n):
@@ -352,6 +354,7 @@ class Transactions(WithTable):
         self.assertEqual(self.rows(), [0, 1, 2])
 
 
+# contract 567
 @unittest.skipUnless(worlds.STORE == "sqlite", "another store")
 class WriteLock(WithTable):
     def connect(self, **options):

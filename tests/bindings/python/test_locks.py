@@ -162,6 +162,7 @@ class Readers(HolderTest):
 
 
 class OnSqlite(HolderTest):
+    # contract 570
     def test_whoever_has_lost_a_lease_waits_like_anybody(self):
         other = self.open(holder="b")
 

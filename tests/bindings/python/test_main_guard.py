@@ -26,6 +26,7 @@ leasehold._request.IMPORT_JOB_SECONDS = 0.2
 GUARD = 'work under `if __name__ == "__main__":`'
 
 
+# contract 569
 class Children(HolderTest):
     def assert_is_refused(self, code, method="spawn"):
         process = self.start(SHORT_WAITS + SCRIPT + code, METHOD=method)
