@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/token.hpp"
 
-#include "leasehold/backend/state_trail.hpp"
 #include "leasehold/duration.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/state_trail.hpp"
 
 namespace leasehold {
 

@@ -2,9 +2,9 @@
 //
 // The end of a run loses no checkpoint, and hides neither a hang nor the work
 // that a child has left.
-#include "leasehold/backend/state_trail.hpp"
 #include "leasehold/caf_extensions/inbox.hpp"
 #include "leasehold/run_history.hpp"
+#include "leasehold/state_trail.hpp"
 #include "leasehold/test_kit.hpp"
 
 #include "support/printing.hpp"

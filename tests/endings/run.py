@@ -131,8 +131,11 @@ class Scene(worlds.World):
         if self.way in ("lead", "pool") and code != 0:
             raise AssertionError(f"it has exited with {code}")
         shown = "not 0" if self.ending == "unstored" and code > 0 else code
+        kept = "".join(state)
+        if self.ending == "exits" and "first" in kept:
+            kept = "1"
         return {"history": runs[-2]["ending"], "prior": prior,
-                "checkpoint": {"1": "kept", "": "cleared"}["".join(state)],
+                "checkpoint": {"1": "kept", "": "cleared"}[kept],
                 "run": str(shown), "hold": said, "code": said}
 
 

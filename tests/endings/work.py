@@ -39,10 +39,8 @@ def work(job, leases=None):
     if ENDING == "exits":
         # A step takes no checkpoint of another kind.
         job.checkpoint(None)
-        try:
-            job.step("main", sys.exit)
-        finally:
-            job.checkpoint(1)
+        job.step("first", int)
+        job.step("main", sys.exit)
     if ENDING == "child":
         subprocess.Popen(["sleep", "600"])
     if ENDING == "lost":

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // client::acquire and the lease that it returns.
-#include "leasehold/backend/state_trail.hpp"
 #include "leasehold/blocking.hpp"
 #include "leasehold/blocking/host.hpp"
 #include "leasehold/protocol/run_end.hpp"
+#include "leasehold/state_trail.hpp"
 
 #include <algorithm>
 #include <atomic>

@@ -5,10 +5,10 @@
 // a run, and writes the updated one into the run's history entry (a `run_note`)
 // at the end.
 #include "leasehold/backend/due.hpp"
-#include "leasehold/backend/state_trail.hpp"
 #include "leasehold/renewal/hold.hpp"
 #include "leasehold/slot/old_state.hpp"
 #include "leasehold/slot/slot.hpp"
+#include "leasehold/state_trail.hpp"
 #include "leasehold/worker/entity_link.hpp"
 #include "leasehold/worker/start.hpp"
 

@@ -2,8 +2,8 @@
 //
 // How a SLOT finds out whether the work has committed its last `checkpoint_in`.
 // A success must not be recorded for work that was rolled back.
-#include "leasehold/backend/state_trail.hpp"
 #include "leasehold/slot/slot.hpp"
+#include "leasehold/state_trail.hpp"
 
 namespace leasehold::internal {
 

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/transaction.hpp"
 
-#include "leasehold/backend/state_trail.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/state_trail.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/transaction/routines.hpp"
 

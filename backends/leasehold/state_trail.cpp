@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/backend/state_trail.hpp"
+#include "leasehold/state_trail.hpp"
 
 #include <algorithm>
 #include <functional>
