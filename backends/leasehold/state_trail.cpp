@@ -43,11 +43,12 @@ void state_trail::note_offer(std::string_view state) {
   ends_with_offer_ = true;
 }
 
-bool state_trail::lacks_last_offer(const prior& found,
-                                   const prior& stored) const {
-  auto digest = trail_digest(stored.state);
+bool state_trail::lacks_last_offer(
+  const std::optional<std::string>& found,
+  const std::optional<std::string>& stored) const {
+  auto digest = trail_digest(stored);
   auto before_offers
-    = checkpoint_ != 0 ? checkpoint_.load() : trail_digest(found.state);
+    = checkpoint_ != 0 ? checkpoint_.load() : trail_digest(found);
   const std::lock_guard guard{offers_mtx};
   if (digest == offers_->back())
     return false;

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/token.hpp"
-
 #include <atomic>
 #include <cstddef>
 #include <deque>
@@ -31,9 +29,11 @@ public:
   }
 
   /// Whether the store shows that the last offer was not committed. `found` is
-  /// what the grant has found, and `stored` what the store has now.
+  /// the state that the grant has found, and `stored` the one that the store
+  /// has now.
   /// @pre ends_with_offer()
-  bool lacks_last_offer(const prior& found, const prior& stored) const;
+  bool lacks_last_offer(const std::optional<std::string>& found,
+                        const std::optional<std::string>& stored) const;
 
 private:
   /// The digest of the LEASE's last checkpoint; 0 if there was none.

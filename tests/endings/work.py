@@ -21,6 +21,12 @@ WAY, ENDING = sys.argv[1:]
 signals, warnings = [], io.StringIO()
 
 
+def calls_that_exit(job):
+    # A step takes no checkpoint of another kind, so the first call clears it.
+    return (lambda: job.checkpoint(None), lambda: job.step("first", int),
+            lambda: job.step("main", sys.exit))
+
+
 def work(job, leases=None):
     if ENDING in ("completes", "read", "unread"):
         os.kill(os.getppid() if WAY == "current-job" else os.getpid(),
@@ -37,10 +43,8 @@ def work(job, leases=None):
     if ENDING in ("fails", "throws"):
         raise OSError("as ordered")
     if ENDING == "exits":
-        # A step takes no checkpoint of another kind.
-        job.checkpoint(None)
-        job.step("first", int)
-        job.step("main", sys.exit)
+        for call in calls_that_exit(job):
+            call()
     if ENDING == "child":
         subprocess.Popen(["sleep", "600"])
     if ENDING == "lost":
@@ -58,6 +62,9 @@ def work(job, leases=None):
 
 async def in_task(block, leases):
     async with block as job:
+        if ENDING == "exits":
+            for call in calls_that_exit(job):
+                await call()
         work(job, leases)
 
 

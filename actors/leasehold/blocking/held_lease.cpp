@@ -171,7 +171,7 @@ public:
     auto stored = ask<prior>(read_request{tok});
     if (!stored.ok())
       return stored.why();
-    if (!trail.lacks_last_offer(found, *stored))
+    if (!trail.lacks_last_offer(found.state, stored->state))
       return {};
     return {ec::work_failed, ec::none,
             std::string{leasehold::internal::uncommitted_text}};

@@ -23,9 +23,10 @@ void slot::check_last_commit() {
     .then(
       [this, is_awaited, &trail](const prior& stored) {
         if (is_awaited())
-          on_last_commit(trail.lacks_last_offer(run_->held.found, stored)
-                           ? ec::work_failed
-                           : ec::none);
+          on_last_commit(
+            trail.lacks_last_offer(run_->held.found.state, stored.state)
+              ? ec::work_failed
+              : ec::none);
       },
       [this, is_awaited](const caf::error& why) {
         if (is_awaited())
