@@ -316,6 +316,30 @@ BOOST_AUTO_TEST_CASE(a_factory_that_throws_is_released_after_its_children) {
   BOOST_TEST(to_string(last_run("w").ending) == "failed");
 }
 
+// contract 145
+BOOST_AUTO_TEST_CASE(
+  a_worker_that_its_factory_has_not_returned_keeps_the_lease) {
+  auto inner = worker_from(end_at_stop, succeeded());
+  const auto& run = kit.start(
+    "w", [&](caf::actor_system& sys, const assignment& job) -> caf::actor {
+      kit.track(inner(sys, job));
+      throw std::runtime_error{"no thread"};
+    });
+  BOOST_TEST((kit.await(run) && code_of(run.error) == ec::work_threw));
+  BOOST_TEST(kit.record("w")->exit == exit_mode::none);
+}
+
+// contract 564
+BOOST_AUTO_TEST_CASE(a_singleton_does_not_retire_without_its_last_commit) {
+  start(
+    nightly("w", reachable(worker_from([](plain* self, const assignment& job) {
+              internal::token_access::trail_of(job.tok).note_offer("all");
+              finish(self, job, retired());
+            }))));
+  kit.advance(10s);
+  BOOST_TEST(to_string(last_run("w").ending) == "failed");
+}
+
 // contract 564
 BOOST_AUTO_TEST_CASE(only_the_last_transaction_of_a_run_must_be_committed) {
   // A capital letter is a plain checkpoint. A small one is offered to a

@@ -21,13 +21,15 @@ struct fixture {
 
   /// Starts the work in a pool, a runner or a leader, and returns that.
   caf::actor start_in(const std::string& way, duration limit = {}) {
-    auto fill = [this](auto options) {
+    auto fill = [this, &way](auto options) {
       options.lease = kit.lease();
       options.work = [this](caf::actor_system&, const assignment& own) {
         slot = own.slot;
         place = own.info.place;
         return caf::actor_cast<caf::actor>(worker);
       };
+      if (way == "singleton")
+        options.work = reachable(options.work);
       return options;
     };
     auto start = [this](auto owner, auto call) {
@@ -88,7 +90,7 @@ BOOST_AUTO_TEST_SUITE(stuck_work_suite)
 
 // contract 136, 562
 BOOST_AUTO_TEST_CASE(stuck_work_keeps_its_lease_and_its_result_counts) {
-  for (const std::string way : {"pool", "runner", "leader"}) {
+  for (const std::string way : {"pool", "runner", "leader", "singleton"}) {
     BOOST_TEST_INFO_SCOPE(way);
     fixture x;
     auto owner = x.start_in(way);

@@ -208,6 +208,11 @@ class Native(Postgres):
                         code=UNAVAILABLE)
         self.assertIn("cannot connect to server", got.err.splitlines()[-1])
 
+    def test_a_socket_in_the_place_of_its_folder_is_named(self):
+        socket_file = self.world.write(".s.PGSQL.5432", "")
+        self.assert_misconfigured(f"postgresql:///lease?host={socket_file}",
+                                  "the folder of the socket")
+
 
 class SociPostgres(Postgres):
     def url(self, *ports):

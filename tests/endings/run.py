@@ -127,7 +127,8 @@ class Scene(worlds.World):
             ).out]
         prior, *state = found[0].split()
         runs = self.run("history", "w", "-o", "json").json()["runs"]
-        said = self.read("out").decode().strip()
+        # CAF prints the exception of an actor, before or after the answer.
+        said = "".join(x for x in self.lines("out") if not x.startswith("***"))
         if self.way in ("lead", "pool") and code != 0:
             raise AssertionError(f"it has exited with {code}")
         shown = "not 0" if self.ending == "unstored" and code > 0 else code

@@ -279,7 +279,9 @@ void entity_host::handle(shard_stopped& x) {
     return parts_->io.wake_at(now);
   }
   // For a singleton, the SLOT measures the time that the worker has to stop,
-  // and repeats the stop request (`is_repeated`) when that time is up.
+  // and repeats the stop request (`is_repeated`) when that time is up. Even
+  // after a kill, the session ends only with the worker, which keeps the lease
+  // for as long as it runs.
   parts_->entities.visit(*shard, {}, clock().now(), [&](activation& only) {
     if (is_repeated && only.state().is_down)
       // The worker is gone, and only its state is still being stored. The
@@ -288,8 +290,6 @@ void entity_host::handle(shard_stopped& x) {
     else if (is_repeated || x.reason != caf::exit_reason::user_shutdown)
       only.dismiss(x.reason);
   });
-  if (shard->session && x.reason == caf::exit_reason::kill)
-    parts_->shards.end_session(*shard, {}, x.reason);
 }
 
 // -- ENTITY_ROUTERs -----------------------------------------------------------

@@ -10,9 +10,7 @@ namespace leasehold::internal {
 void slot::check_last_commit() {
   auto& x = *run_;
   const auto& trail = token_access::trail_of(x.held.tok);
-  // A singleton, which has a `link`, has no work to complete.
-  if (!trail.ends_with_offer() || !did_not_fail(x.facts.work)
-      || x.control->link)
+  if (!trail.ends_with_offer() || !did_not_fail(x.facts.work))
     return end_attempt();
   x.commit_read = make_repeats();
   auto is_awaited = [this, read = x.commit_read] {

@@ -119,7 +119,7 @@ enum class slot_alarm : std::uint8_t {
   finish,
   grace,
   escalation,
-  /// Work behind the C interface has outlasted the grace period of a stop.
+  /// Children, or work behind the C interface, have outlasted the grace period.
   stuck,
   /// A stop no longer waits for the read that shows the work's last commit.
   commit,
@@ -304,7 +304,10 @@ private:
 
   // -- a worker that nothing ends: stuck.cpp ----------------------------------
 
-  /// Sets the time at which work behind the C interface counts as stuck.
+  /// Sets the time at which work counts as stuck without an escalation.
+  void watch_stop(duration grace);
+
+  /// Calls `watch_stop` for work behind the C interface.
   void watch_foreign_stop();
 
   /// Writes to the history that the work has outlasted its grace period.

@@ -14,11 +14,15 @@
 
 namespace leasehold::internal {
 
+void slot::watch_stop(duration grace) {
+  // As long as the three steps of an escalation would take.
+  if (grace < max_duration)
+    set_alarm(slot_alarm::stuck, grace + 3 * kill_slack);
+}
+
 void slot::watch_foreign_stop() {
-  // Other work is stuck after three steps, each of which adds `kill_slack`.
-  const auto& foreign = options_->foreign;
-  if (foreign && foreign->overdue_grace < max_duration)
-    set_alarm(slot_alarm::stuck, foreign->overdue_grace + 3 * kill_slack);
+  if (options_->foreign)
+    watch_stop(options_->foreign->overdue_grace);
 }
 
 void slot::note_overdue_stop() {

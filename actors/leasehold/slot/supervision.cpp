@@ -95,6 +95,7 @@ void slot::await_children() {
     set_alarm(slot_alarm::grace, slot_timing{}.grace);
   else if (options_->timing.grace < max_duration)
     set_alarm(slot_alarm::grace, options_->timing.grace + 2 * kill_slack);
+  watch_stop(options_->timing.grace);
 }
 
 bool slot::has_result() const {

@@ -78,6 +78,11 @@ void worker_family::add_worker_gate(std::weak_ptr<gate> own) {
   worker_gates_.push_front(std::move(own));
 }
 
+bool worker_family::has_gated_worker() {
+  std::lock_guard guard{mtx_};
+  return !std::ranges::all_of(worker_gates_, &std::weak_ptr<gate>::expired);
+}
+
 caf::actor worker_family::add_child(const std::string& work_id,
                                     const std::shared_ptr<gate>& own,
                                     const std::function<caf::actor()>& spawn) {

@@ -43,6 +43,9 @@ public:
 
   void add_worker_gate(std::weak_ptr<gate> own);
 
+  /// Whether a worker with a gate exists, even before `set_worker`.
+  bool has_gated_worker();
+
   /// Calls `spawn`, and counts its actor as a child from before that call until
   /// the actor has ended. `own` is the child's gate, which can keep it from
   /// handling messages, or null if it has none.

@@ -70,6 +70,9 @@ caf::actor start_work(const worker_factory& make, caf::actor_system& sys,
   } catch (...) {
     result = {ec::work_threw, "an exception of unknown type", {}};
   }
+  // Nobody can wait for a worker that the factory has spawned but not returned.
+  if (control->family().has_gated_worker())
+    control->family().may_have_remains = true;
   control->family().end_all(fail(result->code, result->detail));
   return nullptr;
 }

@@ -39,6 +39,10 @@ constexpr auto renewal_poll = 100ms;
 // costs a statement.
 constexpr auto progress_interval = 1s;
 
+// However short the grace period, a daemon has this long to get its session,
+// and the worker to spare it.
+constexpr auto time_to_spare = 2s;
+
 struct child_call {
   process::child_request request;
   process::child_events::answer_function answer;
@@ -185,9 +189,12 @@ private:
       post_anon(me, actor_task{[this, how] { on_child_end(how, false); }});
     };
     if (plan_.spares_daemons)
-      events.on_rest_outlasts = [this, me](const auto& how) {
+      events.on_rest = [this, me, tell = events.on_rest](const auto& how) {
+        if (tell)
+          tell(how);
         post_anon(me, actor_task{[this, how] {
-                    children_.end_rest(child_, will_succeed(how));
+                    if (will_succeed(how))
+                      children_.spare_daemons(child_);
                   }});
       };
     events.on_request = [this, me](auto request, auto reply) {
@@ -204,6 +211,8 @@ private:
     add_lease_variables(spec, job_, plan_.has_tokens, plan_.is_afresh);
     spec.state = job_.found.state;
     spec.window = job_.window;
+    if (plan_.spares_daemons)
+      spec.least_rest = time_to_spare;
     if (plan_.keeps_stderr)
       spec.error_tail = errors_ = std::make_shared<process::output_tail>();
     stop_before_ = spec.stop_before;
@@ -239,7 +248,8 @@ private:
     auto is_stored
       = result.state || last == nullptr || last->failure == ec::none;
     return internal::did_not_fail(result.code) && is_stored
-           && !has_stopped_itself_ && !job_.control->stop_requested();
+           && !how.stop_requested && !has_stopped_itself_
+           && !job_.control->stop_requested();
   }
 
   /// With `has_waited`, the signal that ended the child has had time to reach

@@ -239,10 +239,13 @@ void child::check() {
     return;
   auto now = context_.loop.now();
   auto next = window_time::max();
-  if (grace_end_ && *grace_end_ <= now && phase_ == phase::leaving
-      && !is_stopping_)
-    on_leftovers_late();
   if (grace_end_) {
+    if (*grace_end_ <= now && phase_ == phase::leaving && !is_stopping_) {
+      // The leftovers have not had the stop signal yet.
+      is_stopping_ = true;
+      ask(spec_.stop_signal);
+      grace_end_ = now + std::min<window_time>(spec_.grace, escalation_delay);
+    }
     if (*grace_end_ <= now) {
       kill();
       return;
@@ -391,9 +394,6 @@ void child::on_message(const guard_message& message) {
       result_.daemons.push_back(
         name_with_pid(plain(message.name), message.pid));
       break;
-    case guard_message::not_spared:
-      end_rest(false);
-      break;
     case guard_message::detached:
       // The guard lives on, and is later collected like an orphan.
       has_guard_ = false;
@@ -419,7 +419,7 @@ void child::on_end(const guard_message& message) {
     return;
   phase_ = phase::leaving;
   if (message.pid != 0 && events_.on_rest)
-    events_.on_rest(result_);
+    events_.on_rest(declared_result());
   // Even if there seem to be none: only the guard knows for certain.
   await_leftovers();
 }
@@ -435,7 +435,7 @@ void child::await_leftovers() {
         [this] { is_stopping_ ? ask(spec_.stop_signal) : stop(); });
     return;
   }
-  grace_end_ = context_.loop.now() + spec_.grace;
+  grace_end_ = context_.loop.now() + std::max(spec_.grace, spec_.least_rest);
   if (context_.options.on_rest_waits && spec_.grace > escalation_delay)
     context_.loop.arm(leftover_timer_, context_.loop.now() + escalation_delay,
                       [this] {
@@ -445,28 +445,9 @@ void child::await_leftovers() {
   check();
 }
 
-void child::on_leftovers_late() {
-  if (!events_.on_rest_outlasts)
-    return stop_leftovers();
-  grace_end_.reset();
-  events_.on_rest_outlasts(declared_result());
-}
-
-void child::end_rest(bool spares_daemons) {
-  // A stop or a loss may have come first.
-  if (!alive() || is_stopping_)
-    return;
-  if (spares_daemons)
-    return tell(guard_message::spare_daemons);
-  stop_leftovers();
-  check();
-}
-
-void child::stop_leftovers() {
-  is_stopping_ = true;
-  ask(spec_.stop_signal);
-  grace_end_ = context_.loop.now()
-               + std::min<window_time>(spec_.grace, escalation_delay);
+void child::spare_daemons() {
+  if (alive())
+    tell(guard_message::spare_daemons);
 }
 
 void child::set_result(const guard_message& message) {

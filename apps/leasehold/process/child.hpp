@@ -75,7 +75,7 @@ public:
 
   void kill();
 
-  void end_rest(bool spares_daemons);
+  void spare_daemons();
 
   void signal(int number);
 
@@ -124,10 +124,6 @@ private:
   void on_end(const guard_message& message);
   void set_result(const guard_message& message);
   void await_leftovers();
-  /// Called when the leftovers of a command that ended unasked have had their
-  /// grace.
-  void on_leftovers_late();
-  void stop_leftovers();
   /// The result with what the command has said of its work.
   child_exit declared_result() const;
   /// Sends a signal that asks for a stop.

@@ -280,8 +280,8 @@ void supervisor::kill(child_id id) {
   impl_->post(id, &child::kill, true);
 }
 
-void supervisor::end_rest(child_id id, bool spares_daemons) {
-  impl_->post(id, [spares_daemons](child& x) { x.end_rest(spares_daemons); });
+void supervisor::spare_daemons(child_id id) {
+  impl_->post(id, &child::spare_daemons);
 }
 
 void supervisor::signal(child_id id, int number) {

@@ -82,6 +82,8 @@ struct child_spec {
   /// From the stop signal to SIGKILL, if the window leaves that much; also for
   /// what the child leaves behind when it ends by itself.
   duration grace = std::chrono::seconds{10};
+  /// What the child leaves behind gets this long even if `grace` is shorter.
+  duration least_rest{0};
   /// Run when nothing of the child is left, unless it has ended by itself: for
   /// work that is no descendant of it. Empty: none.
   std::vector<std::string> stop_command;
@@ -132,7 +134,7 @@ struct child_exit {
   /// The name of a process that it has left behind, that has no session of its
   /// own, and that had to be signalled. Empty if there was none.
   std::string cut_process = {};
-  /// The processes that live on after `supervisor::end_rest`, each as
+  /// The processes that live on after `supervisor::spare_daemons`, each as
   /// "NAME (PID)".
   std::vector<std::string> daemons = {};
 };
@@ -157,9 +159,6 @@ struct child_events {
   std::function<void(int)> on_stopped;
   /// The program has ended, but others that it has started have not.
   std::function<void(const child_exit&)> on_rest;
-  /// The program has ended unasked, and others that it has started have
-  /// outlasted the grace. If this is set, they wait for `supervisor::end_rest`.
-  std::function<void(const child_exit&)> on_rest_outlasts;
   /// Called exactly once, and last: nothing that the child has started is alive
   /// any more, but for what it has detached, and `child_exit::daemons`.
   std::function<void(const child_exit&)> on_exit;
@@ -260,9 +259,9 @@ public:
   /// Sends SIGKILL to all of it.
   void kill(child_id child);
 
-  /// Answers `on_rest_outlasts`. With `spares_daemons`, the processes live on
-  /// if each has a session of its own. Otherwise they are all stopped.
-  void end_rest(child_id child, bool spares_daemons);
+  /// Call it after `on_rest`. What the child has left lives on, as soon as each
+  /// of those processes has a session of its own, if that is within the grace.
+  void spare_daemons(child_id child);
 
   /// Forwards a signal to its process group.
   void signal(child_id child, int number);

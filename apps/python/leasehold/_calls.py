@@ -5,8 +5,10 @@ For a blocking job, all that the coroutine awaits blocks instead, so it runs to
 its end without an event loop.
 """
 
+from collections import deque
 from collections.abc import AsyncGenerator, Awaitable, Generator
-from types import CoroutineType
+from itertools import chain
+from types import CoroutineType, GeneratorType
 from typing import Any, Callable, Coroutine, Iterable, TypeVar
 
 T = TypeVar("T")
@@ -17,6 +19,10 @@ CO_COROUTINE = 0x80  # As in `inspect`, which takes long to import.
 #: manager: from `apply_async` and `map_async`, and from `imap`.
 PROMISES = "ApplyResult", "AutoProxy[AsyncResult]"
 LAZY_RESULTS = "IMapIterator", "IteratorProxy"
+
+COLLECTIONS = list, tuple, set, frozenset, dict, deque
+#: Enough for a list of pairs, and no walk through all of a large result.
+DEEPEST_MEMBERS = 2
 
 
 class NotRun(TypeError):
@@ -98,19 +104,40 @@ def advice_on(result: object) -> str:
     return ""
 
 
+def members_of(collection: Any) -> Iterable[Any]:
+    if isinstance(collection, dict):
+        return chain(collection, collection.values())
+    members: Iterable[Any] = collection
+    return members
+
+
 def advice_on_members(result: object) -> str:
-    """The same for a collection, such as the futures of a batch. Members that
-    have succeeded pass, since the function may have waited for them."""
-    if isinstance(result, dict):
-        members: Iterable[Any] = result.values()
-    elif isinstance(result, (list, tuple, set)):
-        members = result
-    else:
+    """The same for a collection, such as the futures of a batch, and for the
+    collections in it."""
+    if not isinstance(result, COLLECTIONS):
         return ""
-    for kind in set(map(type, members)):
+    members: list[Any] = [result]
+    for _ in range(DEEPEST_MEMBERS):
+        members = list(chain.from_iterable(
+            members_of(x) for x in members if isinstance(x, COLLECTIONS)))
+        kinds = set(map(type, members))
+        if advice := advice_on_kinds(kinds, members):
+            return advice
+        if not any(issubclass(x, COLLECTIONS) for x in kinds):
+            break
+    return ""
+
+
+def advice_on_kinds(kinds: set[type], members: list[Any]) -> str:
+    """Members that have succeeded pass, since the function may have waited for
+    them."""
+    for kind in kinds:
         own: Iterable[Any] = (x for x in members if type(x) is kind)
         if kind is CoroutineType and any(x.cr_frame for x in own):
             return "coroutines that nothing awaits; await each"
+        if is_lazy(kind) or (kind is GeneratorType
+                             and any(x.gi_frame for x in own)):
+            return "lazy iterators that nothing runs; pass each to list()"
         if is_future(kind) and not all(
                 x.done() and not (x.cancelled() or x.exception())
                 for x in own):

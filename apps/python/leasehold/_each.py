@@ -282,6 +282,8 @@ class WalkInTransactions(Walk):
             ledger.is_in_doubt = self._has_undone_checkpoint = False
         except BaseException as problem:
             await self._undo(problem, state)
+            if isinstance(problem, SystemExit):
+                self._job._note_undone_exit(problem)
             raise
 
     async def _begin(self, part: Part) -> None:

@@ -57,6 +57,8 @@ const char* postgres_remedy(std::string_view message) {
   if (contains_any(message, {"no such database", "No pool configured"})
       || (message.contains("route for") && message.contains("is not found")))
     return "add the database to the pooler, or name another one in the URL";
+  if (message.contains("on socket") && message.contains("Not a directory"))
+    return "give host= the folder of the socket, and not the socket itself";
   if (message.contains("bouncer config error"))
     return "the pooler's log has the cause, which may be an unknown database";
   // A server's own error may be in any language, so its SQLSTATE counts too.
@@ -141,7 +143,8 @@ bool is_lasting_mysql_refusal(unsigned number, std::string_view message) {
 
 std::string tls_file_problem(const std::string& parameter,
                              const std::string& file) {
-  if (is_one_of(file, {"", "system"}) || ::access(file.c_str(), R_OK) == 0)
+  if (file.empty() || (parameter == "sslrootcert" && file == "system")
+      || ::access(file.c_str(), R_OK) == 0)
     return {};
   auto reason = std::generic_category().message(errno);
   return parameter + ' ' + file + " cannot be read: " + reason

@@ -233,9 +233,9 @@ SILENT = RESTART.format(streams="</dev/null >/dev/null 2>&1")
 class Daemons(RunTest):
     stores = ("sqlite",)
 
-    def play(self, *words, then="true", outer=()):
+    def play(self, *words, then="true", outer=(), grace="200ms"):
         """Returns the result of the job, and whether its daemon lives on."""
-        got = self.world.run(*outer, *words, "--grace", "200ms", "--",
+        got = self.world.run(*outer, *words, "--grace", grace, "--",
                              self.world.script(SILENT), then)
         self.daemon = int(self.world.read("daemon"))
         is_alive = worlds.is_alive(self.daemon)
@@ -254,6 +254,12 @@ class Daemons(RunTest):
                 self.assertEqual(self.play("run", work, option), (0, True))
                 self.assertEqual(self.why(work),
                                  f"it left running: sh ({self.daemon})")
+
+    def test_the_run_waits_for_other_processes_but_not_for_it(self):
+        late = '(sleep 0.3; echo done >"$OUT/late") &'
+        self.assertEqual(self.play("run", "w", "--once", "--time-limit=5m",
+                                   then=late, grace="10m"), (0, True))
+        self.assertEqual(self.world.read("late"), b"done\n")
 
     def test_any_other_ending_kills_it(self):
         too_large = "head -c 20000000 /dev/zero | leasehold checkpoint put; :"

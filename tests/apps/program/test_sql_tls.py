@@ -216,6 +216,9 @@ class Mysql(TlsTest):
             self.reach(78, "ssl-mode=verify-ca", "wrong.test",
                        self.named + mode)
 
+    def test_the_authority_system_is_a_missing_file_like_any_other(self):
+        self.reach(78, "system cannot be read", "db.test", "&ssl-ca=system")
+
     def test_a_socket_is_encrypted_on_request_and_has_no_name(self):
         self.account.ask(f"alter user {self.account.name} require ssl")
         self.world.url = (

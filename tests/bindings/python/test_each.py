@@ -213,6 +213,9 @@ class BothWays:
                 (pool.imap_unordered(abs, [1]), "list"),
                 (pending, "get"), (pool.map_async(abs, [1]), "get"),
                 ([None, pending], "get"),
+                ([map(abs, [1])], "list"), ([(x for x in [1])], "list"),
+                ({concurrent.futures.Future(): 1}, "result"),
+                ([(1, concurrent.futures.Future())], "result"),
                 ({1: concurrent.futures.Future()}, "result")):
             for work in (lambda job: job.each([1], lambda _: result),
                          lambda job: job.step("s", lambda: result),

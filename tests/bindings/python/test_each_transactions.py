@@ -6,6 +6,7 @@ import contextlib
 import inspect
 import itertools
 import sqlite3
+import sys
 import time
 import unittest
 from unittest import mock
@@ -245,6 +246,22 @@ class Transactions(WithTable):
             self.assertEqual(self.rows(), [0] * (len(endings) - 1))
 
         self.in_each_way(check)
+
+    def test_an_exit_after_the_last_word_hides_no_rollback(self):
+        db = self.plain()
+
+        def work(job):
+            def insert(n):
+                db.cursor().execute(f"insert into {self.table} values ({n})")
+                job.complete()
+                sys.exit()
+
+            job.each([1], insert, transaction=db)
+
+        with self.assertRaises(SystemExit) as caught:
+            self.store.run("w", work)
+        self.assertIn("rolled back", str(caught.exception.code))
+        self.assertEqual(self.rows(), [])
 
     def test_a_write_to_the_lease_after_an_items_read_fails_no_item(self):
         def check(db, execute, run):

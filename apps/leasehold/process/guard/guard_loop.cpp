@@ -20,7 +20,6 @@
 #include <cstring>
 #include <ctime>
 #include <initializer_list>
-#include <utility>
 
 namespace leasehold::process {
 
@@ -35,6 +34,9 @@ constexpr auto longest_pause = 1000 * millisecond;
 
 // A process that we may not signal is reported as out of reach after this time.
 constexpr auto kill_timeout = 50 * millisecond;
+
+// Nothing tells the guard when a process gets a session of its own.
+constexpr auto session_poll = 20 * millisecond;
 
 constexpr auto longest_stop = 1000 * millisecond * longest_stop_seconds;
 
@@ -95,7 +97,7 @@ public:
       reap();
       if (!is_killing_ && task_.kill_at != 0 && task_.kill_at <= now())
         kill_all();
-      if (std::exchange(is_asked_to_spare_, false))
+      if (may_spare())
         spare_daemons();
       if (is_killing_ && next_round_ <= now())
         kill_round();
@@ -268,16 +270,26 @@ private:
     return session != ::getsid(0) && session != task_.command;
   }
 
-  /// Returns only if the processes that are left cannot all be spared.
-  void spare_daemons() noexcept {
-    pid_list children;
+  bool may_spare() const noexcept {
+    return is_asked_to_spare_ && !is_stopping_ && !is_killing_;
+  }
+
+  /// Lists the children. Returns whether there are daemons, and no work.
+  bool has_only_daemons(pid_list& children) const noexcept {
     children.add_children(::getpid());
-    auto are_daemons = !is_killing_ && !is_stopping_ && children.size() > 0
-                       && children.is_complete();
     for (auto pid : children)
-      are_daemons = are_daemons && (has_own_session(pid) || is_detached(pid));
-    if (!are_daemons)
-      return report({.what = guard_message::not_spared});
+      if (!has_own_session(pid) && !is_detached(pid))
+        return false;
+    return children.is_complete() && find_other(children) > 0;
+  }
+
+  /// Returns unless the guard's watch is over.
+  void spare_daemons() noexcept {
+    // One listing may miss processes that start or end meanwhile.
+    pid_list before;
+    pid_list children;
+    if (!has_only_daemons(before) || !has_only_daemons(children))
+      return;
     std::size_t named = 0;
     for (auto pid : children)
       if (!is_detached(pid) && ++named <= max_names)
@@ -553,6 +565,8 @@ private:
       consider(task_.kill_at);
     if (is_killing_)
       consider(next_round_);
+    if (may_spare())
+      consider(now() + session_poll);
     if (stop_pid_ != 0 && !is_stop_command_late_)
       consider(stop_command_deadline());
     itimerspec when{};

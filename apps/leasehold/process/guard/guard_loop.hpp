@@ -28,8 +28,8 @@ struct guard_message {
     /// CLOCK_BOOTTIME; 0 means never.
     kill_at = 'e',
     kill_now = 'k',
-    /// The command has succeeded. If each process that is left has a session of
-    /// its own, let them live on. Otherwise answer with `not_spared`.
+    /// The command has succeeded. As soon as each process that is left has a
+    /// session of its own, let them live on, unless a stop comes first.
     spare_daemons = 'd',
 
     // Messages to the owner.
@@ -51,7 +51,6 @@ struct guard_message {
     stop_failed = 'f',
     /// The process `pid`, `name` lives on.
     spared = 'p',
-    not_spared = 'n',
     /// The final message: no descendant is left.
     all_gone = 'g',
     /// The final message after `spared`. The guard does not exit, but stays the
