@@ -1,4 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/lease/pending_releases.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/pool/pool_class.hpp"

@@ -259,7 +259,7 @@ class Transactions(WithTable):
             job.each([1], insert, transaction=db)
 
         with self.assertRaises(SystemExit) as caught:
-            self.store.run("w", work)
+            self.leases.run("w", work)
         self.assertIn("rolled back", str(caught.exception.code))
         self.assertEqual(self.rows(), [])
 
