@@ -217,7 +217,8 @@ class BaseJob:
         """Turns an exit with 0 into a failure, since each later start would
         end at the same place. It stays as it is in a forked child, after the
         job's last word, and at a stop, whose handler may be what exits."""
-        if self._mode == RETURNED and self._status()[1] != "stop":
+        if (self._is_own_clean_exit(ending) and self._mode == RETURNED
+                and self._status()[1] != "stop"):
             self._fail_exit(ending, (
                 f"the function of {caller} has called sys.exit() before "
                 f"{self.work_id!r} was done; let it return, or catch "
@@ -225,17 +226,19 @@ class BaseJob:
 
     def _note_undone_exit(self, ending: SystemExit) -> None:
         """Takes back the job's last word, if its item was rolled back."""
-        if self._mode != RETURNED:
+        if self._is_own_clean_exit(ending) and self._mode != RETURNED:
             self._fail_exit(ending, (
                 "the function of job.each has called sys.exit(), so its "
                 "transaction was rolled back; let it return"))
 
+    def _is_own_clean_exit(self, ending: SystemExit) -> bool:
+        return is_clean_exit(ending) and os.getpid() == self._process
+
     def _fail_exit(self, ending: SystemExit, why: str) -> None:
-        if is_clean_exit(ending) and os.getpid() == self._process:
-            self._failure = why
-            # Python prints such a code, and exits with 1.
-            ending.code = f"leasehold: {why}"
-            ending.args = (ending.code,)
+        self._failure = why
+        # Python prints such a code, and exits with 1.
+        ending.code = f"leasehold: {why}"
+        ending.args = (ending.code,)
 
     def _store(self, state: bytes, patience: Patience | None) -> None:
         hooks.active.on_checkpoint(self)
