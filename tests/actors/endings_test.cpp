@@ -320,9 +320,11 @@ BOOST_AUTO_TEST_CASE(a_factory_that_throws_is_released_after_its_children) {
 BOOST_AUTO_TEST_CASE(
   a_worker_that_its_factory_has_not_returned_keeps_the_lease) {
   auto inner = worker_from(end_at_stop, succeeded());
+  // Without a handle, CAF 1.x would end the idle worker at once.
+  caf::actor worker;
   const auto& run = kit.start(
     "w", [&](caf::actor_system& sys, const assignment& job) -> caf::actor {
-      kit.track(inner(sys, job));
+      worker = kit.track(inner(sys, job));
       throw std::runtime_error{"no thread"};
     });
   BOOST_TEST((kit.await(run) && code_of(run.error) == ec::work_threw));
