@@ -16,6 +16,11 @@ using backend::op_kind;
 
 namespace {
 
+template <class... Ts>
+void mix(std::uint64_t& hash, const Ts&... xs) {
+  ((hash = (hash ^ std::hash<Ts>{}(xs)) * 0x100000001b3), ...);
+}
+
 constexpr std::array<std::string_view, 24> fault_names{
   "cut",           "slow",    "lose-requests", "lose-replies",  "deliver-late",
   "deliver-twice", "down",    "read-only",     "clock-forward", "clock-back",
@@ -281,6 +286,8 @@ void environment::list(std::size_t who, const backend::list_query& query,
       got.code = ec::unavailable;
     } else {
       got = list_now(query);
+      mix(hash_, got.now_us, query.prefix, query.work_id, query.after,
+          query.limit);
       rows_listed += got.rows.size();
       if (on_list)
         on_list(got, back);
@@ -330,8 +337,12 @@ void environment::answer(const flight_ptr& x, std::vector<backend::outcome> got,
             : y.code == ec::unknown_outcome ? answer::unknown
                                             : answer::refused;
     c.now = y.now_us;
-    hash_ = (hash_ ^ static_cast<std::uint64_t>(y.now_us + y.number))
-            * 0x100000001b3;
+    const auto& op = x->ops[i];
+    mix(hash_, y.now_us, y.number, op.kind, op.work_id, op.holder_id, op.number,
+        op.ttl.count(), op.state, op.exit, op.reason, op.is_repeat, op.note,
+        op.standing, op.skips_retired, op.clears_state,
+        op.due.since_end.count(), op.due.since_begin.count(), op.due.at_us,
+        op.due.missed_us, op.due.schedule);
     // A note reads nothing, and is accepted with any token.
     if (x->ops[i].kind == op_kind::annotate)
       c.got = answer::unknown;

@@ -54,6 +54,8 @@ constexpr const char* usage
     "  --only TEXT   of the table, only the runs whose name contains this\n"
     "  --store       sqlite: the real one, which has to do what memory does\n"
     "  --times N     run each seed so often, and compare what happened\n"
+    "  --hashes FILE add a hash of each seed's store calls and their bytes, to\n"
+    "                compare two builds\n"
     "  --save FILE   write the history of the last seed, for leasehold-check\n"
     "  --bug NAME    plant a mistake, and count the seeds until it is found\n"
     "\n"
@@ -68,6 +70,7 @@ struct settings {
   std::string scene = "leases";
   std::string only;
   std::string save;
+  std::string hashes;
   std::string bug_name;
 };
 
@@ -212,6 +215,9 @@ int run_seeds(const settings& how) {
         std::cout << describe(options, got) + "at commit " + commit() + "\n"
                   << std::flush;
       }
+      if (!how.hashes.empty())
+        std::ofstream{how.hashes, std::ios::app} << how.scene << ' ' << seed
+                                                 << ' ' << got.hash << '\n';
       if (!how.save.empty() && seed == how.last) {
         std::ofstream out{how.save};
         write(out, got.story);
@@ -304,6 +310,8 @@ int main(int argc, char** argv) {
       how.only = value;
     } else if (name == "--save" && !value.empty()) {
       how.save = value;
+    } else if (name == "--hashes" && !value.empty()) {
+      how.hashes = value;
     } else if (name == "--bug" && !value.empty()) {
       how.bug_name = value;
     } else {
