@@ -13,11 +13,13 @@ leasehold_add_component(backends
     leasehold/duration.hpp
     leasehold/error.hpp
     leasehold/exit_mode.hpp
+    leasehold/failure.hpp
     leasehold/identifier.hpp
     leasehold/lease_window.hpp
     leasehold/random.hpp
     leasehold/run_history.hpp
     leasehold/run_note.hpp
+    leasehold/store_time.hpp
     leasehold/tls_files.hpp
     leasehold/token.hpp
   PRIVATE_HEADERS

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/fleet/counting.hpp"
 #include "leasehold/member/plan_state.hpp"
+#include "leasehold/unit/counting.hpp"
 
 #include "support/failure_world.hpp"
 

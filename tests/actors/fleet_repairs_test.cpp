@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/lease_config.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/unit/past.hpp"
 
 #include "support/failure_world.hpp"
 

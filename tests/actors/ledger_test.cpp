@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/fleet/ledger.hpp"
+#include "leasehold/unit/ledger.hpp"
 
 #include <boost/test/unit_test.hpp>
 

@@ -2,9 +2,9 @@
 // The kinds of records: their names, collisions between these, and when the
 // records are deleted.
 #include "leasehold/backend/catalogue.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/lock_actor.hpp"
+#include "leasehold/unit/judge.hpp"
 #include "leasehold/vacuum.hpp"
 #include "leasehold/worker.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/entity_records.hpp"
-#include "leasehold/fleet/record_sweep.hpp"
 #include "leasehold/lock_actor.hpp"
+#include "leasehold/vacuum/record_sweep.hpp"
 
 #include "support/fleet_world.hpp"
 

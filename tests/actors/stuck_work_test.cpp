@@ -2,8 +2,8 @@
 //
 // Work that outlasts a stop keeps its lease, also after its owner has ended.
 #include "leasehold/caf_extensions/relay.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/test_kit.hpp"
+#include "leasehold/unit/judge.hpp"
 
 #include "support/printing.hpp"
 

@@ -18,6 +18,7 @@ DATABASES = {"mysql", "postgres", "redis", "sqlite"}
 # which the manual shows, do not say so.
 HOMES = {"caf.hpp": "caf_extensions",
          "fleet/control.hpp": "fleet_actor",
+         "fleet/overview.hpp": "unit",
          "fleet/view.hpp": "fleet/view.hpp",
          "blocking/result.hpp": "blocking/result.hpp"}
 

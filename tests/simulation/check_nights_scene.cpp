@@ -4,10 +4,10 @@
 // job are down for days, and an operator runs their work by hand and makes up
 // or repeats old nights. Locks and dry runs take their names, and are killed.
 // What `check` would say is compared with the nights that were done.
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/runner.hpp"
+#include "leasehold/unit/judge.hpp"
 #include "leasehold/worker.hpp"
 
 #include "simulation/bystander.hpp"

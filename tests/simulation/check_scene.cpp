@@ -5,10 +5,10 @@
 // second, what `check` would say is compared with what the workers have done.
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/roster.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/support/text.hpp"
+#include "leasehold/unit/judge.hpp"
 #include "leasehold/worker.hpp"
 
 #include "simulation/stage.hpp"

@@ -3,8 +3,8 @@
 
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
+#include "leasehold/unit/judge.hpp"
 
 #include "simulation/peer_network.hpp"
 #include "simulation/stage.hpp"

@@ -10,9 +10,9 @@
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/pool.hpp"
+#include "leasehold/unit/past.hpp"
 #include "leasehold/worker.hpp"
 #include "leasehold/worker/family.hpp"
 

@@ -123,7 +123,7 @@ BUGS = {
         ".reason = request.reason,",
         ".reason = BUG ? release_reason::none : request.reason,"),
     "due_time_is_overslept": (
-        "actors/leasehold/member/next_run.cpp",
+        "actors/leasehold/unit/next_run.cpp",
         "    return !is_forced()",
         "    if (BUG) until_us += next_us_ - due_us_;"
         "    return !is_forced()"),
@@ -182,41 +182,41 @@ BUGS = {
         "cursor_.clear();",
         "if (!BUG) cursor_.clear();"),
     "backoff_is_local": (
-        "actors/leasehold/member/next_run.cpp",
+        "actors/leasehold/unit/next_run.cpp",
         "if (!last || facts_.past",
         "if (!last || (BUG && last->holder_id != rules_.holder_id)"
         " || facts_.past"),
     "crash_is_no_attempt": (
-        "actors/leasehold/fleet/counting.cpp",
+        "actors/leasehold/unit/counting.cpp",
         "add_to(x.attempts,",
         "if (!BUG || run.ending != run_ending::crashed) add_to(x.attempts,"),
     "night_inherits_a_state": (
-        "actors/leasehold/slot/old_state.cpp",
+        "actors/leasehold/unit/old_state.cpp",
         "return from.due_us == x.due_us ",
         "return BUG || from.due_us == x.due_us "),
     "loss_stays_a_crash": (
-        "actors/leasehold/fleet/standing.cpp",
+        "actors/leasehold/unit/past.cpp",
         "if (uncount_crash(",
         "if (!BUG && uncount_crash("),
     "broken_member_gives_up": (
-        "actors/leasehold/member/next_run.cpp",
+        "actors/leasehold/unit/next_run.cpp",
         "if (!facts_.has_other_member",
         "if (BUG || !facts_.has_other_member"),
     "skips_are_silent": (
-        "actors/leasehold/member/next_run.cpp",
+        "actors/leasehold/unit/next_run.cpp",
         "++note.skipped;",
         "if (BUG) { break; } ++note.skipped;"),
     "skip_keeps_attempts": (
-        "actors/leasehold/member/next_run.cpp",
+        "actors/leasehold/unit/next_run.cpp",
         "set_owed_time(x_, first_open(times, next_us_));",
         "if (BUG) x_.owed_us = first_open(times, next_us_);"
         " set_owed_time(x_, first_open(times, next_us_));"),
     "wrong_clock_is_final": (
-        "actors/leasehold/member/next_run.cpp",
+        "actors/leasehold/unit/next_run.cpp",
         "open_us < x_.owed_us",
         "!BUG && open_us < x_.owed_us"),
     "clock_repeats_a_night": (
-        "actors/leasehold/member/next_run.cpp",
+        "actors/leasehold/unit/next_run.cpp",
         "if (first <= time_us",
         "if (!BUG && first <= time_us"),
     "queue_is_jumped": (
@@ -268,7 +268,7 @@ BUGS = {
         "facts.is_cut_short = ",
         "facts.is_cut_short = !BUG && "),
     "lost_looks_removed": (
-        "actors/leasehold/fleet/unit_judge.cpp",
+        "actors/leasehold/unit/judge.cpp",
         "listed.list == 0)",
         "(BUG || listed.list == 0))"),
     "removal_is_not_recorded": (
@@ -280,15 +280,15 @@ BUGS = {
         "if (list() == 0 ||",
         "if (BUG || list() == 0 ||"),
     "overlap_is_silent": (
-        "actors/leasehold/fleet/unit_judge.cpp",
+        "actors/leasehold/unit/judge.cpp",
         "if (first->pool != x.pool &&",
         "if (!BUG && first->pool != x.pool &&"),
     "make_up_is_timely": (
-        "actors/leasehold/fleet/lateness.cpp",
+        "actors/leasehold/unit/lateness.cpp",
         "else if (is_old_night(",
         "else if (!BUG && is_old_night("),
     "repeat_is_timely": (
-        "actors/leasehold/fleet/lateness.cpp",
+        "actors/leasehold/unit/lateness.cpp",
         "was_done_before(*run, {run + 1, x.runs.end()})",
         "(!BUG && was_done_before(*run, {run + 1, x.runs.end()}))"),
     "hand_run_drops_schedule": (
@@ -296,7 +296,7 @@ BUGS = {
         "!policy_.keeps_schedule",
         "BUG || !policy_.keeps_schedule"),
     "named_night_runs_twice": (
-        "actors/leasehold/fleet/counting.cpp",
+        "actors/leasehold/unit/counting.cpp",
         "(note.attempt == 0 &&",
         "(note.attempt == 0 && !(BUG && note.due_us != 0) &&"),
     "restart_removes_others": (

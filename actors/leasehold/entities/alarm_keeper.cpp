@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/entities/alarm_keeper.hpp"
 
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/retry.hpp"
+#include "leasehold/unit/judge.hpp"
 
 #include <algorithm>
 #include <utility>

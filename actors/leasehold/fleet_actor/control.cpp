@@ -3,9 +3,9 @@
 
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/session.hpp"
+#include "leasehold/unit/past.hpp"
 
 #include <condition_variable>
 #include <map>

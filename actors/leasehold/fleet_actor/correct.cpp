@@ -2,9 +2,9 @@
 //
 // An operator's call to replace a checkpoint without a run.
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 #include "leasehold/protocol/run_end.hpp"
+#include "leasehold/unit/past.hpp"
 
 namespace leasehold::fleet {
 

@@ -2,10 +2,10 @@
 #include "leasehold/fleet_actor/named_time.hpp"
 
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/standing.hpp"
-#include "leasehold/fleet_actor/due_reading.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/unit/due_reading.hpp"
+#include "leasehold/unit/past.hpp"
 
 namespace leasehold::fleet {
 

@@ -2,9 +2,9 @@
 #include "leasehold/fleet_actor/namesakes.hpp"
 
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/session.hpp"
+#include "leasehold/unit/judge.hpp"
 
 namespace leasehold::fleet {
 

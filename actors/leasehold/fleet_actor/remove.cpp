@@ -4,11 +4,11 @@
 // their pool.
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/removal.hpp"
-#include "leasehold/fleet/standing.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/session.hpp"
+#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/past.hpp"
+#include "leasehold/unit/removal.hpp"
 
 namespace leasehold::fleet {
 

@@ -3,8 +3,8 @@
 // An operator's call to clear the failures of units.
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet_actor/session.hpp"
+#include "leasehold/unit/past.hpp"
 
 namespace leasehold::fleet {
 

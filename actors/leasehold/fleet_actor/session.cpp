@@ -3,16 +3,16 @@
 
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/row_finder.hpp"
-#include "leasehold/fleet/standing.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/lease/refusals.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/support/digest.hpp"
 #include "leasehold/support/text.hpp"
+#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/past.hpp"
+#include "leasehold/unit/removal.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -2,9 +2,9 @@
 #pragma once
 
 #include "leasehold/fleet/control.hpp"
-#include "leasehold/fleet/ledger.hpp"
 #include "leasehold/fleet/row_finder.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
+#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/ledger.hpp"
 
 #include <functional>
 #include <optional>

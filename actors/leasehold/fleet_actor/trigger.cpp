@@ -4,11 +4,11 @@
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/named_time.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 #include "leasehold/fleet_actor/trigger_alarms.hpp"
+#include "leasehold/unit/judge.hpp"
 
 namespace leasehold::fleet {
 

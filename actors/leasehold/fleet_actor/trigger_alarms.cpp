@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet_actor/trigger_alarms.hpp"
 
-#include "leasehold/fleet/unit_judge.hpp"
+#include "leasehold/unit/judge.hpp"
 
 #include <ranges>
 

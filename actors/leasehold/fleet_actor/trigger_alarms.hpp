@@ -4,8 +4,8 @@
 #pragma once
 
 #include "leasehold/fleet/entity_records.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet_actor/session.hpp"
+#include "leasehold/unit/judge.hpp"
 
 #include <map>
 

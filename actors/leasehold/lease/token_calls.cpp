@@ -3,11 +3,11 @@
 // The calls of a LEASE that take a token.
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/due.hpp"
-#include "leasehold/fleet/counting.hpp"
 #include "leasehold/lease/lease.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/renewal/hold.hpp"
 #include "leasehold/state_trail.hpp"
+#include "leasehold/unit/counting.hpp"
 
 namespace leasehold::internal {
 

@@ -3,12 +3,12 @@
 
 #include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/catalogue.hpp"
-#include "leasehold/fleet/rerun.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/member/own_problems.hpp"
 #include "leasehold/member/timetable.hpp"
 #include "leasehold/protocol/call_repeats.hpp"
+#include "leasehold/unit/rerun.hpp"
 
 #include <algorithm>
 #include <tuple>

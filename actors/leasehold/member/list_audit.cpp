@@ -2,8 +2,8 @@
 #include "leasehold/member/list_audit.hpp"
 
 #include "leasehold/backend/catalogue.hpp"
-#include "leasehold/fleet/removal.hpp"
 #include "leasehold/support/default_holder.hpp"
+#include "leasehold/unit/removal.hpp"
 
 #include <algorithm>
 #include <utility>

@@ -5,7 +5,7 @@
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/protocol/invariant.hpp"
-#include "leasehold/slot/old_state.hpp"
+#include "leasehold/unit/old_state.hpp"
 
 namespace leasehold::fleet {
 

@@ -3,12 +3,12 @@
 
 #include "leasehold/event_stream.hpp"
 #include "leasehold/fleet/view_poller.hpp"
-#include "leasehold/member/next_run.hpp"
 #include "leasehold/member/orders.hpp"
 #include "leasehold/member/plan_state.hpp"
 #include "leasehold/member/track_record.hpp"
 #include "leasehold/random.hpp"
 #include "leasehold/slot/dispatcher.hpp"
+#include "leasehold/unit/next_run.hpp"
 
 #include <map>
 #include <set>

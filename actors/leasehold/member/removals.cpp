@@ -2,12 +2,12 @@
 #include "leasehold/member/removals.hpp"
 
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/support/default_holder.hpp"
 #include "leasehold/support/digest.hpp"
 #include "leasehold/support/request_id.hpp"
+#include "leasehold/unit/removal.hpp"
 
 #include <algorithm>
 #include <ranges>

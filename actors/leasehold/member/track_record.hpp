@@ -2,8 +2,8 @@
 #pragma once
 
 #include "leasehold/fleet/snapshot.hpp"
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/view.hpp"
+#include "leasehold/unit/past.hpp"
 
 #include <map>
 #include <set>

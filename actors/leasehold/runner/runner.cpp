@@ -3,11 +3,9 @@
 
 #include "leasehold/backend/actor_port.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/view_poller.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet/wishes.hpp"
-#include "leasehold/fleet_actor/due_reading.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/protocol/alarms.hpp"
 #include "leasehold/protocol/batch_queue.hpp"
@@ -20,6 +18,8 @@
 #include "leasehold/settings/overrides.hpp"
 #include "leasehold/slot/slot.hpp"
 #include "leasehold/support/shared_holder.hpp"
+#include "leasehold/unit/due_reading.hpp"
+#include "leasehold/unit/past.hpp"
 
 #include <algorithm>
 #include <cstdint>

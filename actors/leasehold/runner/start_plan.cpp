@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/runner/start_plan.hpp"
 
-#include "leasehold/fleet/lateness.hpp"
-#include "leasehold/fleet/removal.hpp"
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/schedule/period.hpp"
-#include "leasehold/slot/old_state.hpp"
+#include "leasehold/unit/lateness.hpp"
+#include "leasehold/unit/old_state.hpp"
+#include "leasehold/unit/past.hpp"
+#include "leasehold/unit/removal.hpp"
 
 namespace leasehold::internal {
 

@@ -6,9 +6,9 @@
 // at the end.
 #include "leasehold/backend/due.hpp"
 #include "leasehold/renewal/hold.hpp"
-#include "leasehold/slot/old_state.hpp"
 #include "leasehold/slot/slot.hpp"
 #include "leasehold/state_trail.hpp"
+#include "leasehold/unit/old_state.hpp"
 #include "leasehold/worker/entity_link.hpp"
 #include "leasehold/worker/start.hpp"
 

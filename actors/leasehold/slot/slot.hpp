@@ -2,8 +2,6 @@
 #pragma once
 
 #include "leasehold/fleet/options.hpp"
-#include "leasehold/fleet/rerun.hpp"
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/protocol/alarms.hpp"
 #include "leasehold/protocol/run_end.hpp"
@@ -11,6 +9,8 @@
 #include "leasehold/slot/foreign_work.hpp"
 #include "leasehold/slot/semaphore_place.hpp"
 #include "leasehold/slot/unit_state.hpp"
+#include "leasehold/unit/past.hpp"
+#include "leasehold/unit/rerun.hpp"
 
 #include <cstdint>
 #include <memory>

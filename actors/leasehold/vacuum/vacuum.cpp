@@ -3,7 +3,7 @@
 
 #include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/store_requests.hpp"
-#include "leasehold/fleet/record_sweep.hpp"
+#include "leasehold/vacuum/record_sweep.hpp"
 
 #include <functional>
 #include <utility>

@@ -4,11 +4,11 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/fleet/line_records.hpp"
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/process/at_work.hpp"
 #include "leasehold/support/shared_holder.hpp"
 #include "leasehold/text/records.hpp"
+#include "leasehold/unit/past.hpp"
 
 #include <unistd.h>
 

@@ -5,15 +5,15 @@
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/fleet/absent_units.hpp"
-#include "leasehold/fleet/lateness.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/support/threads.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/runs.hpp"
 #include "leasehold/transfer/moving_store.hpp"
+#include "leasehold/unit/absent_units.hpp"
+#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/lateness.hpp"
 
 #include <fmt/ranges.h>
 #include <unistd.h>

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/table.hpp"
+#include "leasehold/unit/judge.hpp"
 
 #include <algorithm>
 #include <set>

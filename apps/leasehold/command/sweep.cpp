@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/run_lines.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/fleet/record_sweep.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/transfer/moving_store.hpp"
+#include "leasehold/vacuum/record_sweep.hpp"
 
 #include <unistd.h>
 

@@ -2,7 +2,7 @@
 #include "leasehold/each/done_lines.hpp"
 
 #include "leasehold/fleet/row_finder.hpp"
-#include "leasehold/fleet/standing.hpp"
+#include "leasehold/unit/past.hpp"
 
 #include <unordered_set>
 

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/fleet_page.hpp"
 
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/http/document.hpp"
 #include "leasehold/http/fleet_parts.hpp"
 #include "leasehold/http/timeline.hpp"
@@ -10,6 +9,7 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/remedy.hpp"
 #include "leasehold/text/runs.hpp"
+#include "leasehold/unit/judge.hpp"
 
 #include <algorithm>
 #include <deque>

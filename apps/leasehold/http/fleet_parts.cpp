@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/fleet_parts.hpp"
 
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/http/page_query.hpp"
 #include "leasehold/process/output/output_tail.hpp"
 #include "leasehold/support/text.hpp"
@@ -9,6 +8,7 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"
+#include "leasehold/unit/judge.hpp"
 
 namespace leasehold::app::http {
 

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/timeline.hpp"
 
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/runs.hpp"
+#include "leasehold/unit/judge.hpp"
 
 #include <algorithm>
 #include <array>

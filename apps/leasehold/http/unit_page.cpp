@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/unit_page.hpp"
 
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/http/document.hpp"
 #include "leasehold/http/fleet_parts.hpp"
 #include "leasehold/http/timeline.hpp"
@@ -9,6 +8,7 @@
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"
+#include "leasehold/unit/judge.hpp"
 
 namespace leasehold::app::http {
 

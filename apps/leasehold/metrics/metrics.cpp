@@ -2,7 +2,6 @@
 #include "leasehold/metrics/metrics.hpp"
 
 #include "leasehold/caf.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/metrics/node_metrics.hpp"
 #include "leasehold/metrics/request_labels.hpp"
@@ -11,6 +10,7 @@
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
+#include "leasehold/unit/judge.hpp"
 
 #include <prometheus/counter.h>
 #include <prometheus/histogram.h>

@@ -3,8 +3,6 @@
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/run_lines.hpp"
-#include "leasehold/fleet/absent_units.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/overview/packed_runs.hpp"
 #include "leasehold/store/entities.hpp"
@@ -12,6 +10,8 @@
 #include "leasehold/store/readers.hpp"
 #include "leasehold/support/threads.hpp"
 #include "leasehold/transfer/moving_store.hpp"
+#include "leasehold/unit/absent_units.hpp"
+#include "leasehold/unit/judge.hpp"
 
 #include <fmt/format.h>
 

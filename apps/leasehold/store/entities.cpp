@@ -5,10 +5,10 @@
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/shards.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
+#include "leasehold/unit/judge.hpp"
 
 #include <algorithm>
 #include <map>

@@ -2,11 +2,11 @@
 #include "leasehold/store/fleet.hpp"
 
 #include "leasehold/backend/conflicts.hpp"
-#include "leasehold/fleet/absent_units.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/store/readers.hpp"
+#include "leasehold/unit/absent_units.hpp"
+#include "leasehold/unit/judge.hpp"
 
 #include <fmt/format.h>
 

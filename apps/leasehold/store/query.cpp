@@ -6,8 +6,6 @@
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/fleet/control.hpp"
-#include "leasehold/fleet/standing.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/unit_list.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/schedule/period.hpp"
@@ -17,6 +15,8 @@
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/text/runs.hpp"
+#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/past.hpp"
 
 #include <fmt/format.h>
 

@@ -4,12 +4,12 @@
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/duration.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"
+#include "leasehold/unit/judge.hpp"
 
 #include <fmt/format.h>
 

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/text/remedy.hpp"
 
-#include "leasehold/fleet/lateness.hpp"
-#include "leasehold/fleet/removal.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/records.hpp"
+#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/lateness.hpp"
+#include "leasehold/unit/removal.hpp"
 
 #include <fmt/format.h>
 

@@ -1,8 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/text/runs.hpp"
 
-#include "leasehold/fleet/lateness.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/support/text.hpp"
@@ -10,6 +8,8 @@
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/remedy.hpp"
+#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/lateness.hpp"
 
 #include <fmt/format.h>
 

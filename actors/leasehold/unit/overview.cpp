@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/overview.hpp"
 
-#include "leasehold/fleet/absent_units.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/support/enum_names.hpp"
+#include "leasehold/unit/absent_units.hpp"
+#include "leasehold/unit/judge.hpp"
 
 #include <algorithm>
 #include <set>

@@ -5,7 +5,7 @@
 #pragma once
 
 #include "leasehold/fleet/options.hpp"
-#include "leasehold/fleet/standing.hpp"
+#include "leasehold/unit/past.hpp"
 
 #include <limits>
 

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/fleet/counting.hpp"
+#include "leasehold/unit/counting.hpp"
 
 #include "leasehold/support/digest.hpp"
 

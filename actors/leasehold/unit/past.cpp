@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/fleet/standing.hpp"
+#include "leasehold/unit/past.hpp"
 
 #include "leasehold/backend/due.hpp"
 #include "leasehold/fleet/records.hpp"

@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/fleet/record_sweep.hpp"
+#include "leasehold/vacuum/record_sweep.hpp"
 
 #include "leasehold/backend/rules.hpp"
 #include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/fleet/view_reading.hpp"
+#include "leasehold/unit/removal.hpp"
 
 #include <algorithm>
 #include <memory>

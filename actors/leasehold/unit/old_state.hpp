@@ -4,9 +4,9 @@
 // (ADR 103).
 #pragma once
 
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/protocol/private_messages.hpp"
 #include "leasehold/protocol/run_terms.hpp"
+#include "leasehold/unit/past.hpp"
 
 namespace leasehold::internal {
 

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // The condition of a unit, and the problems that members have published.
-#include "leasehold/fleet/unit_judge.hpp"
+#include "leasehold/unit/judge.hpp"
 
 #include "leasehold/backend/operator_grant.hpp"
-#include "leasehold/fleet/lateness.hpp"
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/removal.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/shards.hpp"
-#include "leasehold/fleet/standing.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/unit/lateness.hpp"
+#include "leasehold/unit/past.hpp"
+#include "leasehold/unit/removal.hpp"
 
 #include <algorithm>
 #include <functional>

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/member/next_run.hpp"
+#include "leasehold/unit/next_run.hpp"
 
 #include "leasehold/backend/due.hpp"
 #include "leasehold/support/digest.hpp"

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/slot/old_state.hpp"
+#include "leasehold/unit/old_state.hpp"
 
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/schedule/period.hpp"

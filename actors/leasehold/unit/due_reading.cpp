@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/fleet_actor/due_reading.hpp"
+#include "leasehold/unit/due_reading.hpp"
 
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/removal.hpp"
-#include "leasehold/fleet/standing.hpp"
-#include "leasehold/fleet/unit_judge.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/unit/judge.hpp"
+#include "leasehold/unit/past.hpp"
+#include "leasehold/unit/removal.hpp"
 
 #include <array>
 

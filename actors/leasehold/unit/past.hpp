@@ -3,9 +3,9 @@
 // The failures and due times of a unit, as its record tells them (ADR 60).
 #pragma once
 
-#include "leasehold/fleet/counting.hpp"
-#include "leasehold/fleet/ledger.hpp"
 #include "leasehold/fleet/wishes.hpp"
+#include "leasehold/unit/counting.hpp"
+#include "leasehold/unit/ledger.hpp"
 
 #include <algorithm>
 

@@ -6,7 +6,7 @@
 //
 // `due`, `horizon` and `done` are in seconds. Each series of `done` is
 // GAP+STEP*COUNT or only GAP, which counts from the end of the series before.
-#include "leasehold/fleet/ledger.hpp"
+#include "leasehold/unit/ledger.hpp"
 
 #include "leasehold/support/text.hpp"
 

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/fleet/removal.hpp"
+#include "leasehold/unit/removal.hpp"
 
-#include "leasehold/fleet/standing.hpp"
+#include "leasehold/unit/past.hpp"
 
 #include <utility>
 

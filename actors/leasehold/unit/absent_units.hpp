@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/fleet/unit_judge.hpp"
+#include "leasehold/unit/judge.hpp"
 
 #include <map>
 #include <string>

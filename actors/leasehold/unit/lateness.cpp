@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/fleet/lateness.hpp"
+#include "leasehold/unit/lateness.hpp"
 
-#include "leasehold/fleet/standing.hpp"
+#include "leasehold/unit/past.hpp"
 
 #include <algorithm>
 #include <functional>
