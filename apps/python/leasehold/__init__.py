@@ -10,13 +10,13 @@
 from importlib import import_module
 from typing import TYPE_CHECKING
 
-from . import _library
 from ._errors import (Error, Interrupted, LeaseHeld, LeaseLost, NotDue,
                       NotGranted, Paused, Stopped, TimedOut, Unavailable)
 from ._hold import Hold
 from ._job import Job
 from ._leases import Holder, Leases
 from ._lock import Lock
+from ._native import library as _library
 from ._run import Prior
 
 if TYPE_CHECKING:

@@ -12,21 +12,21 @@ from datetime import timedelta
 from typing import (TYPE_CHECKING, Any, AsyncIterable, AsyncIterator, Callable,
                     Coroutine, Iterable, Iterator, Literal)
 
-from ._awaiting import (Done, Pending, await_event, is_unstarted,
-                        mark_as_coroutine, watching)
 from ._errors import LeaseLost, error
+from ._event_loop.awaiting import (Done, Pending, await_event, is_unstarted,
+                                   mark_as_coroutine, watching)
+from ._event_loop.off_loop import CallQueue
+from ._holding.request import is_on_event_loop
+from ._holding.term import holds
 from ._job import ENDED, BaseJob, T, encode
-from ._library import in_seconds
-from ._log import WARNING, log
-from ._off_loop import CallQueue
-from ._request import is_on_event_loop
+from ._native.library import in_seconds
+from ._process.log import WARNING, log
 from ._run import (ON_ANSWER, ON_LOSS, ON_STOP, ON_TIME_LIMIT, Grant, Patience,
                    Request, Run)
-from ._term import holds
 
 if TYPE_CHECKING:
-    from ._drivers import Driver
-    from ._ledger import Ledger
+    from ._checkpoints.drivers import Driver
+    from ._steps.ledger import Ledger
 
 #: A task is cancelled this long before its window ends, since a timer may fire
 #: late.
@@ -68,7 +68,7 @@ class AsyncJob(BaseJob):
              table: str | None = None) -> Pending:
         """Like `Job.each`, but awaits what `fn` returns, and its workers are
         tasks. A cancellation, as by a loss, cancels them too."""
-        from ._each import Options, each
+        from ._steps.each import Options, each
         return self._expect_end(each(self._own_ledger(), items, fn, Options(
             key, workers, batch, transaction, name, changed, table)))
 
@@ -85,7 +85,7 @@ class AsyncJob(BaseJob):
                       table: str | None = None) -> Pending:
         """Like `Job.checkpoint_in`. On a blocking connection the call is
         complete when it returns, so it needs no `await`."""
-        from ._frameworks import driver_of
+        from ._checkpoints.frameworks import driver_of
         self._refuse_beside_ledger()
         driver = driver_of(connection)
         if driver.is_async:
@@ -117,8 +117,8 @@ class AsyncJob(BaseJob):
         return not self.stop_requested
 
     def _own_ledger(self) -> "Ledger":
-        from ._ledger import Ledger
-        from ._tasks import Tasks
+        from ._steps.ledger import Ledger
+        from ._steps.tasks import Tasks
         return self._ledger or self._keep(
             Ledger(self, True, asyncio.Lock(), Tasks))
 

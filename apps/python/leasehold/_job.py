@@ -10,23 +10,23 @@ from typing import (TYPE_CHECKING, Any, Callable, Iterable, Iterator, Literal,
                     TypeVar)
 
 from . import _hooks as hooks
-from ._calls import call, to_end
+from ._checkpoints.last_commit import LastCommit
+from ._checkpoints.state import State
 from ._errors import Error, Interrupted, LeaseLost, Stopped, error
-from ._last_commit import LastCommit
-from ._library import in_seconds
-from ._log import DEBUG, WARNING, log
+from ._holding.term import holds
+from ._native.library import in_seconds
+from ._process.log import DEBUG, WARNING, log
 from ._run import (ABANDONED, FINISHED, ON_ANSWER, ON_LOSS, ON_STOP, RETIRED,
                    RETURNED, WITHOUT_ROUTINES, Grant, Patience, Request, Run)
-from ._state import State
-from ._term import holds
-from ._turns import Turns
+from ._steps.calls import call, to_end
+from ._steps.turns import Turns
 
 if TYPE_CHECKING:
     from datetime import datetime, timedelta
 
-    from ._drivers import Driver
-    from ._ledger import Ledger
-    from ._transaction import Call
+    from ._checkpoints.drivers import Driver
+    from ._checkpoints.transaction import Call
+    from ._steps.ledger import Ledger
 
 T = TypeVar("T")
 
@@ -255,7 +255,7 @@ class BaseJob:
         if self._grant.store == "memory" and not table:
             return True
         if self._request.is_dry_run:
-            from ._transaction import routine_of
+            from ._checkpoints.transaction import routine_of
             routine_of(self._grant, table)  # This raises as in a real run.
         return self._request.is_dry_run
 
@@ -272,7 +272,8 @@ class BaseJob:
     @contextmanager
     def _call_in(self, driver: "Driver", state: bytes,
                  table: str | None) -> "Iterator[Call]":
-        from ._transaction import FENCED, Call, refusal_in, routine_of
+        from ._checkpoints.transaction import (FENCED, Call, refusal_in,
+                                               routine_of)
         routine = routine_of(self._grant, table)
         hooks.active.on_checkpoint(self)
         self._status()
@@ -410,7 +411,7 @@ class Job(BaseJob):
         Error, unless `changed` says to "skip" the doubtful ones or to "repeat"
         all. Several calls in one run each need their own `name`.
         """
-        from ._each import Options, each
+        from ._steps.each import Options, each
         to_end(each(self._own_ledger(), items, fn, Options(
             key, workers, batch, transaction, name, changed, table)))
 
@@ -432,7 +433,7 @@ class Job(BaseJob):
         """Like `checkpoint`, but as part of the open transaction of a database
         connection, of Django, or of a SQLAlchemy session. Call it last, and
         then commit."""
-        from ._frameworks import driver_of
+        from ._checkpoints.frameworks import driver_of
         self._refuse_beside_ledger()
         holds.watch()
         self._store_in(driver_of(connection), encode(state), table)
@@ -445,8 +446,8 @@ class Job(BaseJob):
         return not self.stop_requested
 
     def _own_ledger(self) -> "Ledger":
-        from ._crews import BlockingLock, Threads
-        from ._ledger import Ledger
+        from ._steps.crews import BlockingLock, Threads
+        from ._steps.ledger import Ledger
         return self._ledger or self._keep(
             Ledger(self, False, BlockingLock(), Threads))
 

@@ -7,18 +7,18 @@ from ctypes import byref, sizeof
 from functools import partial
 from typing import TYPE_CHECKING, Any, Callable, NamedTuple
 
-from . import _green as green
 from . import _hooks as hooks
-from . import _library as c
-from ._calls import call, refuse_async, to_end
-from ._client import Clients
 from ._errors import NotDue, interrupted
 from ._hold import Hold
+from ._holding.client import Clients
+from ._holding.request import OwnRequest
 from ._job import BaseJob, Job
 from ._lock import Lock
-from ._log import INFO, log
-from ._request import OwnRequest
-from ._signals import Handler, signal
+from ._native import library as c
+from ._process import green
+from ._process.log import INFO, log
+from ._process.signals import Handler, signal
+from ._steps.calls import call, refuse_async, to_end
 
 if TYPE_CHECKING:
     from datetime import date, timedelta

@@ -7,9 +7,9 @@ from typing import Any, Callable, Iterator
 
 from . import _hooks as hooks
 from ._errors import Error, LeaseLost, error
-from ._log import WARNING, log
-from ._own_run import OwnRun, leave_release
-from ._request import OwnRequest, caller
+from ._holding.own_run import OwnRun, leave_release
+from ._holding.request import OwnRequest, caller
+from ._process.log import WARNING, log
 from ._run import FINISHED, ON_ANSWER, Patience
 
 
@@ -123,8 +123,8 @@ class Lock:
             turn._run.release(FINISHED, None, patience)
 
     async def __aenter__(self) -> "Lock":
-        from ._awaiting import await_event
-        from ._off_loop import CallQueue
+        from ._event_loop.awaiting import await_event
+        from ._event_loop.off_loop import CallQueue
         request = self._request()
         if not request.is_prepared():
             await CallQueue().ask(request.prepare)
@@ -143,7 +143,7 @@ class Lock:
         return self
 
     async def __aexit__(self, _: object, cause: Any, __: object) -> None:
-        from ._awaiting import await_release
+        from ._event_loop.awaiting import await_release
         turn = self._end_turn()
         with turn.ending(cause):
             if isinstance(cause, GeneratorExit):

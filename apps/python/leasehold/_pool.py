@@ -14,12 +14,12 @@ from typing import Any, Iterable, Iterator
 
 from . import _hooks as hooks
 from ._errors import Error, LeaseLost, Unavailable, error
-from ._green import is_readable, wait_and_close
 from ._hold import Hold
-from ._main_guard import is_repeating_script, missing_guard
+from ._process.green import is_readable, wait_and_close
+from ._process.main_guard import is_repeating_script, missing_guard
+from ._process.signals import Handler
 from ._run import (ABANDONED, FINISHED, FOR_EVER, ON_ANSWER, ON_LOSS, ON_STOP,
                    RETIRED, RETURNED, Grant, Patience, Prior, Request, Step)
-from ._signals import Handler
 
 # How long to wait for the pool to recreate a socket that a cleaner of /tmp has
 # removed.

@@ -9,8 +9,8 @@ from typing import Any, Iterator
 
 import pytest
 
-from ._client import SINGLE_MOUNT, sqlite_url
-from ._redirect import Redirect
+from ._holding.client import SINGLE_MOUNT, sqlite_url
+from ._testing.redirect import Redirect
 from .testing import Store, variables
 
 # A module may open a store when it is imported, and a thread may outlive its

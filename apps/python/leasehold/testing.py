@@ -10,11 +10,11 @@ from pathlib import Path
 from typing import Any, Iterator
 from urllib.parse import quote
 
-from ._client import SINGLE_MOUNT, sqlite_url
-from ._django_store import clear_table, url_of_test_database
 from ._errors import error
+from ._holding.client import SINGLE_MOUNT, sqlite_url
 from ._leases import Leases
-from ._redirect import Event, Redirect
+from ._testing.django_store import clear_table, url_of_test_database
+from ._testing.redirect import Event, Redirect
 
 __all__ = ["Store"]
 

@@ -54,7 +54,8 @@ class HolderTest(worlds.ProgramTest):
     def allow_slow_answers(self):
         """Raises the limit for reading `job.state`, which a busy machine would
         exceed."""
-        self.enterContext(mock.patch("leasehold._state.BRIEF_SECONDS", LONG))
+        self.enterContext(
+            mock.patch("leasehold._checkpoints.state.BRIEF_SECONDS", LONG))
 
     def open(self, **options):
         return self.enterContext(leasehold.open(self.world.url, **options))

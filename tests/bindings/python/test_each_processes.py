@@ -139,7 +139,8 @@ class Processes(HolderTest):
                     ({"ended": workers}, workers))
 
     def test_term_releases_the_lease_although_a_call_outlasts_the_grace(self):
-        self.world.write("sitecustomize.py", "import leasehold._term as x\n"
+        self.world.write("sitecustomize.py",
+                         "import leasehold._holding.term as x\n"
                          "x.SPARED_SHARE = 0.001")
         variables = self.environment()
         variables["PYTHONPATH"] += f":{self.world.folder}"

@@ -24,8 +24,8 @@ import sqlalchemy
 import worlds
 from django.db import transaction
 from holders import LONG, HolderTest, meanwhile
-from leasehold._calls import to_end
-from leasehold._transaction import Call
+from leasehold._checkpoints.transaction import Call
+from leasehold._steps.calls import to_end
 from leasehold.testing import Store
 from playhouse import db_url
 from sqlalchemy.ext.asyncio import AsyncSession, create_async_engine
@@ -435,7 +435,7 @@ class WriteLock(WithTable):
             ends.append(job.window_left + time.monotonic())
 
         ends = []
-        with mock.patch("leasehold._turns.RENEWAL_SHARE", 0), \
+        with mock.patch("leasehold._steps.turns.RENEWAL_SHARE", 0), \
                 self.open(ttl=3600).hold("w") as job:
             first_end = time.monotonic() + job.window_left
             time.sleep(0.2)

@@ -214,7 +214,7 @@ class OnSqlite(HolderTest):
                 import multiprocessing
                 def work():
                     leases = leasehold.open()
-                    library = leasehold._library.library()
+                    library = leasehold._native.library.library()
                     library.leasehold_await_releases = lambda: print("awaits")
                     try:
                         leases.lock("w", timeout=0.01).__enter__()
@@ -261,7 +261,7 @@ asyncio.run(main())""")
             self.output_of(patch + FEW_DESCRIPTORS + """
 import importlib, threading
 leases, served = leasehold.open("memory:"), []
-leasehold._green.yield_to_others = None
+leasehold._process.green.yield_to_others = None
 def take(block):
     with block:
         served.append(True)

@@ -19,8 +19,8 @@ def in_child(target=int):
 """
 
 SHORT_WAITS = """
-leasehold._request.IMPORT_LOCK_SECONDS = 0.2
-leasehold._request.IMPORT_JOB_SECONDS = 0.2
+leasehold._holding.request.IMPORT_LOCK_SECONDS = 0.2
+leasehold._holding.request.IMPORT_JOB_SECONDS = 0.2
 """
 
 GUARD = 'work under `if __name__ == "__main__":`'

@@ -6,7 +6,7 @@ import threading
 import unittest
 
 from holders import LONG, HolderTest
-from leasehold._off_loop import CallQueue
+from leasehold._event_loop.off_loop import CallQueue
 
 CALLS = 100
 

@@ -152,8 +152,9 @@ class Processes(HolderTest):
         self.assertEqual(process.returncode, 0)
 
     def test_a_second_interrupt_ends_all_waits(self):
-        process = self.holder("leasehold._own_run.CLEANUP_SECONDS = 60",
-                              inside="raise KeyboardInterrupt")
+        process = self.holder(
+            "leasehold._holding.own_run.CLEANUP_SECONDS = 60",
+            inside="raise KeyboardInterrupt")
         with self.outage():
             self.end_block(process)
             self.interrupt(process)
@@ -173,7 +174,7 @@ class Processes(HolderTest):
             import asyncio
             signal.signal(signal.SIGINT, signal.default_int_handler)
             leases = leasehold.open(**{OPTIONS})
-            leasehold._own_run.CLEANUP_SECONDS = 60
+            leasehold._holding.own_run.CLEANUP_SECONDS = 60
             async def main():
                 async with leases.lead("w") as job:
                     print("holding")
@@ -192,7 +193,7 @@ class Processes(HolderTest):
             import multiprocessing
             def work(line=os.dup(0)):
                 leases = leasehold.open(**{OPTIONS})
-                leasehold._own_run.CLEANUP_SECONDS = 0.1
+                leasehold._holding.own_run.CLEANUP_SECONDS = 0.1
                 with leases.lead("w"):
                     print("holding")
                     os.read(line, 1)

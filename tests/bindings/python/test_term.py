@@ -111,7 +111,7 @@ class Term(HolderTest):
 
     def test_term_during_the_request_leaves_no_lease(self):
         self.assertEqual(self.start("""
-            call = leasehold._library.call
+            call = leasehold._native.library.call
             def call_and_stop(name, *arguments, **more):
                 call(name, *arguments, **more)
                 if name == "leasehold_request":
@@ -119,7 +119,7 @@ class Term(HolderTest):
                         pass
                     signal.raise_signal(signal.SIGTERM)
             other = leasehold.open()
-            leasehold._library.call = call_and_stop
+            leasehold._native.library.call = call_and_stop
             with leasehold.open(ttl=600).hold("w", grace=600):
                 pass
             """).wait(LONG), -signal.SIGTERM)

@@ -143,7 +143,7 @@ class Sqlite(AnyDriver, HolderTest):
         with open("/proc/self/maps") as maps:
             file = next(x.split()[-1] for x in maps if "libsqlite3" in x)
         copy = shutil.copy(file, self.world.folder)
-        forget = leasehold._sqlite.has_two_copies.cache_clear
+        forget = leasehold._native.sqlite.has_two_copies.cache_clear
         forget()
         self.addCleanup(forget)
         with self.leases.hold("w") as job:
