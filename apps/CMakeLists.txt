@@ -8,8 +8,7 @@ target_include_directories(leasehold_process PUBLIC
   "${CMAKE_CURRENT_SOURCE_DIR}")
 target_link_libraries(leasehold_process
   PUBLIC leasehold::backends Threads::Threads
-  PRIVATE Boost::headers fmt::fmt nlohmann_json::nlohmann_json
-          leasehold_warnings)
+  PRIVATE Boost::headers nlohmann_json::nlohmann_json leasehold_warnings)
 
 # One runs for each command, so it is small: no C++ library, and static where
 # that is possible.
@@ -45,7 +44,7 @@ target_compile_definitions(leasehold_app PUBLIC
   LEASEHOLD_VERSION="${PROJECT_VERSION}" LEASEHOLD_BUILT_ON_CAF="${CAF_VERSION}")
 target_link_libraries(leasehold_app
   PUBLIC leasehold_process leasehold_actors_base leasehold_network_base
-         leasehold_config fmt::fmt
+         leasehold_config
   PRIVATE leasehold::tls CLI11::CLI11 nlohmann_json::nlohmann_json
           prometheus-cpp::core Microhttpd::microhttpd leasehold_warnings)
 

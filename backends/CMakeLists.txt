@@ -31,6 +31,9 @@ leasehold_add_component(backends
 target_include_directories(leasehold_backends SYSTEM PRIVATE
   "$<TARGET_PROPERTY:Boost::headers,INTERFACE_INCLUDE_DIRECTORIES>")
 set_source_files_properties(${core_sources} PROPERTIES UNITY_GROUP core_all)
+# The formatter is large, so only a program that calls it shall link it.
+set_source_files_properties(leasehold/support/format.cpp PROPERTIES
+  SKIP_UNITY_BUILD_INCLUSION ON)
 leasehold_unit_flags(leasehold_backends "${LEASEHOLD_HOT_FLAGS}" core)
 
 leasehold_add_component(schedule

@@ -47,7 +47,7 @@ if(LEASEHOLD_BUILD_APPS OR LEASEHOLD_BUILD_TESTS OR LEASEHOLD_BUILD_EXAMPLES)
   list(APPEND required CAF::io nlohmann_json::nlohmann_json OpenSSL::SSL)
 endif()
 if(LEASEHOLD_BUILD_APPS OR LEASEHOLD_BUILD_TESTS)
-  list(APPEND required CLI11::CLI11 fmt::fmt Microhttpd::microhttpd
+  list(APPEND required CLI11::CLI11 Microhttpd::microhttpd
     prometheus-cpp::core yaml-cpp::yaml-cpp)
 endif()
 if(LEASEHOLD_BUILD_TESTS OR LEASEHOLD_BUILD_EXAMPLES)

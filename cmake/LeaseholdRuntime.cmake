@@ -38,7 +38,7 @@ function(leasehold_find_system_runtime result)
     list(SORT files COMPARE NATURAL)
     list(GET files 0 oldest)
     set(dependencies)
-    foreach(target CAF::core Cctz::cctz fmt::fmt prometheus-cpp::core SOCI::core
+    foreach(target CAF::core Cctz::cctz prometheus-cpp::core SOCI::core
         yaml-cpp::yaml-cpp)
       if(TARGET ${target})
         list(APPEND dependencies ${target})
@@ -76,9 +76,10 @@ block(PROPAGATE CMAKE_BUILD_RPATH CMAKE_INSTALL_RPATH)
     leasehold_find_system_runtime(system)
     if(archive AND system AND NOT LEASEHOLD_SANITIZE)
       # The linker reads this script for -lstdc++. It takes from the archive
-      # only what is still undefined.
+      # only what is still undefined. std::format also needs a function that the
+      # system's libgcc_s may lack, so libgcc.a comes before that.
       file(CONFIGURE OUTPUT runtime/system/libstdc++.so
-        CONTENT [[GROUP("@system@" "@archive@")]] @ONLY)
+        CONTENT [[GROUP("@system@" "@archive@" -lgcc)]] @ONLY)
       add_library(leasehold_newer_functions OBJECT EXCLUDE_FROM_ALL
         apps/libraries/newer_functions.cpp)
       target_compile_features(leasehold_newer_functions PRIVATE cxx_std_23)

@@ -108,9 +108,9 @@ class Versions(unittest.TestCase):
 
     def test_who_has_no_caf_is_told_where_to_get_it(self):
         output = self.refusal("-DCMAKE_DISABLE_FIND_PACKAGE_CAF=ON",
-                              "-DCMAKE_DISABLE_FIND_PACKAGE_fmt=ON")
-        for text in (WANTED_CAF, "fmt 8.0 or later", "github.com/actor-",
-                     "apt install libcaf-dev libfmt-dev\n",
+                              "-DCMAKE_DISABLE_FIND_PACKAGE_CLI11=ON")
+        for text in (WANTED_CAF, "CLI11 2.1 or later", "github.com/actor-",
+                     "apt install libcaf-dev libcli11-dev\n",
                      "-D CMAKE_PREFIX_PATH=", "variable CMAKE_PREFIX_PATH"):
             self.assertIn(text, output)
 
@@ -122,7 +122,7 @@ class Versions(unittest.TestCase):
 
     def test_one_error_names_all_libraries_that_are_too_old(self):
         output = self.refusal(
-            self.package("fmt", "7.1.3", "fmt::fmt"),
+            self.package("CLI11", "1.9.1", "CLI11::CLI11"),
             self.package("yaml-cpp", "0.6.3", "yaml-cpp"),
             self.header("MICROHTTPD", "microhttpd.h",
                         "#define MHD_VERSION 0x00097000"),
@@ -133,7 +133,7 @@ class Versions(unittest.TestCase):
             self.header("SQLite3", "sqlite3.h",
                         '#define SQLITE_VERSION "3.31.1"'),
             self.header("SOCI_MYSQL", "mysql.h", ""))
-        for text in ("fmt 8.0 or later (found 7.1.3 ",
+        for text in ("CLI11 2.1 or later (found 1.9.1 ",
                      "yaml-cpp 0.7 or later (found 0.6.3 ",
                      "libmicrohttpd 0.9.74 or later (found 0.9.70 ",
                      "hiredis 0.14 or later (found 0.13 ",

@@ -26,7 +26,6 @@ THIRD_PARTY = {
     "CLI/": (["apps"], True),
     "microhttpd.h": (["apps"], False),
     "prometheus/": (["apps"], False),
-    "fmt/": (["apps"], True),
     "nlohmann/": (["apps", "backends"], True),
     "openssl/": (["backends"], False),
     "caf/": (["actors"], True),

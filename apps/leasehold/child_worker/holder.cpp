@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/child_worker/holder.hpp"
 
-#include <fmt/format.h>
+#include "leasehold/support/format.hpp"
+
 #include <pwd.h>
 #include <unistd.h>
 
@@ -9,10 +10,10 @@ namespace leasehold::app {
 
 std::string operator_name() {
   auto* user = getpwuid(getuid());
-  return fmt::format("{}@{}",
-                     user == nullptr ? std::to_string(getuid())
-                                     : std::string{user->pw_name},
-                     internal::host_name());
+  return formatted("{}@{}",
+                   user == nullptr ? std::to_string(getuid())
+                                   : std::string{user->pw_name},
+                   internal::host_name());
 }
 
 } // namespace leasehold::app

@@ -8,12 +8,12 @@
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/fleet.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/records.hpp"
 
 #include <CLI/CLI.hpp>
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <string_view>
@@ -32,7 +32,7 @@ struct candidates {
 
   void add(std::string_view value, std::string_view text = {}) {
     if (value.starts_with(typed))
-      lines += fmt::format("{}\t{}\n", value, text.substr(0, text.find('\n')));
+      lines += formatted("{}\t{}\n", value, text.substr(0, text.find('\n')));
   }
 };
 

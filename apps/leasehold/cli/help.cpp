@@ -2,12 +2,11 @@
 #include "leasehold/cli/help.hpp"
 
 #include "leasehold/cli/words.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/table.hpp"
 
 #include <CLI/CLI.hpp>
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <set>
 
@@ -62,14 +61,14 @@ std::string names_in_help(const std::set<CLI::Option*>& options) {
   for (auto* x : options)
     names.insert(x->nonpositional() ? x->get_name()
                                     : internal::to_upper(x->get_name()));
-  return fmt::format("{}", fmt::join(names, " or "));
+  return internal::join(names, " or ");
 }
 
 /// Formats a name and its description in two columns. A name that is too long
 /// for its column gets a line of its own.
 std::string help_entry(const std::string& name, const std::string& text) {
   const std::string margin(26, ' ');
-  auto head = fmt::format("  {:<22}  ", name);
+  auto head = formatted("  {:<22}  ", name);
   return head.size() > margin.size()
            ? "  " + name + '\n' + fill_lines(text, margin, margin)
            : fill_lines(text, head, margin);
@@ -111,7 +110,7 @@ std::string make_help(const CLI::App& app) {
   if (auto selected = app.get_subcommands(); !selected.empty())
     return make_help(*selected.front());
   auto notes = notes_of(app);
-  return fmt::format(
+  return formatted(
     "{}\nUsage: {}{}\n\n{}\n{}{}\n{}{}Manual: man leasehold\n",
     fill_lines(app.get_description() + '.'), path_of(app), arguments_of(app),
     examples_of(app), help_of_commands(app), help_of_options(app),

@@ -2,10 +2,10 @@
 #include "leasehold/cli/help.hpp"
 #include "leasehold/cli/words.hpp"
 #include "leasehold/config_text/config_text.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
@@ -102,20 +102,20 @@ std::string options(const CLI::App& cmd, bool positional) {
     if (x->get_positional() == positional
         && (cmd.get_parent() == nullptr || x != cmd.get_help_ptr()))
       result
-        += fmt::format(".TP\n\\fB{}\\fI{}{}\\fR\n{}\n", escaped(flags_of(*x)),
-                       positional ? "" : " ", escaped(placeholder_of(*x)),
-                       escaped(description_of(*x)));
+        += formatted(".TP\n\\fB{}\\fI{}{}\\fR\n{}\n", escaped(flags_of(*x)),
+                     positional ? "" : " ", escaped(placeholder_of(*x)),
+                     escaped(description_of(*x)));
   return result;
 }
 
 std::string command(const CLI::App& cmd) {
   auto path = escaped(path_of(cmd));
   auto children = cmd.get_subcommands({});
-  auto result = fmt::format(".SS {}\n{}.\n", path.substr(path.find(' ') + 1),
-                            escaped(cmd.get_description()));
+  auto result = formatted(".SS {}\n{}.\n", path.substr(path.find(' ') + 1),
+                          escaped(cmd.get_description()));
   if (children.empty())
     result
-      += fmt::format(".PP\n\\fB{}\\fR{}\n", path, escaped(arguments_of(cmd)));
+      += formatted(".PP\n\\fB{}\\fR{}\n", path, escaped(arguments_of(cmd)));
   result += options(cmd, true) + options(cmd, false);
   if (auto notes = notes_of(cmd); !notes.empty())
     result += ".PP\n" + paragraphs(notes);
@@ -130,8 +130,7 @@ template <class Entries>
 std::string list_of(const Entries& entries) {
   std::string result;
   for (auto& [name, text] : entries)
-    result
-      += fmt::format(".TP\n\\fB{}\\fR\n{}\n", escaped(name), escaped(text));
+    result += formatted(".TP\n\\fB{}\\fR\n{}\n", escaped(name), escaped(text));
   return result;
 }
 
@@ -160,7 +159,7 @@ std::string make_manual(const CLI::App& app) {
   std::string group;
   for (auto* cmd : app.get_subcommands({})) {
     if (std::exchange(group, cmd->get_group()) != cmd->get_group())
-      result += fmt::format(".SH COMMANDS: {}\n", internal::to_upper(group));
+      result += formatted(".SH COMMANDS: {}\n", internal::to_upper(group));
     result += command(*cmd);
   }
   return result + ".SH EXIT STATUS\n" + list_of(exit_codes)
@@ -198,9 +197,9 @@ std::string make_configuration_manual() {
     // The options that pools and elections share are listed only once, under
     // `defaults`.
     if (!overrides_default(decl.path))
-      result += fmt::format(".TP\n\\fB{}\\fR{}\n{}\n.br\n{}\n",
-                            escaped(decl.path), decl.restart ? " *" : "",
-                            escaped(decl.help), escaped(facts_of(decl)));
+      result += formatted(".TP\n\\fB{}\\fR{}\n{}\n.br\n{}\n",
+                          escaped(decl.path), decl.restart ? " *" : "",
+                          escaped(decl.help), escaped(facts_of(decl)));
   return result
          + ".PP\n"
            "Each pool and election can override the options under defaults.\n"

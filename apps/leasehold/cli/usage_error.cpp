@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/cli/words.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/nearest.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 
 #include <CLI/CLI.hpp>
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <array>
@@ -28,7 +27,7 @@ std::string did_you_mean(const std::vector<std::string>& known,
                          const std::string& typed,
                          const std::string& otherwise) {
   auto near = internal::nearest(known, typed);
-  return near.empty() ? otherwise : fmt::format("did you mean \"{}\"?", near);
+  return near.empty() ? otherwise : formatted("did you mean \"{}\"?", near);
 }
 
 struct synonym {
@@ -85,7 +84,7 @@ std::string explain_unknown_command(const parsed_words& at,
            "break WORK ends the lease of a holder that is gone";
   for (auto& [path, meant, names] : synonyms)
     if (path == at.path && std::ranges::count(names, typed) > 0)
-      return fmt::format("did you mean \"{}\"?", meant);
+      return formatted("did you mean \"{}\"?", meant);
   return did_you_mean(known, typed, otherwise);
 }
 
@@ -96,11 +95,11 @@ std::string explain_positional(const parsed_words& at,
     return {};
   auto word = shell_word(words[at.first_positional]);
   if (at.path == "status ")
-    return fmt::format("status queries a running pool and takes no work ID; to "
-                       "see a lease, use: leasehold show {}",
-                       word);
+    return formatted("status queries a running pool and takes no work ID; to "
+                     "see a lease, use: leasehold show {}",
+                     word);
   if (at.path == "checkpoint put " && !at.values.contains("--expect-token"))
-    return fmt::format(
+    return formatted(
       "checkpoint put stores its standard input; use: echo {} | leasehold "
       "checkpoint put\n"
       "  or, from outside a run, give a work ID and its --expect-token",
@@ -148,7 +147,7 @@ std::string explain_mistake(CLI::App& app,
                             const std::vector<std::string>& words,
                             const CLI::ParseError& err) {
   auto at = read_words(app, words);
-  auto hint = fmt::format("see leasehold {}--help", at.path);
+  auto hint = formatted("see leasehold {}--help", at.path);
   if (!at.unknown_option.empty()) {
     if (at.command->get_name() == "lock" && is_flock_option(at.unknown_option))
       hint = "lock has only flock's -w, -n, -E and --shared";
@@ -160,27 +159,27 @@ std::string explain_mistake(CLI::App& app,
     else if (at.unknown_option.starts_with("--"))
       hint = did_you_mean(option_names(at), at.unknown_option, hint);
     else if (auto name = long_name(at); !name.empty())
-      hint = fmt::format("did you mean \"{}\"?", name);
+      hint = formatted("did you mean \"{}\"?", name);
     else if (at.command != &app
              && (at.positionals == 0 || !takes_command(*at.command)))
-      hint = fmt::format("if that is not an option, write: leasehold {}-- {}{}",
-                         at.path, at.unknown_option,
-                         takes_command(*at.command) ? " -- COMMAND..." : "");
-    return fmt::format("unknown option \"{}\"; {}", at.unknown_option, hint);
+      hint = formatted("if that is not an option, write: leasehold {}-- {}{}",
+                       at.path, at.unknown_option,
+                       takes_command(*at.command) ? " -- COMMAND..." : "");
+    return formatted("unknown option \"{}\"; {}", at.unknown_option, hint);
   }
   auto commands = at.command->get_subcommands({})
                   | std::views::transform(&CLI::App::get_name)
                   | std::ranges::to<std::vector>();
   if (!at.unknown_command.empty())
-    return fmt::format("unknown command \"{}{}\"; {}", at.path,
-                       at.unknown_command,
-                       explain_unknown_command(at, commands, hint));
+    return formatted("unknown command \"{}{}\"; {}", at.path,
+                     at.unknown_command,
+                     explain_unknown_command(at, commands, hint));
   if (!commands.empty() && at.command != &app)
-    return fmt::format("{}needs one of {}; {}", at.path,
-                       fmt::join(commands, ", "), hint);
+    return formatted("{}needs one of {}; {}", at.path,
+                     internal::join(commands, ", "), hint);
   if (auto why = explain_positional(at, words); !why.empty())
     return why;
-  return fmt::format("{}; {}", message_of(err), hint);
+  return formatted("{}; {}", message_of(err), hint);
 }
 
 } // namespace leasehold::app

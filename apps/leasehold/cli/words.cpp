@@ -2,10 +2,10 @@
 #include "leasehold/cli/words.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <charconv>
@@ -22,9 +22,9 @@ std::string number_problem(std::string& text) {
   auto* end = text.data() + text.size();
   auto got = std::from_chars(text.data(), end, number);
   if (got.ec == std::errc::result_out_of_range)
-    return fmt::format("{} is too large", internal::printable(text));
+    return formatted("{} is too large", internal::printable(text));
   if (got.ec != std::errc{} || got.ptr != end)
-    return fmt::format("{} is not a whole number", internal::printable(text));
+    return formatted("{} is not a whole number", internal::printable(text));
   // CLI11 would read a leading zero as octal.
   text = std::to_string(number);
   return {};
@@ -109,7 +109,7 @@ std::string explain_empty_value(CLI::App& app,
   auto at = read_words(app, words);
   for (auto& [name, value] : at.values)
     if (value.empty() && !is_number(*find_option(at, name)))
-      return fmt::format("{} \"\" is empty; give it a value or omit it", name);
+      return formatted("{} \"\" is empty; give it a value or omit it", name);
   return {};
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
 #include "leasehold/session/token_jump.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 
 namespace leasehold::app {
@@ -20,26 +21,25 @@ int jump_tokens(const globals& flags, const std::int64_t& by) {
     auto last
       = std::max(table.last_token(), survey_records(source).highest_token);
     if (last >= internal::implausible_token)
-      refuse_store(fmt::format("its counter is at {}, which is close to the "
-                               "maximum; correct it if it was set by accident",
-                               last));
+      refuse_store(formatted("its counter is at {}, which is close to the "
+                             "maximum; correct it if it was set by accident",
+                             last));
     auto target = by != 0 ? last + by
                           : internal::jump_after_restore(last, first.now_us,
                                                          table.runs_ahead());
     if (constexpr auto exact = std::int64_t{1} << 53;
         last < exact && target >= exact)
       fail(exit_code::usage,
-           fmt::format("token {} would be too large for the numbers of JSON; "
-                       "choose a smaller --by",
-                       target));
+           formatted("token {} would be too large for the numbers of JSON; "
+                     "choose a smaller --by",
+                     target));
     table.raise_tokens(target);
     if (table.last_token() < target)
       refuse_store("its counter of tokens is missing; run `leasehold schema "
                    "apply`, and repeat this command");
-    print_result(
-      flags, {{"jumped_by", target - last}, {"last_token", target}},
-      fmt::format("store {}: tokens jump by {}; the next is above {}",
-                  source.display(), target - last, target));
+    print_result(flags, {{"jumped_by", target - last}, {"last_token", target}},
+                 formatted("store {}: tokens jump by {}; the next is above {}",
+                           source.display(), target - last, target));
     // Warn if the store has no records: on Redis and etcd, a mistyped table
     // name in the URL causes no error, and looks like an empty table.
     if (first.rows.empty() && !flags.quiet)

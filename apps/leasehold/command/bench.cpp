@@ -3,6 +3,7 @@
 #include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/process/interrupt.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/table.hpp"
 
 #include <algorithm>
@@ -34,10 +35,10 @@ void check_prefix(const backend::store_source& source,
   require_ok(source, got);
   if (!got.rows.empty())
     fail(exit_code::refused,
-         fmt::format("{} already contains {}, which bench must not touch; "
-                     "choose another --prefix or omit it",
-                     source.display(),
-                     internal::printable(got.rows.front().work_id)));
+         formatted("{} already contains {}, which bench must not touch; "
+                   "choose another --prefix or omit it",
+                   source.display(),
+                   internal::printable(got.rows.front().work_id)));
 }
 
 std::vector<load_kind> kinds_of(const std::vector<std::string>& operations) {
@@ -98,10 +99,10 @@ void print_figures(const std::vector<load_figures>& all,
   }
   text_rows lines{{"OPERATION", "PER SECOND", "P50", "P99", "MAX", "FAILED"}};
   auto time = [](duration x) {
-    return fmt::format("{:.2f} ms", static_cast<double>(x.count()) / 1000);
+    return formatted("{:.2f} ms", static_cast<double>(x.count()) / 1000);
   };
   for (auto& x : all)
-    lines.push_back({x.operation, fmt::format("{:.0f}", rate(x)),
+    lines.push_back({x.operation, formatted("{:.0f}", rate(x)),
                      time(percentile(x, 0.5)), time(percentile(x, 0.99)),
                      time(percentile(x, 1)), std::to_string(x.failed)});
   print_table(lines, !flags.no_headers);
@@ -115,8 +116,8 @@ int bench(const globals& flags, const bench_options& options) {
   load.leases = std::max(load.leases, load.callers * load.batch);
   if (load.leases > most_leases)
     fail(exit_code::usage,
-         fmt::format("--callers {} times --batch {} is more than {} leases",
-                     load.callers, load.batch, most_leases));
+         formatted("--callers {} times --batch {} is more than {} leases",
+                   load.callers, load.batch, most_leases));
   load.holder_id = default_holder();
   if (load.prefix.empty())
     load.prefix = "leasehold-bench/" + load.holder_id + '/';
@@ -132,7 +133,7 @@ int bench(const globals& flags, const bench_options& options) {
     if (!got.why.ok())
       code = report(source, got.why.code, got.why.also, got.why.detail);
     if (got.left_behind > 0)
-      print_diagnostic(fmt::format(
+      print_diagnostic(formatted(
         "{} leases could not be deleted and will lapse; to "
         "see them: leasehold list {}{}",
         got.left_behind, shell_word(load.prefix), store_flags(flags)));

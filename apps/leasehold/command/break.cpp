@@ -6,6 +6,7 @@
 #include "leasehold/fleet/line_records.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/process/at_work.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/shared_holder.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/unit/past.hpp"
@@ -86,7 +87,7 @@ backend::listing await_end(found_lease& found, const globals& flags,
     if (std::chrono::steady_clock::now() > until && got.code != ec::none)
       return got;
     if (!std::exchange(waited, true) && !flags.quiet)
-      print_diagnostic(fmt::format(
+      print_diagnostic(formatted(
         "{} may still be running, for up to {}; waiting for it to stop",
         fleet::holder_in_words(before.holder_id), internal::approximate(left)));
     std::this_thread::sleep_for(pause);
@@ -150,14 +151,14 @@ int break_lease(const globals& flags, const break_options& options) {
   require_token(flags, found, options.number);
   if (x.exit != exit_mode::none)
     fail(exit_code::no,
-         fmt::format("{} is {} in {}; there is nothing to break",
-                     internal::printable(x.work_id), describe_lease(x, now),
-                     found.source.display()));
+         formatted("{} is {} in {}; there is nothing to break",
+                   internal::printable(x.work_id), describe_lease(x, now),
+                   found.source.display()));
   auto holder = fleet::holder_in_words(x.holder_id);
   auto work = internal::printable(x.work_id);
   auto store = found.source.display();
-  confirm(flags, fmt::format("{} in {} is {}; this will revoke the lease of {}",
-                             work, store, describe_lease(x, now), holder));
+  confirm(flags, formatted("{} in {} is {}; this will revoke the lease of {}",
+                           work, store, describe_lease(x, now), holder));
   auto left = std::max(duration{x.expires_us - now}, duration{0});
   // Keep others out for longer than the time that was left, since a renewal may
   // be in flight. The store caps the time at the actual expiry.
@@ -188,14 +189,14 @@ int break_lease(const globals& flags, const break_options& options) {
   // Without --wait, only the readers that are commands on this machine are
   // known to have ended.
   if (internal::is_joint_holder(x.holder_id))
-    print_stderr(fmt::format(
+    print_stderr(formatted(
       "The {} of {} {}.",
       internal::is_shared_holder(x.holder_id) ? "readers" : "holders of places",
       work,
       options.waits ? "have stopped"
                     : "may be running until their next renewal"));
   else
-    print_stderr(fmt::format(
+    print_stderr(formatted(
       "{} {}; its writes under token {} are refused from now on.\n"
       "The next holder of {} sees the previous exit as expired{}.",
       holder, waited ? "has stopped" : "may still be running", x.number, work,

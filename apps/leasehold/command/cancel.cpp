@@ -4,6 +4,7 @@
 #include "leasehold/process/interrupt.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/store/entities.hpp"
+#include "leasehold/support/format.hpp"
 
 namespace leasehold::app {
 
@@ -19,11 +20,11 @@ void tell_cancelled(const std::string& work_id,
   auto due = got.due_us == 0 ? "" : " due at " + internal::due_text(got.due_us);
   print_stderr(
     got.holder_id.empty()
-      ? fmt::format("cancelled the run of {}{}; it is not tried again",
-                    internal::printable(work_id), due)
-      : fmt::format("stopped the run of {}{} on {}; it is not tried again",
-                    internal::printable(work_id), due,
-                    internal::printable(got.holder_id)));
+      ? formatted("cancelled the run of {}{}; it is not tried again",
+                  internal::printable(work_id), due)
+      : formatted("stopped the run of {}{} on {}; it is not tried again",
+                  internal::printable(work_id), due,
+                  internal::printable(got.holder_id)));
 }
 
 int cancel_unit(const globals& flags, const cancel_options& options) {
@@ -51,10 +52,10 @@ int cancel_unit(const globals& flags, const cancel_options& options) {
                            {"holder_id", text_or_null(got.holder_id)}});
   else if (!got.is_changed)
     print_diagnostic(
-      fmt::format("{} has no run to cancel, or it has just ended by "
-                  "itself; see: {}",
-                  internal::printable(request.work_id),
-                  unit_command("history", request.work_id)));
+      formatted("{} has no run to cancel, or it has just ended by "
+                "itself; see: {}",
+                internal::printable(request.work_id),
+                unit_command("history", request.work_id)));
   else if (!flags.quiet)
     tell_cancelled(request.work_id, got);
   return got.is_changed ? exit_code::ok : exit_code::no;

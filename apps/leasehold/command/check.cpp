@@ -7,6 +7,7 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/store/entities.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/threads.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/runs.hpp"
@@ -15,7 +16,6 @@
 #include "leasehold/unit/judge.hpp"
 #include "leasehold/unit/lateness.hpp"
 
-#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -87,8 +87,8 @@ public:
     warn_ = read("--warn", options.warn);
     if (within_.count() != 0 && warn_ >= within_)
       fail(exit_code::usage,
-           fmt::format("--warn {} must be shorter than --within {}",
-                       options.warn, options.within));
+           formatted("--warn {} must be shorter than --within {}", options.warn,
+                     options.within));
   }
 
   void take(const fleet::unit_report& x, const fleet::view& all,
@@ -200,8 +200,8 @@ public:
       parts.push_back(units_text());
     parts.append_range(problems_ | std::views::take(most_named));
     if (problems_.size() > most_named)
-      parts.push_back(fmt::format("leasehold members names {} more problems",
-                                  problems_.size() - most_named));
+      parts.push_back(formatted("leasehold members names {} more problems",
+                                problems_.size() - most_named));
     return internal::join(parts, "; ") + warnings_;
   }
 
@@ -216,28 +216,28 @@ public:
     if (total() == 1)
       return texts_.at(worst).front();
     if (worst == plugin_ok)
-      return fmt::format(
+      return formatted(
         "all {} units are in order{}", total(),
-        removed_ == 0 ? "" : fmt::format(", {} of them removed", removed_));
-    return fmt::format("{} of {} units: {}{}", counts_.at(worst), total(),
-                       fmt::join(texts_.at(worst), " / "),
-                       counts_.at(worst) > most_named ? " / ..." : "");
+        removed_ == 0 ? "" : formatted(", {} of them removed", removed_));
+    return formatted("{} of {} units: {}{}", counts_.at(worst), total(),
+                     internal::join(texts_.at(worst), " / "),
+                     counts_.at(worst) > most_named ? " / ..." : "");
   }
 
   /// The performance data of a Nagios plugin.
   std::string figures() const {
     auto limit = [](duration x) {
-      return x.count() == 0 ? "" : fmt::format("{}", to_seconds(x));
+      // Without a precision, 100000 would become 1e+05.
+      return x.count() == 0 ? "" : formatted("{:.15g}", to_seconds(x));
     };
-    auto result
-      = fmt::format("units={} warning={} critical={}", total(),
-                    counts_[plugin_warning], counts_[plugin_critical]);
+    auto result = formatted("units={} warning={} critical={}", total(),
+                            counts_[plugin_warning], counts_[plugin_critical]);
     if (!problems_.empty())
-      result += fmt::format(" problems={}", problems_.size());
+      result += formatted(" problems={}", problems_.size());
     if (!oldest_)
       return result;
-    return fmt::format("age={:.0f}s;{};{};0 {}", to_seconds(*oldest_),
-                       limit(warn_), limit(within_), result);
+    return formatted("age={:.0f}s;{};{};0 {}", to_seconds(*oldest_),
+                     limit(warn_), limit(within_), result);
   }
 
 private:
@@ -347,8 +347,8 @@ void print_plugin_line(std::string_view word, std::string text,
                        const std::string& figures) {
   // Nagios takes the first "|" for the start of the performance data.
   std::ranges::replace(text, '|', '/');
-  print(fmt::format("LEASEHOLD {} - {}{}{}\n", word, on_one_line(text),
-                    figures.empty() ? "" : " | ", figures));
+  print(formatted("LEASEHOLD {} - {}{}{}\n", word, on_one_line(text),
+                  figures.empty() ? "" : " | ", figures));
 }
 
 int answer_unknown(std::string_view why) {
@@ -448,10 +448,10 @@ void check_all(const backend::store_source& source, const std::string& prefix,
   result.take_problems(judge, prefix.empty() || result.total() == 0);
   if (!has_work && result.total() == 0 && result.code() == plugin_ok)
     fail(exit_code::no,
-         fmt::format("store {} has no work{}", source.display(),
-                     prefix.empty()
-                       ? ""
-                       : " that starts with " + internal::printable(prefix)));
+         formatted("store {} has no work{}", source.display(),
+                   prefix.empty()
+                     ? ""
+                     : " that starts with " + internal::printable(prefix)));
 }
 
 int check_units(const globals& flags, const check_options& options) {
@@ -509,7 +509,7 @@ int run_as_plugin(const std::function<int()>& command) {
   }
   hold_messages(nullptr);
   if (code == plugin_unknown)
-    answer_unknown(fmt::format("{}", fmt::join(messages, "; ")));
+    answer_unknown(internal::join(messages, "; "));
   else
     std::ranges::for_each(messages, print_stderr);
   return std::min(finish_output(code), plugin_unknown);

@@ -4,6 +4,7 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/checkpoint/checkpoint_client.hpp"
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/records.hpp"
 
 #include <unistd.h>
@@ -54,12 +55,12 @@ process::checkpoint_result require_reply(process::checkpoint_result got) {
   auto is_outside = got.exit_code == exit_code::usage
                     && std::getenv("LEASEHOLD_SOCKET") == nullptr;
   fail(got.exit_code,
-       fmt::format("checkpoint: {}{}", got.message,
-                   is_outside
-                     ? "\n  if leasehold did start it, something like sudo has "
-                       "cleared the environment; keep the variable with: "
-                       "sudo --preserve-env=LEASEHOLD_SOCKET"
-                     : ""));
+       formatted("checkpoint: {}{}", got.message,
+                 is_outside
+                   ? "\n  if leasehold did start it, something like sudo has "
+                     "cleared the environment; keep the variable with: "
+                     "sudo --preserve-env=LEASEHOLD_SOCKET"
+                   : ""));
 }
 
 /// Reads the state to store from standard input, and fails if it exceeds
@@ -71,14 +72,14 @@ std::string read_input(std::size_t limit, bool may_be_empty,
   auto end = process::read_all(STDIN_FILENO, limit, state);
   if (end == process::read_result::failed)
     fail(exit_code::io_failed,
-         fmt::format("checkpoint: standard input cannot be read: {}; the "
-                     "previous checkpoint is unchanged",
-                     std::strerror(errno)));
+         formatted("checkpoint: standard input cannot be read: {}; the "
+                   "previous checkpoint is unchanged",
+                   std::strerror(errno)));
   if (end == process::read_result::over_limit) {
     print_diagnostic(
-      fmt::format("checkpoint: the state on standard input is larger than {} "
-                  "bytes, which is the limit; store less, or a reference to it",
-                  limit));
+      formatted("checkpoint: the state on standard input is larger than {} "
+                "bytes, which is the limit; store less, or a reference to it",
+                limit));
     if (runner != nullptr)
       runner->put(std::move(state));
     throw command_failed{exit_code::bad_data};
@@ -97,9 +98,9 @@ int put(const checkpoint_client& runner, bool may_be_empty,
   auto progress = internal::parse_progress(progress_flag);
   if (!progress && !progress_flag.empty())
     fail(exit_code::usage,
-         fmt::format("--progress {}: expected DONE/TOTAL or DONE in whole "
-                     "numbers, such as 40/5000; nothing was stored",
-                     internal::printable(progress_flag)));
+         formatted("--progress {}: expected DONE/TOTAL or DONE in whole "
+                   "numbers, such as 40/5000; nothing was stored",
+                   internal::printable(progress_flag)));
   // Ask the runner before reading the input, so that endless input or a run
   // that is over fails early.
   auto limit = require_reply(runner.window()).max_state_bytes;
@@ -139,7 +140,7 @@ int show_window(const globals& flags) {
                            {"stop_requested", got.stop_requested},
                            {"stop_reason", text_or_null(got.stop_reason)}});
   else
-    print(fmt::format("{:.3f}\n", to_seconds(got.window_left)));
+    print(formatted("{:.3f}\n", to_seconds(got.window_left)));
   return got.stop_requested ? exit_code::no : exit_code::ok;
 }
 
@@ -178,7 +179,7 @@ void check_put(const globals& flags, const found_lease& found,
   require_token(flags, found, options.number, options.holder);
   if (state_of(x, now) == "held" && options.holder.empty())
     fail(exit_code::refused,
-         fmt::format(
+         formatted(
            "{} is {}, and its next checkpoint would overwrite this\n  stop the "
            "holder first, break the lease, or override with --holder {}",
            internal::printable(x.work_id), describe_lease(x, now),
@@ -200,7 +201,7 @@ int put_released(const globals& flags, const found_lease& found,
       + " runs afresh and its last run has succeeded, so its next run "
         "will not find this checkpoint");
   if (!flags.quiet)
-    print_stderr(fmt::format(
+    print_stderr(formatted(
       "replaced the checkpoint of {} (now token {}){}",
       internal::printable(work_id), got.number,
       got.due_us == 0 ? ""

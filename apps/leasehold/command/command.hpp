@@ -17,7 +17,6 @@
 #include "leasehold/text/quantity.hpp"
 
 #include <CLI/CLI.hpp>
-#include <fmt/format.h>
 
 #include <optional>
 #include <span>

@@ -5,6 +5,7 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/store/certificates.hpp"
 #include "leasehold/store/config_file.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/nearest.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/table.hpp"
@@ -27,7 +28,7 @@ void check_config_flags(const globals& flags, std::string_view command,
       && !is_exported("LEASEHOLD_OUTPUT", format))
     fail(
       exit_code::usage,
-      fmt::format(
+      formatted(
         "--output {}: config {} does not support this format; omit the option",
         format, command));
 }
@@ -49,10 +50,10 @@ int show_config(const globals& flags) {
     // Without its password. With a file for it, that is shown instead.
     if (path == "store.url" && !flags.store.empty())
       return {config::yaml_text(source.display()),
-              fmt::format("from {}", store_origin(flags))};
+              formatted("from {}", store_origin(flags))};
     if (path == "store.url" && settings.store.url_file.empty())
       return {config::yaml_text(source.display()),
-              fmt::format("{}:{}", flags.config, loaded.lines["store.url"])};
+              formatted("{}:{}", flags.config, loaded.lines["store.url"])};
     return {};
   };
   // Such characters are in quotes, where YAML reads their escapes.
@@ -84,9 +85,9 @@ std::string origin_of_store(const globals& flags,
     pos = loaded.lines.find("store.url-file");
   auto in_file = pos == loaded.lines.end()
                    ? flags.config
-                   : fmt::format("{}:{}", flags.config, pos->second);
+                   : formatted("{}:{}", flags.config, pos->second);
   auto giver = store_origin(flags);
-  return giver.empty() ? in_file : fmt::format("{}, not {}", giver, in_file);
+  return giver.empty() ? in_file : formatted("{}, not {}", giver, in_file);
 }
 
 int check_config(const globals& flags, const bool& connect) {
@@ -108,27 +109,27 @@ int check_config(const globals& flags, const bool& connect) {
     units += pool.work.size();
     commands += pool.source.command.empty() ? 0 : 1;
   }
-  auto text = fmt::format("{}: good; {}, {} of work", flags.config,
-                          counted(settings->pools.size(), "pool"),
-                          counted(units, "unit"));
+  auto text = formatted("{}: good; {}, {} of work", flags.config,
+                        counted(settings->pools.size(), "pool"),
+                        counted(units, "unit"));
   if (commands > 0)
     text += " plus those listed by " + counted(commands, "command");
   if (!settings->elections.empty())
     text += ", " + counted(settings->elections.size(), "election");
   else if (settings->pools.empty() && settings->network.listen.empty())
     text += " (not enough for leasehold pool)";
-  print(fmt::format("{}, store {} ({}){}\n", text, source.display(),
-                    origin_of_store(flags, loaded),
-                    connect ? ", which is reachable" : ""));
+  print(formatted("{}, store {} ({}){}\n", text, source.display(),
+                  origin_of_store(flags, loaded),
+                  connect ? ", which is reachable" : ""));
   for (auto& pool : settings->pools)
     if (auto& x = pool.schedule; !x.cron.empty())
       print(
-        fmt::format("pool {}: {}{}\n", internal::printable(pool.name),
-                    schedule_text(fleet::schedule{x.cron, x.timezone}.text(),
-                                  system_store_clock()()),
-                    x.jitter.count() == 0
-                      ? ""
-                      : "; plus up to " + internal::format_duration(x.jitter)));
+        formatted("pool {}: {}{}\n", internal::printable(pool.name),
+                  schedule_text(fleet::schedule{x.cron, x.timezone}.text(),
+                                system_store_clock()()),
+                  x.jitter.count() == 0
+                    ? ""
+                    : "; plus up to " + internal::format_duration(x.jitter)));
   return exit_code::ok;
 }
 
@@ -149,10 +150,10 @@ int explain_option(const std::string& name) {
   if (found == nullptr) {
     auto near = internal::nearest(known, name);
     fail(exit_code::usage,
-         fmt::format("unknown option {}.{}\n  `leasehold config explain` "
-                     "lists them all",
-                     internal::printable(name),
-                     near.empty() ? "" : " Did you mean " + near + "?"));
+         formatted("unknown option {}.{}\n  `leasehold config explain` "
+                   "lists them all",
+                   internal::printable(name),
+                   near.empty() ? "" : " Did you mean " + near + "?"));
   }
   print(explain(*found));
   return exit_code::ok;

@@ -3,6 +3,7 @@
 #include "leasehold/process/descriptor.hpp"
 #include "leasehold/session/store_identity.hpp"
 #include "leasehold/sql/schema.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/transfer/export_line.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 
@@ -129,16 +130,16 @@ private:
   } catch (const bad_line& e) {
 
     fail(exit_code::bad_data,
-         fmt::format("the record of {} cannot be exported: {}; correct or "
-                     "delete it in the database",
-                     internal::printable(last_id_), e.what()));
+         formatted("the record of {} cannot be exported: {}; correct or "
+                   "delete it in the database",
+                   internal::printable(last_id_), e.what()));
   }
 
   void flush() {
     bytes_ += text_.size();
     if (auto code = process::write_all(STDOUT_FILENO, text_))
       fail(exit_code::io_failed,
-           fmt::format("cannot write the export: {}", std::strerror(code)));
+           formatted("cannot write the export: {}", std::strerror(code)));
     text_.clear();
   }
 
@@ -177,9 +178,8 @@ int export_store(const globals& flags, const export_options& options) {
         out.close_store(seal, patience);
       auto count = counted(out.write_all(), "record");
       if (!flags.quiet)
-        print_stderr(fmt::format("{} exported from {}{}", count,
-                                 source.display(),
-                                 options.moves ? ", which is now sealed" : ""));
+        print_stderr(formatted("{} exported from {}{}", count, source.display(),
+                               options.moves ? ", which is now sealed" : ""));
     } catch (...) {
       if (out.has_sealed())
         print_diagnostic(source,

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
 #include "leasehold/store/entities.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/records.hpp"
 
 namespace leasehold::app {
@@ -20,20 +21,20 @@ int forget(const globals& flags, const forget_options& options) {
   require_token(flags, found, number);
   if (state_of(x, now) == "held" && x.work_id != work_id)
     fail(exit_code::not_acquired,
-         fmt::format("the entity {} is {}; try again once it has ended as "
-                     "idle, or let it call delete_entity",
-                     internal::printable(work_id), describe_lease(x, now)));
+         formatted("the entity {} is {}; try again once it has ended as "
+                   "idle, or let it call delete_entity",
+                   internal::printable(work_id), describe_lease(x, now)));
   if (state_of(x, now) == "held")
     fail(exit_code::not_acquired,
-         fmt::format("{} is {}; stop the holder or, if it is dead, run: "
-                     "leasehold break {} --expect-token {} --reason WHY{}",
-                     internal::printable(work_id), describe_lease(x, now),
-                     shell_word(as_name(work_id)), number, store_flags(flags)));
-  confirm(flags, fmt::format("{} in {} is {}; forgetting it deletes its record "
-                             "and its checkpoint ({})",
-                             internal::printable(work_id),
-                             found.source.display(), describe_lease(x, now),
-                             short_size(x.state_bytes.value_or(0))));
+         formatted("{} is {}; stop the holder or, if it is dead, run: "
+                   "leasehold break {} --expect-token {} --reason WHY{}",
+                   internal::printable(work_id), describe_lease(x, now),
+                   shell_word(as_name(work_id)), number, store_flags(flags)));
+  confirm(flags, formatted("{} in {} is {}; forgetting it deletes its record "
+                           "and its checkpoint ({})",
+                           internal::printable(work_id), found.source.display(),
+                           describe_lease(x, now),
+                           short_size(x.state_bytes.value_or(0))));
   // Read the entity's alarm before its record is deleted. If a successor sets a
   // new alarm, that has another token and is not deleted below.
   auto alarm = list_alarm(*found.session, x.work_id);
@@ -48,9 +49,8 @@ int forget(const globals& flags, const forget_options& options) {
       found.session->execute(std::vector{backend::operation::forget(marker)});
   }
   print_result(flags, {{"forgotten", to_json(x, now)}},
-               fmt::format("{} was deleted from {}",
-                           internal::printable(work_id),
-                           found.source.display()));
+               formatted("{} was deleted from {}", internal::printable(work_id),
+                         found.source.display()));
   return exit_code::ok;
 }
 

@@ -4,6 +4,7 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"
 #include "leasehold/store/entities.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/table.hpp"
 
 #include <algorithm>
@@ -113,9 +114,9 @@ int judge_handover(const fleet::handover_report& got,
     if (auto why = handover_problem(x, request, alive); !why.empty())
       problems[why].emplace_back(x.work_id);
   for (auto& [why, ids] : problems)
-    print_diagnostic(fmt::format(
+    print_diagnostic(formatted(
       "{}{}: {}", internal::printable(ids.front()),
-      ids.size() > 1 ? fmt::format(" and {} more", ids.size() - 1) : "", why));
+      ids.size() > 1 ? formatted(" and {} more", ids.size() - 1) : "", why));
   return problems.empty() ? exit_code::ok : exit_code::no;
 }
 
@@ -164,12 +165,12 @@ int hand_over_work(const globals& flags, const handover_options& options) {
     return code;
   for (auto& x : try_view(source, *session).wishes)
     if (x.kind == fleet::wish_kind::drain && x.subject == request.from)
-      print_stderr(fmt::format(
-        "{} leaves its work to others for {}, or until it restarts\n"
-        "  end that with: leasehold resume --holder {}{}",
-        internal::printable(x.subject),
-        internal::format_duration(request.drain),
-        shell_word(as_name(x.subject)), store_flags(flags)));
+      print_stderr(
+        formatted("{} leaves its work to others for {}, or until it restarts\n"
+                  "  end that with: leasehold resume --holder {}{}",
+                  internal::printable(x.subject),
+                  internal::format_duration(request.drain),
+                  shell_word(as_name(x.subject)), store_flags(flags)));
   return code;
 }
 

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/runs.hpp"
 
 #include <algorithm>
@@ -98,9 +99,9 @@ void print_runs(const globals& flags, const std::vector<unit_run>& runs,
     for (auto& [work_id, run] : runs)
       if (!run.note.output.empty() && !flags.no_headers
           && (shown.insert(work_id).second || flags.output == "wide"))
-        print(fmt::format("\nThe end of standard error of {} (token {}):\n{}\n",
-                          shown_id(work_id), run.number,
-                          quoted_lines(run.note.output)));
+        print(formatted("\nThe end of standard error of {} (token {}):\n{}\n",
+                        shown_id(work_id), run.number,
+                        quoted_lines(run.note.output)));
   }
 }
 
@@ -137,9 +138,9 @@ int show_history(const globals& flags, const history_options& options) {
       why = "it never ran, or its record was deleted\n  for all work that "
             "starts with it: leasehold history --prefix "
             + shell_word(as_name(options.work_id)) + store_flags(flags);
-    fail(exit_code::no, fmt::format("{} has no history in {}; {}",
-                                    internal::printable(options.work_id),
-                                    source.display(), why));
+    fail(exit_code::no, formatted("{} has no history in {}; {}",
+                                  internal::printable(options.work_id),
+                                  source.display(), why));
   }
   found.take(got);
   auto& runs = found.finish();
@@ -153,8 +154,8 @@ int show_history(const globals& flags, const history_options& options) {
   if (is_table && runs.empty())
     print_stderr("no runs");
   if (is_table && runs.size() < found.total)
-    print_stderr(fmt::format("the newest {} of {} runs; --limit 0 shows all",
-                             runs.size(), found.total));
+    print_stderr(formatted("the newest {} of {} runs; --limit 0 shows all",
+                           runs.size(), found.total));
   return exit_code::ok;
 }
 

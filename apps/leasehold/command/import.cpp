@@ -2,6 +2,7 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/process/descriptor.hpp"
 #include "leasehold/support/descriptor.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/transfer/importer.hpp"
 
 #include <fcntl.h>
@@ -76,10 +77,10 @@ void tell_imported(const globals& flags, const backend::store_source& source,
                 {"left_over", report.left_over.count},
                 {"deleted", report.deleted.count},
                 {"replaced_newer", report.newer.count}},
-               fmt::format("{} imported into {}", counted(records, "record"),
-                           source.display()));
+               formatted("{} imported into {}", counted(records, "record"),
+                         source.display()));
   if (!is_move && !flags.quiet)
-    print_diagnostic(fmt::format(
+    print_diagnostic(formatted(
       "this export was made without --move, so tokens jump by {}, and its "
       "store may grant the same leases; use only one of the two",
       report.jumped_by));
@@ -110,7 +111,7 @@ int import_store(const globals& flags, const import_options& options) {
   if (!file)
     fail(
       exit_code::io_failed,
-      fmt::format(
+      formatted(
         "cannot read {}: {}; name a file that `leasehold export` has written",
         name, std::strerror(errno)));
   auto source = choose_store(flags);
@@ -142,17 +143,17 @@ int import_store(const globals& flags, const import_options& options) {
         print_result(
           flags,
           {{"imported", 0}, {"moved", head.is_move}, {"rehearsed", records}},
-          fmt::format("store {}: it has taken {}, and is empty again",
-                      source.display(), counted(records, "record")));
+          formatted("store {}: it has taken {}, and is empty again",
+                    source.display(), counted(records, "record")));
       else
         tell_imported(flags, source, head.is_move, records, target.report());
     });
   } catch (const bad_line& e) {
-    print_diagnostic(fmt::format(
+    print_diagnostic(formatted(
       "{}, line {}: {}; import needs the whole output of `leasehold export`",
       name, reader ? reader->line() : 0, e.what()));
   } catch (const std::system_error& e) {
-    print_diagnostic(fmt::format("cannot read {}: {}", name, e.what()));
+    print_diagnostic(formatted("cannot read {}: {}", name, e.what()));
     code = exit_code::io_failed;
   }
   if (in && !in->seal().empty())

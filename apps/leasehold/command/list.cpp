@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/transfer/moving_store.hpp"
@@ -67,11 +68,10 @@ public:
       return;
     std::string summary;
     for (auto& [state, n] : counts_)
-      summary
-        += fmt::format("{}{} {}", summary.empty() ? ": " : ", ", n, state);
+      summary += formatted("{}{} {}", summary.empty() ? ": " : ", ", n, state);
     if (awaited_ > 0)
-      summary += fmt::format("; {} {} not run yet", awaited_,
-                             awaited_ == 1 ? "unit has" : "units have");
+      summary += formatted("; {} {} not run yet", awaited_,
+                           awaited_ == 1 ? "unit has" : "units have");
     print_stderr(counted(total_ - awaited_, "lease") + summary);
     // Paused work need not have a record.
     for (auto& wish : view_.wishes)
@@ -165,9 +165,9 @@ int print_nothing(const globals& flags, const backend::store_source& source,
   if (wants_document(flags))
     unit_printer{flags, nul, {}}.finish();
   else if (!flags.quiet)
-    print_stderr(fmt::format("store {}: no leases yet; create the table with: "
-                             "leasehold schema apply{}",
-                             source.display(), store_flags(flags)));
+    print_stderr(formatted("store {}: no leases yet; create the table with: "
+                           "leasehold schema apply{}",
+                           source.display(), store_flags(flags)));
   return exit_code::ok;
 }
 

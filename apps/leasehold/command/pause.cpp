@@ -7,6 +7,7 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/interrupt.hpp"
 #include "leasehold/store/entities.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/table.hpp"
@@ -40,17 +41,17 @@ void require_prefix(std::string_view verb, const std::string& prefix,
                     bool all) {
   if (prefix.empty() && !all)
     fail(exit_code::usage,
-         fmt::format("missing NAME; usage: leasehold {0} NAME, or for all "
-                     "work: leasehold {0} --all",
-                     verb));
+         formatted("missing NAME; usage: leasehold {0} NAME, or for all "
+                   "work: leasehold {0} --all",
+                   verb));
   if (!prefix.empty())
     require_unit(prefix);
 }
 
 std::string resume_command(const globals& flags, const std::string& prefix) {
-  return fmt::format("leasehold resume{} {}{}", store_flags(flags),
-                     prefix.starts_with('-') ? "-- " : "",
-                     prefix.empty() ? "--all" : shell_word(as_name(prefix)));
+  return formatted("leasehold resume{} {}{}", store_flags(flags),
+                   prefix.starts_with('-') ? "-- " : "",
+                   prefix.empty() ? "--all" : shell_word(as_name(prefix)));
 }
 
 void print_running(const globals& flags, const fleet::pause_report& got) {
@@ -82,8 +83,8 @@ void explain_pause(const globals& flags, const fleet::pause_report& got) {
     print_stderr(
       "* is no wildcard here; the prefix alone matches all that follows it");
   if (got.written.stop)
-    print_stderr(fmt::format("{} stopped, {} still running", got.stopped,
-                             got.running.size()));
+    print_stderr(formatted("{} stopped, {} still running", got.stopped,
+                           got.running.size()));
   else if (!got.running.empty())
     print_stderr("running work continues to its end; add --stop to stop it");
   if (!std::ranges::all_of(got.running, &fleet::running_unit::is_member))
@@ -105,26 +106,25 @@ void require_plain_name(const globals& flags,
     others += value.empty() ? "" : flag + shell_word(value);
   auto got = require_value(source, fleet::read_namesakes(store, name));
   auto line = [&](std::string_view flag) {
-    return fmt::format("leasehold pause{} {} {}{}", others, flag,
-                       name.starts_with('-') ? "-- " : "",
-                       shell_word(as_name(name)));
+    return formatted("leasehold pause{} {} {}{}", others, flag,
+                     name.starts_with('-') ? "-- " : "",
+                     shell_word(as_name(name)));
   };
   if (got.longer.empty()
       && (got.is_known || internal::is_alphanumeric(name.back())
           || static_cast<unsigned char>(name.back()) > 127))
     return;
   fail(exit_code::usage,
-       fmt::format(
-         "{}, so nothing is paused; choose one:\n"
-         "  {}  # only this name\n"
-         "  {}  # all names that begin with it",
-         got.longer.empty()
-           ? fmt::format("no unit is named {}, which looks like a prefix",
-                         internal::printable(name))
-           : fmt::format("{} also begins the name of {}",
-                         internal::printable(name),
-                         internal::printable(got.longer)),
-         line("--exact"), line("--prefix")));
+       formatted("{}, so nothing is paused; choose one:\n"
+                 "  {}  # only this name\n"
+                 "  {}  # all names that begin with it",
+                 got.longer.empty()
+                   ? formatted("no unit is named {}, which looks like a prefix",
+                               internal::printable(name))
+                   : formatted("{} also begins the name of {}",
+                               internal::printable(name),
+                               internal::printable(got.longer)),
+                 line("--exact"), line("--prefix")));
 }
 
 int pause_work(const globals& flags, const pause_options& options) {
@@ -164,10 +164,10 @@ void reject_drained_holder(const globals& flags, const fleet::view& all,
   for (auto& x : all.wishes)
     if (x.kind == fleet::wish_kind::drain && x.subject == prefix)
       fail(exit_code::usage,
-           fmt::format("{} is a drained holder, not a paused prefix; use: "
-                       "leasehold resume{} --holder {}",
-                       internal::printable(prefix), store_flags(flags),
-                       shell_word(as_name(prefix))));
+           formatted("{} is a drained holder, not a paused prefix; use: "
+                     "leasehold resume{} --holder {}",
+                     internal::printable(prefix), store_flags(flags),
+                     shell_word(as_name(prefix))));
 }
 
 int resume_work(const globals& flags, const resume_options& options) {
@@ -197,8 +197,8 @@ int resume_work(const globals& flags, const resume_options& options) {
     for (auto& x : got.withdrawn)
       print_stderr("ended the " + what(x));
     for (auto& x : got.remaining)
-      print_stderr(fmt::format("{}\n  end that with: {}", wish_text(x),
-                               resume_command(flags, x.subject)));
+      print_stderr(formatted("{}\n  end that with: {}", wish_text(x),
+                             resume_command(flags, x.subject)));
   }
   // Repeating `resume` is harmless. But it fails if it has withdrawn nothing
   // and another pause remains in force.

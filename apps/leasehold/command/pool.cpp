@@ -8,6 +8,7 @@
 #include "leasehold/store/config_file.hpp"
 #include "leasehold/store/first_contact.hpp"
 #include "leasehold/store/same_store.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/socket.hpp"
 #include "leasehold/support/threads.hpp"
 
@@ -156,7 +157,7 @@ std::string http_address(const std::string& given) {
     fail(exit_code::usage,
          "--http " + internal::printable(given)
            + ": expected ADDRESS:PORT, such as 127.0.0.1:9470");
-  return fmt::format(
+  return formatted(
     "{}:{}", host.empty() || host == "localhost" ? "127.0.0.1" : host, *port);
 }
 

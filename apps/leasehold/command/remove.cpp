@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
+#include "leasehold/support/format.hpp"
 
 namespace leasehold::app {
 
@@ -43,7 +44,7 @@ int remove_units(const globals& flags, const fleet::removal_request& options) {
                                    : " is not expected to run anyway"));
   }
   if (tells && request.work_ids.empty())
-    print_stderr(fmt::format(
+    print_stderr(formatted(
       "{} recorded as removed; units that a member lists stay", changed));
   if (wants_document(flags))
     print_document(flags, {{"units", done}, {"refused", refused}});

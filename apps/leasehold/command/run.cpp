@@ -6,6 +6,7 @@
 #include "leasehold/command/run_words.hpp"
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/run/run_program.hpp"
+#include "leasehold/support/format.hpp"
 
 #include <unistd.h>
 
@@ -26,9 +27,9 @@ int run_words_of(const globals& flags, const run_words& words) {
       && words.time_limit.empty() && !flags.quiet
       && !is_exported("LEASEHOLD_TIMEOUT", flags.timeout))
     print_diagnostic(
-      fmt::format("--timeout is for calls to the store; to limit the "
-                  "command, use --time-limit {}",
-                  flags.timeout));
+      formatted("--timeout is for calls to the store; to limit the "
+                "command, use --time-limit {}",
+                flags.timeout));
   auto store = open_run_store(flags, settings, words.has_wait_option());
   auto log = logger_for(flags);
   return run_command(settings, store.source, log, std::move(passed));

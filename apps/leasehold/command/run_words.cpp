@@ -8,14 +8,13 @@
 #include "leasehold/schedule/period.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/query.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
 
 #include <CLI/CLI.hpp>
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -57,10 +56,10 @@ std::string explain_taken_work(const run_words& words) {
        {"--margin", words.margin}};
   for (auto& [flag, value] : all)
     if (!value.empty() && !internal::is_digit(with_seconds(value)[0]))
-      return fmt::format("{} took {} as its duration; write: leasehold {} {} "
-                         "{} 1m -- COMMAND...",
-                         flag, internal::printable(value), words.verb,
-                         shell_word(value), flag);
+      return formatted("{} took {} as its duration; write: leasehold {} {} "
+                       "{} 1m -- COMMAND...",
+                       flag, internal::printable(value), words.verb,
+                       shell_word(value), flag);
   return {};
 }
 
@@ -70,17 +69,17 @@ std::string explain_flock_option(const globals& flags) {
   auto& timeout = flags.timeout;
   if (!timeout.empty()
       && timeout.find_first_not_of("0123456789.") == std::string::npos)
-    return fmt::format("--timeout {}: this is the store timeout and needs a "
-                       "unit, as in {}s; to wait for the lock write -w {}",
-                       timeout, timeout, timeout);
+    return formatted("--timeout {}: this is the store timeout and needs a "
+                     "unit, as in {}s; to wait for the lock write -w {}",
+                     timeout, timeout, timeout);
   if (is_file_given(flags) && access(flags.config.c_str(), F_OK) != 0)
-    return fmt::format("-c {}: no such configuration file; put the command "
-                       "after --: leasehold lock NAME -- \"$SHELL\" -c {}",
-                       internal::printable(flags.config),
-                       shell_word(flags.config));
+    return formatted("-c {}: no such configuration file; put the command "
+                     "after --: leasehold lock NAME -- \"$SHELL\" -c {}",
+                     internal::printable(flags.config),
+                     shell_word(flags.config));
   if (store_origin(flags) == "--store"
       && flags.store.find(':') == std::string::npos)
-    return fmt::format(
+    return formatted(
       "-s {}: not a store URL; for a shared lock write --shared instead of -s",
       internal::printable(flags.store));
   return {};
@@ -96,28 +95,28 @@ std::string explain_usage(const globals& flags, const run_words& words) {
     return error;
   if (words.settings.is_lock && words.no_wait && !words.stray.empty()
       && internal::parse_number<unsigned>(work))
-    return fmt::format("-n means not to wait; for a semaphore write: leasehold "
-                       "lock --places {} {} -- COMMAND...",
-                       work, shell_word(words.stray.front()));
+    return formatted("-n means not to wait; for a semaphore write: leasehold "
+                     "lock --places {} {} -- COMMAND...",
+                     work, shell_word(words.stray.front()));
   if (!words.stray.empty() && !flags.command.empty())
-    return fmt::format("{0} takes one name, but {2} follows {1}; if that "
-                       "begins the command, put "
-                       "-- before it; to hold both, nest them in sorted order: "
-                       "leasehold {0} {3} "
-                       "-- leasehold lock -s URL {4} -- COMMAND...",
-                       words.verb, internal::printable(work),
-                       internal::printable(words.stray.front()),
-                       shell_word(std::min(work, words.stray.front())),
-                       shell_word(std::max(work, words.stray.front())));
+    return formatted("{0} takes one name, but {2} follows {1}; if that "
+                     "begins the command, put "
+                     "-- before it; to hold both, nest them in sorted order: "
+                     "leasehold {0} {3} "
+                     "-- leasehold lock -s URL {4} -- COMMAND...",
+                     words.verb, internal::printable(work),
+                     internal::printable(words.stray.front()),
+                     shell_word(std::min(work, words.stray.front())),
+                     shell_word(std::max(work, words.stray.front())));
   if (!words.stray.empty())
-    return fmt::format("put the command after --: leasehold {} {} -- {}",
-                       words.verb, work, fmt::join(words.stray, " "));
+    return formatted("put the command after --: leasehold {} {} -- {}",
+                     words.verb, work, internal::join(words.stray, " "));
   if (work.empty())
-    return fmt::format("missing {1}; usage: leasehold {0} {1} -- COMMAND...",
-                       words.verb, words.verb == "run" ? "WORK" : "NAME");
+    return formatted("missing {1}; usage: leasehold {0} {1} -- COMMAND...",
+                     words.verb, words.verb == "run" ? "WORK" : "NAME");
   if (flags.command.empty())
-    return fmt::format("missing command; usage: leasehold {} {} -- COMMAND...",
-                       words.verb, work);
+    return formatted("missing command; usage: leasehold {} {} -- COMMAND...",
+                     words.verb, work);
   return {};
 }
 
@@ -128,16 +127,16 @@ void check_words(const globals& flags, const run_words& words) {
   require_text("--holder", words.settings.holder);
   require_text("--contact", words.settings.contact);
   if (signal_of(words.stop_signal) == 0)
-    fail(exit_code::usage,
-         fmt::format(
-           "--stop-signal {}: expected a signal such as TERM, INT or USR1",
-           words.stop_signal));
+    fail(
+      exit_code::usage,
+      formatted("--stop-signal {}: expected a signal such as TERM, INT or USR1",
+                words.stop_signal));
 }
 
 std::vector<std::string> argv_of(const globals& flags, bool shell) {
   if (!shell)
     return flags.command;
-  return {"/bin/sh", "-c", fmt::format("{}", fmt::join(flags.command, " "))};
+  return {"/bin/sh", "-c", internal::join(flags.command, " ")};
 }
 
 std::int64_t read_due(const std::string& text) {

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/transaction/routines.hpp"
 #include "leasehold/transfer/moving_store.hpp"
@@ -28,7 +29,7 @@ struct apply_options {
 void tell_good(const globals& flags, const backend::store_source& source,
                std::string_view words) {
   print_result(flags, {{"store", source.display()}, {"good", true}},
-               fmt::format("store {}: {}", source.display(), words));
+               formatted("store {}: {}", source.display(), words));
 }
 
 void print_statements(const globals& flags,
@@ -41,7 +42,7 @@ void print_statements(const globals& flags,
   for (auto& statement : statements)
     // Its client would end the statement at the first semicolon.
     if (is_mysql && statement.find(';') != std::string::npos)
-      print(fmt::format("delimiter //\n{}//\ndelimiter ;\n", statement));
+      print(formatted("delimiter //\n{}//\ndelimiter ;\n", statement));
     else
       print(statement + ";\n");
 }
@@ -55,9 +56,9 @@ backend::store_source choose_database(const globals& flags, store_use use) {
   auto source = choose_store(flags, use);
   if (source.kind() == "leasehold")
     fail(exit_code::usage,
-         fmt::format("store {}: a node does not manage its table for clients; "
-                     "run this with the URL of the database",
-                     source.display()));
+         formatted("store {}: a node does not manage its table for clients; "
+                   "run this with the URL of the database",
+                   source.display()));
   return source;
 }
 
@@ -71,9 +72,9 @@ internal::table_name require_table(const std::string& name, dialect kind) {
 void require_column(std::string_view option, const std::string& name) {
   if (!internal::is_sql_name(name))
     fail(exit_code::usage,
-         fmt::format("{} {} is not a column name: use at most 63 letters, "
-                     "digits and underscores, not starting with a digit",
-                     option, internal::printable(name)));
+         formatted("{} {} is not a column name: use at most 63 letters, "
+                   "digits and underscores, not starting with a digit",
+                   option, internal::printable(name)));
 }
 
 void print_transaction(const globals& flags,
@@ -81,10 +82,10 @@ void print_transaction(const globals& flags,
   auto kind = internal::dialect_named(source.kind());
   if (!kind || !has_fencing_tokens(source))
     fail(exit_code::usage,
-         fmt::format("--transaction needs a lease table in PostgreSQL, "
-                     "MariaDB, MySQL or SQLite, which store {} is not; for "
-                     "data elsewhere see `leasehold schema guard --help`",
-                     source.display()));
+         formatted("--transaction needs a lease table in PostgreSQL, "
+                   "MariaDB, MySQL or SQLite, which store {} is not; for "
+                   "data elsewhere see `leasehold schema guard --help`",
+                   source.display()));
   auto table = require_table(source.table(), *kind);
   if (!wants_document(flags))
     print("-- Run one of these in your transaction, directly before COMMIT.\n"
@@ -110,21 +111,21 @@ dialect guard_dialect(const globals& flags, const std::string& name) {
     if (auto kind = internal::dialect_named(name))
       return *kind;
     fail(exit_code::usage,
-         fmt::format(
+         formatted(
            "--dialect {} is unknown; use postgresql, mariadb, mysql or sqlite",
            internal::printable(name)));
   }
   auto source = choose_store(flags, store_use::describe);
   if (!has_fencing_tokens(source))
-    fail(exit_code::usage, fmt::format("store {} issues no tokens that a guard "
-                                       "could compare; use layout=leases",
-                                       source.display()));
+    fail(exit_code::usage, formatted("store {} issues no tokens that a guard "
+                                     "could compare; use layout=leases",
+                                     source.display()));
   auto kind = internal::dialect_named(source.kind());
   if (!kind)
     fail(exit_code::usage,
-         fmt::format("store {} is no SQL database; name that of your table "
-                     "with --dialect postgresql, mariadb, mysql or sqlite",
-                     source.display()));
+         formatted("store {} is no SQL database; name that of your table "
+                   "with --dialect postgresql, mariadb, mysql or sqlite",
+                   source.display()));
   if (!flags.quiet && !has_clock_tokens(source))
     print_diagnostic(
       source, "if it is ever recreated or restored, its tokens go back "
@@ -137,7 +138,7 @@ int print_guard(const globals& flags, const guard_options& options) {
   require_column("--token", options.token_column);
   if (options.work_column == options.token_column)
     fail(exit_code::usage,
-         fmt::format(
+         formatted(
            "--work and --token both name column {}; the token needs its own",
            options.work_column));
   auto kind = guard_dialect(flags, options.dialect_name);
@@ -148,7 +149,7 @@ int print_guard(const globals& flags, const guard_options& options) {
                    kind == dialect::mysql);
   auto check = sql.render("check_token", {{"arguments", ":work_id, :token"}});
   if (!wants_document(flags))
-    print(fmt::format(
+    print(formatted(
       "-- Set {} to the lease token in every INSERT and UPDATE.\n"
       "-- {}:\n"
       "--   {};\n",
@@ -202,7 +203,7 @@ int apply_schema(const globals& flags, const apply_options& options) {
   if (!show_sql)
     tell_good(flags, source, words);
   else if (!flags.quiet)
-    print_stderr(fmt::format("store {}: {}", source.display(), words));
+    print_stderr(formatted("store {}: {}", source.display(), words));
   return exit_code::ok;
 }
 

@@ -4,6 +4,7 @@
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/readers.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/shared_holder.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/fleet.hpp"
@@ -26,14 +27,14 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
                    const fleet::view& view) {
   auto now_us = view.now_us;
   auto line = [](std::string_view name, std::string_view value) {
-    print(fmt::format("{:<17}{}\n", name, value));
+    print(formatted("{:<17}{}\n", name, value));
   };
   auto ago = [&](std::int64_t when) {
     // Lock tables do not record times.
     if (when == 0)
       return std::string{"-"};
-    return fmt::format("{} ({})", internal::rfc3339(when),
-                       time_ago(when, now_us));
+    return formatted("{} ({})", internal::rfc3339(when),
+                     time_ago(when, now_us));
   };
   line("work", shown_id(x.work_id));
   line("state", to_text(state_cell(state_of(unit, now_us), on), on));
@@ -47,7 +48,7 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
   if (auto times = schedule_of(view, unit.pool); !times.empty())
     line("schedule", on_one_line(times));
   if (unit.standing.failures != 0)
-    line("failures", fmt::format("{} in a row", unit.standing.failures));
+    line("failures", formatted("{} in a row", unit.standing.failures));
   if (unit.standing.owed_us != 0 && unit.due_us != 0)
     line("due", internal::rfc3339(unit.due_us));
   if (unit.shard || unit.progress)
@@ -57,11 +58,11 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
     line("alarm",
          at_us <= now_us
            ? ago(at_us)
-           : fmt::format("{} (in {})", internal::rfc3339(at_us),
-                         internal::approximate(duration{at_us - now_us})));
+           : formatted("{} (in {})", internal::rfc3339(at_us),
+                       internal::approximate(duration{at_us - now_us})));
     if (alarm.failures != 0)
-      line("  failures", fmt::format("{} in a row since {}", alarm.failures,
-                                     ago(alarm.due_us)));
+      line("  failures", formatted("{} in a row since {}", alarm.failures,
+                                   ago(alarm.due_us)));
     if (!alarm.error.empty())
       line("  last error", on_one_line(alarm.error));
   }
@@ -104,13 +105,13 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
   line("previous exit", to_text(previous_ending_cell(unit, on), on));
   line("previous holder",
        x.previous_holder_id.empty() ? "-" : shown_holder(x.previous_holder_id));
-  line("checkpoint", x.state_bytes ? fmt::format("{} bytes", *x.state_bytes)
+  line("checkpoint", x.state_bytes ? formatted("{} bytes", *x.state_bytes)
                                    : std::string{"none"});
   if (x.state) {
     auto shown = internal::utf8_prefix(*x.state, all ? x.state->size() : 200);
-    print(fmt::format(
-      "\n{}{}\n", on_one_line(shown),
-      shown.size() < x.state->size() ? " ... (--state shows all)" : ""));
+    print(formatted("\n{}{}\n", on_one_line(shown),
+                    shown.size() < x.state->size() ? " ... (--state shows all)"
+                                                   : ""));
   }
 }
 

@@ -3,6 +3,7 @@
 #include "leasehold/config/load.hpp"
 #include "leasehold/http/client.hpp"
 #include "leasehold/store/config_file.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/table.hpp"
 
 #include <unistd.h>
@@ -49,9 +50,9 @@ http::endpoint choose_target(const globals& flags,
   auto where = http::parse_endpoint(url);
   if (!where)
     fail(exit_code::usage,
-         fmt::format("{}: expected http://ADDRESS:PORT, with the port from "
-                     "the http_listening log line",
-                     internal::printable(url)));
+         formatted("{}: expected http://ADDRESS:PORT, with the port from "
+                   "the http_listening log line",
+                   internal::printable(url)));
   // What a pool that listens everywhere answers to.
   if (where->host == "0.0.0.0")
     where->host = "127.0.0.1";
@@ -84,15 +85,15 @@ std::string size_at(const json& x, const char* key) {
 std::string remark_of(const json& x) {
   auto state = text_at(x, "state");
   if (state == "running")
-    return x.value("prior_holder_id", json{}).is_string() ? fmt::format(
+    return x.value("prior_holder_id", json{}).is_string() ? formatted(
              "{} ({})", text_at(x, "prior_holder_id"), text_at(x, "prior_exit"))
                                                           : "-";
   if (state == "backoff")
-    return fmt::format("{}: {}",
-                       x.at("again_in_seconds") > 0.0
-                         ? "again in " + span_at(x, "again_in_seconds")
-                         : "waiting for its turn",
-                       text_at(x, "problem"));
+    return formatted("{}: {}",
+                     x.at("again_in_seconds") > 0.0
+                       ? "again in " + span_at(x, "again_in_seconds")
+                       : "waiting for its turn",
+                     text_at(x, "problem"));
   if (state == "dead" || state == "stopping" || state == "quarantined"
       || state == "paused")
     return text_at(x, "problem");
@@ -114,33 +115,33 @@ void print_elections(const json& all, bool headers) {
 }
 
 void print_status(const json& x, bool headers) {
-  print(fmt::format("leasehold {}  {}  up {}  {}  store {}\n",
-                    text_at(x, "version"), text_at(x, "holder_id"),
-                    span_at(x, "uptime_seconds"),
-                    x.value("ready", false)      ? "ready"
-                    : x.value("draining", false) ? "draining"
-                                                 : "NOT READY",
-                    span_at(x.at("store"), "latency_seconds", short_time)));
+  print(formatted("leasehold {}  {}  up {}  {}  store {}\n",
+                  text_at(x, "version"), text_at(x, "holder_id"),
+                  span_at(x, "uptime_seconds"),
+                  x.value("ready", false)      ? "ready"
+                  : x.value("draining", false) ? "draining"
+                                               : "NOT READY",
+                  span_at(x.at("store"), "latency_seconds", short_time)));
   for (auto& reason : x.at("not_ready_because"))
-    print(fmt::format("  {}\n", on_one_line(reason.get<std::string>())));
+    print(formatted("  {}\n", on_one_line(reason.get<std::string>())));
   for (auto& wish : x.at("wishes"))
-    print(fmt::format("  {}\n", text_at(wish, "text")));
+    print(formatted("  {}\n", text_at(wish, "text")));
   for (auto& pool : x.at("pools")) {
     auto& states = pool.at("states");
-    print(fmt::format("\npool {}: {} units, {} held, {} held elsewhere, {} in "
-                      "backoff, {} dead, {} quarantined\n",
-                      text_at(pool, "name"),
-                      pool.at("units").get<std::uint64_t>(),
-                      pool.at("held").get<std::uint64_t>(),
-                      states.at("elsewhere").get<std::uint64_t>(),
-                      states.at("backoff").get<std::uint64_t>(),
-                      states.at("dead").get<std::uint64_t>(),
-                      states.at("quarantined").get<std::uint64_t>()));
+    print(formatted("\npool {}: {} units, {} held, {} held elsewhere, {} in "
+                    "backoff, {} dead, {} quarantined\n",
+                    text_at(pool, "name"),
+                    pool.at("units").get<std::uint64_t>(),
+                    pool.at("held").get<std::uint64_t>(),
+                    states.at("elsewhere").get<std::uint64_t>(),
+                    states.at("backoff").get<std::uint64_t>(),
+                    states.at("dead").get<std::uint64_t>(),
+                    states.at("quarantined").get<std::uint64_t>()));
     if (pool.value("members", 0) > 1)
-      print(fmt::format("  shared by {} members; this one's share is {}\n",
-                        pool.value("members", 0), pool.value("share", 0)));
+      print(formatted("  shared by {} members; this one's share is {}\n",
+                      pool.value("members", 0), pool.value("share", 0)));
     if (pool.value("next_due_at", json{}).is_string())
-      print(fmt::format("  next due at {}\n", text_at(pool, "next_due_at")));
+      print(formatted("  next due at {}\n", text_at(pool, "next_due_at")));
     text_rows lines{{"WORK", "STATE", "TOKEN", "WINDOW", "CHECKPOINT",
                      "STATE SIZE", "SINCE", "TAKEN OVER FROM, OR PROBLEM"}};
     for (auto& unit : pool.at("work"))
@@ -161,12 +162,12 @@ void show_status(const globals& flags, const http::endpoint& where,
   auto got = http::get(where, "/status.json", timeout);
   if (got.status != 200)
     fail(exit_code::store_unavailable,
-         fmt::format("{}:{}: {}", where.host, where.port,
-                     got.status == 0 ? got.body + "; is the pool running?"
-                     : got.status == wrong_name
-                       ? got.body.substr(0, got.body.find('\n'))
-                       : fmt::format("this is not a leasehold pool (HTTP {})",
-                                     got.status)));
+         formatted("{}:{}: {}", where.host, where.port,
+                   got.status == 0 ? got.body + "; is the pool running?"
+                   : got.status == wrong_name
+                     ? got.body.substr(0, got.body.find('\n'))
+                     : formatted("this is not a leasehold pool (HTTP {})",
+                                 got.status)));
   try {
     auto parsed = json::parse(got.body);
     if (wants_document(flags))
@@ -174,10 +175,9 @@ void show_status(const globals& flags, const http::endpoint& where,
     else
       print_status(parsed, !flags.no_headers);
   } catch (const json::exception&) {
-    fail(
-      exit_code::store_unavailable,
-      fmt::format("{}:{}: the response is not from this version of leasehold",
-                  where.host, where.port));
+    fail(exit_code::store_unavailable,
+         formatted("{}:{}: the response is not from this version of leasehold",
+                   where.host, where.port));
   }
 }
 
@@ -188,8 +188,8 @@ int check(const globals& flags, const http::endpoint& where,
     return exit_code::ok;
   if (!flags.quiet)
     print_diagnostic(
-      fmt::format("{}:{}: not {}: {}", where.host, where.port, what,
-                  got.body.substr(0, got.body.find_last_not_of('\n') + 1)));
+      formatted("{}:{}: not {}: {}", where.host, where.port, what,
+                got.body.substr(0, got.body.find_last_not_of('\n') + 1)));
   return exit_code::no;
 }
 

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/run_lines.hpp"
 #include "leasehold/command/command.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 #include "leasehold/vacuum/record_sweep.hpp"
 
 #include <unistd.h>
+
+#include <cstdio>
 
 namespace leasehold::app {
 
@@ -38,8 +41,8 @@ int show_swept(const globals& flags, const backend::store_source& source,
   } else {
     print_records(flags, got.rows, got.now_us);
     if (!flags.quiet)
-      print_stderr(fmt::format("{} would be deleted from {}", got.rows.size(),
-                               source.display()));
+      print_stderr(formatted("{} would be deleted from {}", got.rows.size(),
+                             source.display()));
   }
   return exit_code::ok;
 }
@@ -56,9 +59,9 @@ backend::sweep_result sweep_all(const globals& flags, backend::store& from,
     stalls = got.deleted > 0 ? 0 : stalls + 1;
     auto done = !is_outage(got.code) || deleted == 0 || stalls == max_stalls;
     if (shows_progress && (!done || deleted > got.deleted))
-      fmt::print(stderr, "\r\x1b[K{}",
-                 done ? ""
-                      : fmt::format("leasehold: {} deleted so far", deleted));
+      std::fprintf(
+        stderr, "\r\x1b[K%s",
+        done ? "" : formatted("leasehold: {} deleted so far", deleted).c_str());
     if (!done)
       continue;
     got.deleted = deleted;
@@ -70,9 +73,9 @@ int sweep(const globals& flags, const sweep_options& options) {
   auto retention = internal::parse_duration(options.older);
   if (!retention || *retention <= duration{0})
     fail(exit_code::usage,
-         fmt::format("--older {}: expected {}, above 0",
-                     options.older.empty() ? "\"\"" : options.older,
-                     internal::duration_hint));
+         formatted("--older {}: expected {}, above 0",
+                   options.older.empty() ? "\"\"" : options.older,
+                   internal::duration_hint));
   auto& prefix = options.prefix;
   require_text("--prefix", prefix);
   fleet::sweep_plan plan{.query = {*retention, options.include_expired},
@@ -82,8 +85,8 @@ int sweep(const globals& flags, const sweep_options& options) {
                          .dry_run = options.dry_run};
   if (options.takes_all) {
     if (auto why = fleet::sweep_prefix_problem(prefix); !why.empty())
-      fail(exit_code::usage, fmt::format("--all with --prefix {} {}",
-                                         internal::printable(prefix), why));
+      fail(exit_code::usage, formatted("--all with --prefix {} {}",
+                                       internal::printable(prefix), why));
     plan.all_under = {prefix};
   }
   auto source = choose_store(flags);
@@ -96,14 +99,14 @@ int sweep(const globals& flags, const sweep_options& options) {
   auto under = prefix.empty() ? "" : " under " + internal::printable(prefix);
   confirm(flags,
           options.takes_all
-            ? fmt::format("sweeping {} will delete leases{} that have not "
-                          "changed for more than {}, with their checkpoints",
-                          source.display(), under, options.older)
-            : fmt::format("sweeping {} will delete leases{} that have been "
-                          "retired{} for more than {}",
-                          source.display(), under,
-                          options.include_expired ? " or lapsed" : "",
-                          options.older));
+            ? formatted("sweeping {} will delete leases{} that have not "
+                        "changed for more than {}, with their checkpoints",
+                        source.display(), under, options.older)
+            : formatted("sweeping {} will delete leases{} that have been "
+                        "retired{} for more than {}",
+                        source.display(), under,
+                        options.include_expired ? " or lapsed" : "",
+                        options.older));
   auto session = source.open();
   backend::sweep_result got;
   if (!plan.replaces_store_sweep)
@@ -116,12 +119,12 @@ int sweep(const globals& flags, const sweep_options& options) {
   if (got.code != ec::none) {
     if (got.deleted > 0)
       print_diagnostic(
-        fmt::format("{} leases were deleted before the error", got.deleted));
+        formatted("{} leases were deleted before the error", got.deleted));
     return report(source, got.code, got.also, got.detail);
   }
   print_result(flags, {{"deleted", got.deleted}, {"dry_run", false}},
-               fmt::format("{} deleted from {}", counted(got.deleted, "lease"),
-                           source.display()));
+               formatted("{} deleted from {}", counted(got.deleted, "lease"),
+                         source.display()));
   return exit_code::ok;
 }
 

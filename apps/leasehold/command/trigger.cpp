@@ -9,6 +9,7 @@
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/first_contact.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/runs.hpp"
 
 namespace leasehold::app {
@@ -48,9 +49,9 @@ backend::store_source sign_and_open(const globals& flags, Request& request,
   // An unset shell variable must not select all work.
   if (request.work_ids.empty() && request.prefix.empty())
     fail(exit_code::usage,
-         fmt::format("missing WORK; usage: leasehold {0} WORK..., or leasehold "
-                     "{0} --prefix PREFIX",
-                     verb));
+         formatted("missing WORK; usage: leasehold {0} WORK..., or leasehold "
+                   "{0} --prefix PREFIX",
+                   verb));
   for (auto& id : request.work_ids)
     require_unit(id);
   require_text("--prefix", request.prefix);
@@ -78,11 +79,11 @@ nlohmann::ordered_json unit_document(const fleet::reset_unit& x) {
 
 void tell_result(const fleet::triggered_unit& x,
                  const fleet::trigger_request& request) {
-  print_stderr(fmt::format(
+  print_stderr(formatted(
     "{} {} on {}{}{}", internal::printable(x.work_id),
     x.was_running ? "was running already" : "started",
     internal::printable(x.holder_id),
-    x.number == 0 ? "" : fmt::format(" (token {})", x.number),
+    x.number == 0 ? "" : formatted(" (token {})", x.number),
     x.note.due_us == 0 ? "" : ", for " + internal::due_text(x.note.due_us)));
   if (x.note.discarded_us != 0)
     print_stderr("it discarded the unfinished checkpoint of "
@@ -177,10 +178,10 @@ int trigger_units(const globals& flags, const trigger_options& options) {
   if (request.wait && got.units.size() > 1 && !wants_document(flags)
       && !flags.quiet)
     print_stderr(
-      fmt::format("{} of {} units succeeded",
-                  std::ranges::count_if(
-                    got.units, [](auto& x) { return is_success(x.ending); }),
-                  got.units.size()));
+      formatted("{} of {} units succeeded",
+                std::ranges::count_if(
+                  got.units, [](auto& x) { return is_success(x.ending); }),
+                got.units.size()));
   return code;
 }
 
@@ -194,7 +195,7 @@ int reset_units(const globals& flags, const fleet::reset_request& options) {
   auto got = require_value(source, fleet::reset(*store, request));
   auto code = print_results(flags, request, got.units);
   if (!request.prefix.empty() && !wants_document(flags) && !flags.quiet)
-    print_stderr(fmt::format(
+    print_stderr(formatted(
       "reset {} of {} units",
       std::ranges::count(got.units, true, &fleet::reset_unit::is_changed),
       got.units.size()));

@@ -1,5 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 
 namespace leasehold::app {
@@ -9,14 +10,14 @@ namespace {
 void take_seal_off(const globals& flags, const std::string& name,
                    internal::table_transfer& table, const std::string& seal) {
   auto was_empty = seal.starts_with(filling_seal);
-  confirm(flags,
-          fmt::format(
-            "unsealing {} {}", name,
-            seal == internal::moved_seal
-              ? "lets it grant leases that the new store may have granted too"
-            : was_empty
-              ? "deletes the records of its unfinished import"
-              : "keeps the records that its unfinished import has replaced"));
+  confirm(
+    flags,
+    formatted("unsealing {} {}", name,
+              seal == internal::moved_seal
+                ? "lets it grant leases that the new store may have granted too"
+              : was_empty
+                ? "deletes the records of its unfinished import"
+                : "keeps the records that its unfinished import has replaced"));
   if (was_empty) {
     // The seal is a stored text that keeps the store from granting leases, and
     // an import appends a random number to it. Remove that number before
@@ -33,10 +34,10 @@ int unseal_store(const globals& flags) {
     auto seal = table.seal();
     if (!seal.empty())
       take_seal_off(flags, source.display(), table, seal);
-    print_result(flags, {{"unsealed", !seal.empty()}},
-                 fmt::format("store {}: {}", source.display(),
-                             seal.empty() ? "it is not sealed"
-                                          : "it grants leases again"));
+    print_result(
+      flags, {{"unsealed", !seal.empty()}},
+      formatted("store {}: {}", source.display(),
+                seal.empty() ? "it is not sealed" : "it grants leases again"));
   });
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/command/command.hpp"
 #include "leasehold/process/checkpoint/checkpoint_client.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/records.hpp"
 
 #include <cstdlib>
@@ -35,17 +36,17 @@ int verify_with_runner(const globals& flags, const std::string& work_id,
   if (got.ok())
     got = runner.window();
   if (!got.ok() && got.exit_code != exit_code::lost)
-    fail(got.exit_code, fmt::format("verify: {}", got.message));
+    fail(got.exit_code, formatted("verify: {}", got.message));
   auto is_own = is_exported("LEASEHOLD_TOKEN", std::to_string(number));
   if (got.ok() && is_own && got.window_left > duration{0})
     return exit_code::ok;
   if (!flags.quiet)
     print_diagnostic(
-      fmt::format("token {} is not current: {}", number,
-                  !got.ok() ? got.message
-                  : is_own  ? "the lease has lapsed"
-                            : fmt::format("{} is held under a different token",
-                                          internal::printable(work_id))));
+      formatted("token {} is not current: {}", number,
+                !got.ok() ? got.message
+                : is_own  ? "the lease has lapsed"
+                          : formatted("{} is held under a different token",
+                                      internal::printable(work_id))));
   return exit_code::no;
 }
 
@@ -55,11 +56,10 @@ int verify(const globals& flags, const verify_options& options) {
     return verify_with_runner(flags, work_id, number);
   auto found = find_lease(flags, work_id);
   if (found.got.is_replica) {
-    print_diagnostic(
-      found.source,
-      fmt::format("it is a replica, which may lag and cannot tell "
-                  "whether token {} is current; query the primary",
-                  number));
+    print_diagnostic(found.source,
+                     formatted("it is a replica, which may lag and cannot tell "
+                               "whether token {} is current; query the primary",
+                               number));
     return exit_code::store_unavailable;
   }
   auto& x = found.lease();
@@ -71,9 +71,9 @@ int verify(const globals& flags, const verify_options& options) {
     document["current"] = current;
     print_document(flags, document);
   } else if (!current && !flags.quiet) {
-    print_diagnostic(fmt::format("token {} is not current: {} is {}", number,
-                                 internal::printable(work_id),
-                                 describe_lease(x, now)));
+    print_diagnostic(formatted("token {} is not current: {} is {}", number,
+                               internal::printable(work_id),
+                               describe_lease(x, now)));
   }
   return current ? exit_code::ok : exit_code::no;
 }

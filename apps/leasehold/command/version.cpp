@@ -2,6 +2,7 @@
 #include "leasehold/backend/open.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/sql/details.hpp"
+#include "leasehold/support/format.hpp"
 
 #include <nlohmann/json.hpp>
 
@@ -24,14 +25,14 @@ void add_version(CLI::App& app, globals& flags, chosen& run) {
     if (wants_document(flags))
       document["store_format"] = internal::current_format;
     else
-      document["store"] = fmt::format("format {}", internal::current_format);
+      document["store"] = formatted("format {}", internal::current_format);
     if (*built_commit != '\0')
       document["commit"] = built_commit;
     if (wants_document(flags))
       print_document(flags, document);
     else
       for (auto& [name, version] : document.items())
-        print(fmt::format("{:<12}{}\n", name, version.get<std::string>()));
+        print(formatted("{:<12}{}\n", name, version.get<std::string>()));
     return exit_code::ok;
   });
 }

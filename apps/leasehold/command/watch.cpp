@@ -3,6 +3,7 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/process/interrupt.hpp"
 #include "leasehold/store/change_finder.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/text/table.hpp"
 
@@ -88,11 +89,10 @@ private:
       return;
     }
     if (!wants_document(flags_)) {
-      print(fmt::format("{} {:<9} {}  {}  token {}  {}\n",
-                        internal::rfc3339(now_us), event,
-                        on_one_line(x.work_id),
-                        holder_of(x).empty() ? "-" : on_one_line(holder_of(x)),
-                        x.number, text_of(what, now_us)));
+      print(formatted("{} {:<9} {}  {}  token {}  {}\n",
+                      internal::rfc3339(now_us), event, on_one_line(x.work_id),
+                      holder_of(x).empty() ? "-" : on_one_line(holder_of(x)),
+                      x.number, text_of(what, now_us)));
       return;
     }
     // A stream: one document a line, or YAML documents.
@@ -112,7 +112,7 @@ private:
   std::string text_of(const seen_row& what, std::int64_t now_us) const {
     auto& x = what.row;
     if (state_seen(what) == "held")
-      return fmt::format("{} left", left_of(x, now_us));
+      return formatted("{} left", left_of(x, now_us));
     if (state_seen(what) == "lapsed")
       return to_text(state_cell("lapsed", canvas_), canvas_);
     return release_word(x, now_us);

@@ -3,6 +3,7 @@
 #include "leasehold/command/command.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/support/format.hpp"
 
 namespace leasehold::app {
 
@@ -30,10 +31,10 @@ int print_contact(const globals& flags, const std::string& work_id) {
   } else if (!flags.quiet) {
     auto work = internal::printable(work_id);
     print_diagnostic(
-      x.held() ? fmt::format("{} is held by {}, which has published no "
-                             "address; start it with --contact",
-                             work, fleet::holder_in_words(x.holder_id))
-               : fmt::format("nobody holds {} in {}", work, source.display()));
+      x.held() ? formatted("{} is held by {}, which has published no "
+                           "address; start it with --contact",
+                           work, fleet::holder_in_words(x.holder_id))
+               : formatted("nobody holds {} in {}", work, source.display()));
   }
   return x.contact.empty() ? exit_code::no : exit_code::ok;
 }

@@ -2,9 +2,8 @@
 #include "leasehold/config_text/config_text.hpp"
 
 #include "leasehold/config/effective.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
-
-#include <fmt/format.h>
 
 namespace leasehold::app {
 
@@ -84,7 +83,7 @@ An election also takes a pool's options under `run`, `checkpoint` and `progress`
 {})";
 
 std::string code(std::string_view text) {
-  return text.empty() ? std::string{} : fmt::format("`{}`", text);
+  return text.empty() ? std::string{} : formatted("`{}`", text);
 }
 
 /// Returns the Markdown table for one group of options. An empty `group`
@@ -101,10 +100,10 @@ std::string reference_table(std::string_view group) {
               || (group.starts_with("elections")
                   && config::key_of(decl.path) != "name"))
       continue;
-    result += fmt::format("| {} | {} | {} | {} | {} Example: {} | {} |\n",
-                          code(decl.path), words_for(decl.kind).name,
-                          code(decl.standard), bounds_of(decl), decl.help,
-                          code(decl.example), decl.restart ? "yes" : "no");
+    result += formatted("| {} | {} | {} | {} | {} Example: {} | {} |\n",
+                        code(decl.path), words_for(decl.kind).name,
+                        code(decl.standard), bounds_of(decl), decl.help,
+                        code(decl.example), decl.restart ? "yes" : "no");
   }
   return result;
 }
@@ -138,23 +137,22 @@ std::vector<std::vector<std::string>> option_table(std::string_view group) {
 }
 
 std::string explain(const config::option& decl) {
-  std::string result = fmt::format("{}\n  {}\n\n", decl.path, decl.help);
+  std::string result = formatted("{}\n  {}\n\n", decl.path, decl.help);
   auto add = [&](std::string_view what, std::string_view text) {
     if (!text.empty())
-      result += fmt::format("  {:<9}{}\n", what, text);
+      result += formatted("  {:<9}{}\n", what, text);
   };
   add("type", words_for(decl.kind).name);
   add("default", decl.standard.empty() ? "none" : decl.standard);
   add("allowed", bounds_of(decl));
-  add("example",
-      fmt::format("{}: {}", decl.path.substr(decl.path.rfind('.') + 1),
-                  decl.example));
+  add("example", formatted("{}: {}", decl.path.substr(decl.path.rfind('.') + 1),
+                           decl.example));
   add("changes", decl.restart
                    ? "take effect after a restart"
                    : "take effect on HUP, for runs that start afterwards");
   if (overrides_default(decl.path))
-    add("also", fmt::format("defaults.{} for all pools and elections",
-                            config::key_of(decl.path)));
+    add("also", formatted("defaults.{} for all pools and elections",
+                          config::key_of(decl.path)));
   return result;
 }
 
@@ -163,14 +161,14 @@ std::string facts_of(const config::option& decl) {
   if (auto bounds = bounds_of(decl); !bounds.empty())
     result += ", " + bounds;
   if (!decl.standard.empty())
-    result += fmt::format("; default {}", decl.standard);
-  return result + fmt::format("; example: {}", decl.example);
+    result += formatted("; default {}", decl.standard);
+  return result + formatted("; example: {}", decl.example);
 }
 
 std::string configuration_reference() {
-  return fmt::format(reference_page, reference_table(""),
-                     reference_table("defaults."), reference_table("pools[]."),
-                     reference_table("elections[]."));
+  return formatted(reference_page, reference_table(""),
+                   reference_table("defaults."), reference_table("pools[]."),
+                   reference_table("elections[]."));
 }
 
 } // namespace leasehold::app

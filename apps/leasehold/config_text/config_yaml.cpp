@@ -3,11 +3,10 @@
 // Writes configuration files: the effective one and the sample.
 #include "leasehold/config/effective.hpp"
 #include "leasehold/config_text/config_text.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/table.hpp"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
@@ -28,7 +27,7 @@ public:
   /// The next option starts a new element of `list`.
   void begin_item(std::string_view list) {
     if (list != list_) {
-      text_ += fmt::format("\n{}:\n", list);
+      text_ += formatted("\n{}:\n", list);
       list_ = list;
     }
     base_ = "    ";
@@ -46,9 +45,8 @@ public:
            std::string_view origin = {}) {
     auto parts = internal::split(path, '.');
     open(parts);
-    text_ += fmt::format("{}{}: {}", indent(), parts.back(), value);
-    text_
-      += origin.empty() ? "\n" : fmt::format("  # {}\n", on_one_line(origin));
+    text_ += formatted("{}{}: {}", indent(), parts.back(), value);
+    text_ += origin.empty() ? "\n" : formatted("  # {}\n", on_one_line(origin));
   }
 
   /// Writes an option as a YAML comment. The names of its groups are not
@@ -62,10 +60,10 @@ public:
     for (auto at = parts.begin() + std::ssize(open_); at + 1 != parts.end();
          ++at) {
       if (at >= fresh)
-        text_ += fmt::format("{}{}:\n", margin, *at);
+        text_ += formatted("{}{}:\n", margin, *at);
       margin += "  ";
     }
-    text_ += fmt::format("{}{}: {}\n", margin, parts.back(), value);
+    text_ += formatted("{}{}: {}\n", margin, parts.back(), value);
     suggested_ = std::move(parts);
   }
 
@@ -103,7 +101,7 @@ private:
       // precedes it. Such a comment ends with a period.
       if (open_.empty() && base_.empty() && !text_.ends_with(".\n"))
         text_ += "\n";
-      text_ += fmt::format("{}{}:\n", indent(), part);
+      text_ += formatted("{}{}:\n", indent(), part);
       open_.push_back(part);
     }
   }
@@ -151,7 +149,7 @@ std::string origin_in(const config::load_result& loaded,
                       std::initializer_list<std::string> keys) {
   for (auto& key : keys)
     if (auto pos = loaded.lines.find(key); pos != loaded.lines.end())
-      return fmt::format("{}:{}", name, pos->second);
+      return formatted("{}:{}", name, pos->second);
   return "default";
 }
 
@@ -165,8 +163,8 @@ void put_items(yaml_writer& out, const config::load_result& loaded,
       if (auto value = shown_value(items[i], key); !value.empty())
         out.put(key, value,
                 origin_in(loaded, name,
-                          {fmt::format("{}[{}].{}", list, i, key),
-                           fmt::format("defaults.{}", key)}));
+                          {formatted("{}[{}].{}", list, i, key),
+                           formatted("defaults.{}", key)}));
     });
   }
   out.end_list();
@@ -245,8 +243,8 @@ std::string sample_file() {
     if (sample_has_group(decl.path))
       out.enter(key);
     auto is_other = !sample.empty() && !decl.standard.empty();
-    out.comment(key, is_other ? fmt::format("{} The default is {}.", decl.help,
-                                            decl.standard)
+    out.comment(key, is_other ? formatted("{} The default is {}.", decl.help,
+                                          decl.standard)
                               : std::string{decl.help});
     if (!sample.empty())
       out.put(key, sample);
@@ -265,7 +263,7 @@ std::string sample_file() {
   for_each_of("defaults.", put);
   for (auto list : {"pools", "elections"}) {
     out.begin_item(list);
-    for_each_of(fmt::format("{}[].", list), put);
+    for_each_of(formatted("{}[].", list), put);
     out.end_list();
   }
   for (auto group : {"sweep.", "network.", "http.", "log."})

@@ -17,10 +17,9 @@
 #include "leasehold/process/signals.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/quota_watch.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/log_line.hpp"
 #include "leasehold/text/quantity.hpp"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <chrono>
@@ -59,7 +58,7 @@ process::supervisor_options supervision(const config::file& settings,
     log.write(
       log_level::warning, "output_lost",
       {{"detail",
-        fmt::format(
+        formatted(
           "standard output no longer accepts the output of commands: {}",
           std::strerror(code))}});
   };
@@ -210,7 +209,7 @@ private:
                {{"signal", signal}});
     monitor_.stopping();
     monitor_.manager().send(
-      fmt::format("EXTEND_TIMEOUT_USEC={}", longest_stop_.count()));
+      formatted("EXTEND_TIMEOUT_USEC={}", longest_stop_.count()));
     pools_.stop(stops_ > 1);
     on_updates();
   }
@@ -218,7 +217,7 @@ private:
   void reload() {
     streams_.reopen(log_);
     children_.reopen_output_files();
-    monitor_.manager().send(fmt::format(
+    monitor_.manager().send(formatted(
       "RELOADING=1\nMONOTONIC_USEC={}",
       std::chrono::floor<duration>(steady_clock::now().time_since_epoch())
         .count()));

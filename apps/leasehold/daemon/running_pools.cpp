@@ -8,10 +8,9 @@
 #include "leasehold/daemon/workers.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/store/choice.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/vacuum.hpp"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -208,8 +207,8 @@ changes running_pools::apply(const config::file& fresh) {
   context_.problems.set(
     problem_source::restart,
     {pending.empty() ? ""
-                     : fmt::format("a change of {} is not in force; restart it",
-                                   fmt::join(pending, ", "))});
+                     : formatted("a change of {} is not in force; restart it",
+                                 internal::join(pending, ", "))});
   empty_dropped_pools(fresh);
   remove_others(pools_, fresh.pools, done,
                 [this](auto& name) { context_.watch.remove_pool(name); });
@@ -436,11 +435,11 @@ void running_pools::drop_foreign(const std::string& pool,
   fleet::member_problem problem{.pool = pool};
   if (!dropped.empty()) {
     problem.work_id = dropped.front();
-    problem.text = fmt::format(
+    problem.text = formatted(
       "{}{} is left out, because {} has the same work ID; set work.prefix",
       internal::printable(dropped.front()),
       dropped.size() == 1 ? ""
-                          : fmt::format(" (and {} more)", dropped.size() - 1),
+                          : formatted(" (and {} more)", dropped.size() - 1),
       internal::printable(others.at(dropped.front())));
   }
   context_.problems.set(problem_source::overlap, std::move(problem));

@@ -7,8 +7,7 @@
 #include "leasehold/daemon/problem_board.hpp"
 #include "leasehold/fleet/places.hpp"
 #include "leasehold/log/repeat_filter.hpp"
-
-#include <fmt/format.h>
+#include "leasehold/support/format.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -99,9 +98,9 @@ private:
     config::unit_list got;
     if (auto limit = config::max_unit_list_bytes;
         how.output && how.output->size() > limit)
-      got.problem = fmt::format("work.command printed more than {} MiB and was "
-                                "stopped; it must print one work ID a line",
-                                limit >> 20);
+      got.problem = formatted("work.command printed more than {} MiB and was "
+                              "stopped; it must print one work ID a line",
+                              limit >> 20);
     else if (how.output && how.how == process::child_exit::kind::exited
              && how.code == 0)
       got = config::parse_units(*how.output);
@@ -143,8 +142,8 @@ private:
     for (auto& id : got.units) {
       id.insert(0, pool_.source.prefix);
       if (auto why = fleet::work_id_problem(id); !why.empty())
-        got.problem = fmt::format("with work.prefix, work {} {}",
-                                  internal::printable(id), why);
+        got.problem = formatted("with work.prefix, work {} {}",
+                                internal::printable(id), why);
       if (pool_.places != 0
           && id == (pool_.semaphore.empty() ? pool_.name : pool_.semaphore))
         got.problem = fleet::own_semaphore_problem(id) + " in semaphore.name";

@@ -16,9 +16,8 @@
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/schedule/period.hpp"
 #include "leasehold/store/query.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/output.hpp"
-
-#include <fmt/format.h>
 
 #include <atomic>
 #include <deque>
@@ -178,9 +177,9 @@ private:
       call(work_id, true);
     } else {
       ++counts_.failed;
-      failures_.push_back(fmt::format(
-        "{}: {}", internal::printable(work_id.substr(prefix_.size())),
-        got.detail.empty() ? explain(got.code) : got.detail));
+      failures_.push_back(
+        formatted("{}: {}", internal::printable(work_id.substr(prefix_.size())),
+                  got.detail.empty() ? explain(got.code) : got.detail));
     }
     go_on();
   }
@@ -205,7 +204,7 @@ private:
       post_anon(runner_, stop_runs{0, stop_mode::drain});
       auto time = number == SIGINT ? duration::zero() : settings_.grace;
       if (time > duration::zero() && calls_ != 0 && !settings_.quiet)
-        print_diagnostic(fmt::format(
+        print_diagnostic(formatted(
           "waiting up to {} for the running lines; a second signal kills them",
           internal::format_duration(time)));
       actors_->system().spawn(
@@ -223,7 +222,7 @@ private:
       print_diagnostic(text);
     auto is_complete = counts_.done == counts_.total;
     if (!is_complete || bar_.is_wanted())
-      print_diagnostic(fmt::format(
+      print_diagnostic(formatted(
         "{} of {} lines are done{}", counts_.done, counts_.total,
         is_complete      ? ""
         : settings_.once ? "; the next start runs the others"

@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/each/progress_bar.hpp"
 
-#include <fmt/format.h>
+#include "leasehold/support/format.hpp"
+
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -23,22 +24,22 @@ bool can_draw() {
 /// One write, so that no output of a command comes in between. The cursor
 /// returns to where it was.
 void draw(std::string_view before, std::string_view text) {
-  auto all = fmt::format("{}\0337{}\0338", before, text);
+  auto all = formatted("{}\0337{}\0338", before, text);
   [[maybe_unused]] auto written = write(STDERR_FILENO, all.data(), all.size());
 }
 
 } // namespace
 
 std::string bar_text(const line_counts& counts, std::size_t columns) {
-  auto text = fmt::format("{} of {} done", counts.done, counts.total);
+  auto text = formatted("{} of {} done", counts.done, counts.total);
   for (auto [count, word] : {std::pair{counts.failed, "failed"},
                              std::pair{counts.running, "running"},
                              std::pair{counts.elsewhere, "held elsewhere"}})
     if (count != 0)
-      text += fmt::format(", {} {}", count, word);
+      text += formatted(", {} {}", count, word);
   auto width = std::min<std::size_t>(columns / 3, 30);
   auto full = width * counts.done / std::max<std::size_t>(counts.total, 1);
-  return fmt::format("[{:<{}}] {}", std::string(full, '#'), width, text)
+  return formatted("[{:<{}}] {}", std::string(full, '#'), width, text)
     .substr(0, columns - 1);
 }
 
@@ -61,13 +62,13 @@ void progress_bar::show(const line_counts& counts) {
   auto is_new = std::exchange(row_, size.ws_row) != size.ws_row;
   // A cursor in the last row first moves the text up by one.
   draw(is_new ? "\033D\033M" : "",
-       fmt::format("\033[1;{}r\033[{};1H{}\033[K", row_ - 1, row_,
-                   bar_text(counts, size.ws_col)));
+       formatted("\033[1;{}r\033[{};1H{}\033[K", row_ - 1, row_,
+                 bar_text(counts, size.ws_col)));
 }
 
 void progress_bar::hide() {
   if (auto row = std::exchange(row_, 0); row != 0)
-    draw("", fmt::format("\033[r\033[{};1H\033[K", row));
+    draw("", formatted("\033[r\033[{};1H\033[K", row));
 }
 
 } // namespace leasehold::app

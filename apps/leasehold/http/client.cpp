@@ -2,8 +2,8 @@
 #include "leasehold/http/client.hpp"
 
 #include "leasehold/process/descriptor.hpp"
+#include "leasehold/support/format.hpp"
 
-#include <fmt/format.h>
 #include <netdb.h>
 
 #include <cerrno>
@@ -54,9 +54,9 @@ answer get(const endpoint& where, const std::string& path, duration timeout) {
   auto [addresses, error] = internal::resolve_host(where.host, where.port);
   if (error != 0)
     return {0, gai_strerror(error)};
-  auto request = fmt::format("GET {} HTTP/1.0\r\nHost: {}\r\n"
-                             "Connection: close\r\n\r\n",
-                             path, internal::url_host(where.host));
+  auto request = formatted("GET {} HTTP/1.0\r\nHost: {}\r\n"
+                           "Connection: close\r\n\r\n",
+                           path, internal::url_host(where.host));
   process::descriptor link;
   for (auto each = addresses.begin(); !link && each != addresses.end(); ++each)
     link = internal::connect_to(*each, until);

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/document.hpp"
 
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/quantity.hpp"
 
 namespace leasehold::app::http {
@@ -72,9 +73,9 @@ std::string make_document(const process_status& x, const page_parts& page) {
     : page.has_trouble ? "▲"
                        : "●",
     page.title);
-  return fmt::format(
-    "{}<style>{}{}</style></head><body>\n{}", head.source(), document_css,
-    page.fleet_condition.empty() ? "" : fleet_css, body.source());
+  return formatted("{}<style>{}{}</style></head><body>\n{}", head.source(),
+                   document_css, page.fleet_condition.empty() ? "" : fleet_css,
+                   body.source());
 }
 
 } // namespace leasehold::app::http

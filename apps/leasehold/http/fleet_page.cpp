@@ -5,6 +5,7 @@
 #include "leasehold/http/fleet_parts.hpp"
 #include "leasehold/http/timeline.hpp"
 #include "leasehold/overview/packed_runs.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/remedy.hpp"
@@ -417,7 +418,7 @@ std::string make_fleet_page(const process_status& server,
   plain.id.clear();
   return make_document(
     server,
-    {.title = trouble == 0 ? "fleet" : fmt::format("{} in trouble", trouble),
+    {.title = trouble == 0 ? "fleet" : formatted("{} in trouble", trouble),
      .body
      = warnings_of(seen)
        + (seen.is_known() ? fleet_page{*seen.all, colors, plain}.body() : ""),

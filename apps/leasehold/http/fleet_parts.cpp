@@ -3,6 +3,7 @@
 
 #include "leasehold/http/page_query.hpp"
 #include "leasehold/process/output/output_tail.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
@@ -63,7 +64,7 @@ html fleet_badge(const fleet_snapshot& x) {
     return badge("members need attention", tone::attention);
   if (auto count = std::ranges::count(all.units, fleet::unit_condition::paused,
                                       &fleet::unit_report::condition))
-    return badge(fmt::format("{} paused", count), tone::attention);
+    return badge(formatted("{} paused", count), tone::attention);
   return badge("fleet in order", tone::good);
 }
 

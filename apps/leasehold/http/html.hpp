@@ -4,7 +4,7 @@
 // pattern of `markup`.
 #pragma once
 
-#include <fmt/format.h>
+#include "leasehold/support/format.hpp"
 
 #include <concepts>
 #include <string>
@@ -50,7 +50,7 @@ public:
                                       T, std::string>;
 
   template <class... Ts>
-  friend html markup(fmt::format_string<argument<Ts>...> pattern,
+  friend html markup(std::format_string<const argument<Ts>&...> pattern,
                      const Ts&... xs);
 
 private:
@@ -70,10 +70,10 @@ private:
 /// Formats a literal pattern with numbers, fragments and text, which it
 /// escapes. Quote each attribute that takes text: spaces are not escaped.
 template <class... Ts>
-html markup(fmt::format_string<html::argument<Ts>...> pattern,
+html markup(std::format_string<const html::argument<Ts>&...> pattern,
             const Ts&... xs) {
   html result;
-  result.source_ = fmt::format(pattern, html::to_argument(xs)...);
+  result.source_ = formatted(pattern, html::to_argument(xs)...);
   return result;
 }
 

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/page.hpp"
 
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 
@@ -128,7 +129,7 @@ void add_pool(html& to, const pool_status& pool, steady_time now) {
                  + counts.in(shown_phase::quarantined);
   auto held = pool.max_held == 0
                 ? std::to_string(counts.held)
-                : fmt::format("{} of {}", counts.held, pool.max_held);
+                : formatted("{} of {}", counts.held, pool.max_held);
   to += markup(
     "<section class=card><div class=top><h2>{}<small>pool, ttl {}</small></h2>"
     "<dl>{}{}{}{}</dl></div>\n",

@@ -7,11 +7,11 @@
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/task_thread.hpp"
 #include "leasehold/support/default_holder.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/support/threads.hpp"
 #include "leasehold/support/transient_error.hpp"
 
-#include <fmt/format.h>
 #include <microhttpd.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
@@ -103,8 +103,8 @@ std::vector<std::string> hosts_in(MHD_Connection* link) {
 }
 
 [[noreturn]] void cannot_listen(const std::string& address, int code) {
-  auto text = fmt::format("cannot listen on http.listen {}: {}", address,
-                          process::explain_shortage(code));
+  auto text = formatted("cannot listen on http.listen {}: {}", address,
+                        process::explain_shortage(code));
   if (code == EADDRNOTAVAIL)
     text += internal::address_remedy;
   if (internal::is_transient_error(code))
@@ -142,7 +142,7 @@ public:
     }
     if (daemon_ == nullptr)
       cannot_listen(listen, errno);
-    address_ = fmt::format(
+    address_ = formatted(
       "{}:{}", place.host,
       MHD_get_daemon_info(daemon_, MHD_DAEMON_INFO_BIND_PORT)->port);
   }
@@ -278,7 +278,7 @@ private:
       if (full_name_ || !name.starts_with(own_name_ + '.'))
         return refuse(
           421,
-          fmt::format(
+          formatted(
             "this pool does not accept the host name {}; add it to http.hosts",
             internal::printable(name)));
       // Perhaps it is ours with a domain. That may take a name server.

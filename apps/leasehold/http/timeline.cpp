@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/http/timeline.hpp"
 
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/runs.hpp"
 #include "leasehold/unit/judge.hpp"
@@ -69,7 +70,7 @@ void holder_colors::update(const fleet_snapshot& seen) {
 
 std::string holder_colors::of(std::string_view holder) const {
   auto pos = indexes_.find(holder);
-  return pos == indexes_.end() ? "other" : fmt::format("c{}", pos->second);
+  return pos == indexes_.end() ? "other" : formatted("c{}", pos->second);
 }
 
 html holder_colors::label(std::string_view holder) const {

@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/log/event_log.hpp"
 
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/escape.hpp"
-
-#include <fmt/format.h>
 
 namespace leasehold::app {
 
@@ -260,12 +259,12 @@ std::string explain_loss(const event_view& loss, duration ttl) {
   // `attempt` counts failed and unanswered renewals alike, so 0 means that none
   // was sent.
   if (loss.attempt == 0)
-    return fmt::format(
+    return formatted(
       "the machine was asleep, or leasehold was stopped: nothing was renewed "
       "for {}; a longer ttl tolerates such pauses",
       time);
-  return fmt::format("no renewal was confirmed for {}: {}", time,
-                     loss.result.detail);
+  return formatted("no renewal was confirmed for {}: {}", time,
+                   loss.result.detail);
 }
 
 } // namespace leasehold::app

@@ -1,15 +1,15 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/log/log.hpp"
 
+#include "leasehold/duration.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/file_id.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/runs.hpp"
 
 #include <fcntl.h>
-#include <fmt/chrono.h>
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include <poll.h>
 #include <unistd.h>
@@ -69,23 +69,29 @@ bool writes_to_journal() {
   auto* named = std::getenv("JOURNAL_STREAM");
   auto actual = process::status_of(STDERR_FILENO);
   return named != nullptr
-         && fmt::format("{}:{}", actual.st_dev, actual.st_ino) == named;
+         && formatted("{}:{}", actual.st_dev, actual.st_ino) == named;
 }
 
 std::string text_of(std::string_view event,
                     std::initializer_list<log_field> fields) {
   std::string result{event};
   for (auto& field : fields)
-    result += fmt::format(" {}={}", field.key,
-                          is_plain(field.value) ? field.value
-                                                : to_json_string(field.value));
+    result += formatted(" {}={}", field.key,
+                        is_plain(field.value) ? field.value
+                                              : to_json_string(field.value));
   return result;
 }
 
 std::string time_and_level(log_level level) {
-  return fmt::format("{} {:<5} ",
-                     local_time(std::time(nullptr) * 1'000'000, "%H:%M:%S"),
-                     name_of(level));
+  return formatted("{} {:<5} ",
+                   local_time(std::time(nullptr) * 1'000'000, "%H:%M:%S"),
+                   name_of(level));
+}
+
+/// The present time in UTC, to the second.
+std::string utc_second() {
+  auto text = internal::rfc3339(std::time(nullptr) * 1'000'000);
+  return text.substr(0, text.find('.')) + 'Z';
 }
 
 constexpr std::size_t recent_lines = 20;
@@ -142,8 +148,7 @@ std::string logger::format(log_level level, std::string_view event,
   std::string line;
   if (format_ == log_format::json) {
     nlohmann::ordered_json entry;
-    entry["time"]
-      = fmt::format("{:%Y-%m-%dT%H:%M:%SZ}", fmt::gmtime(std::time(nullptr)));
+    entry["time"] = utc_second();
     entry["level"] = name_of(level);
     entry["event"] = event;
     for (auto& field : fields)

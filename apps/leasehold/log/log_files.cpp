@@ -4,9 +4,9 @@
 #include "leasehold/log/log.hpp"
 #include "leasehold/process/descriptor.hpp"
 #include "leasehold/process/file_id.hpp"
+#include "leasehold/support/format.hpp"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -22,8 +22,8 @@ using process::file_id;
 log_files::log_files() {
   for (auto fd : {STDOUT_FILENO, STDERR_FILENO}) {
     std::error_code unknown;
-    auto path = std::filesystem::read_symlink(
-                  fmt::format("/proc/self/fd/{}", fd), unknown)
+    auto path = std::filesystem::read_symlink(formatted("/proc/self/fd/{}", fd),
+                                              unknown)
                   .string();
 
     if (!unknown && S_ISREG(process::status_of(fd).st_mode)
@@ -44,7 +44,7 @@ void log_files::reopen(logger& log) const {
       log.write(
         log_level::warning, "output_lost",
         {{"detail",
-          fmt::format(
+          formatted(
             "{} cannot be reopened: {}; still writing to the moved file", path,
             std::strerror(errno))}});
   }

@@ -1,8 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/log/supervisor_log.hpp"
 
-#include <fmt/format.h>
-#include <fmt/ranges.h>
+#include "leasehold/support/format.hpp"
 
 namespace leasehold::app {
 
@@ -26,7 +25,7 @@ void log_supervisor_problems(process::supervisor_options& options,
       log.write(
         log_level::error, "out_of_reach",
         {{"command", label},
-         {"process", fmt::format("{} ({})", name, pid)},
+         {"process", formatted("{} ({})", name, pid)},
          {"detail", "it runs as another user and cannot be stopped; the lease "
                     "is kept while it runs, but if the lease is lost, another "
                     "holder may run at the same time. Have leasehold start it "
@@ -37,7 +36,7 @@ void log_supervisor_problems(process::supervisor_options& options,
     log.write(
       log_level::warning, "left_over",
       {{"command", label},
-       {"processes", fmt::format("{}", fmt::join(names, ", "))},
+       {"processes", internal::join(names, ", ")},
        {"detail",
         "stopped, since they outlived the command; end the script with `wait`, "
         "or to keep a process running, start it with: leasehold detach --"}});

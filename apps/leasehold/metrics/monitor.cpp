@@ -3,8 +3,8 @@
 
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/log/event_log.hpp"
+#include "leasehold/support/format.hpp"
 
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <chrono>
@@ -165,9 +165,9 @@ std::string monitor::summary() const {
     held += count(pool).held;
   }
   if (now.draining)
-    return fmt::format("stopping: {} of {} units still held", held, units);
-  return fmt::format("{} of {} units held{}", held, units,
-                     now.outage ? "; the store is not responding" : "");
+    return formatted("stopping: {} of {} units still held", held, units);
+  return formatted("{} of {} units held{}", held, units,
+                   now.outage ? "; the store is not responding" : "");
 }
 
 } // namespace leasehold::app

@@ -8,12 +8,11 @@
 #include "leasehold/store/entities.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/store/readers.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/threads.hpp"
 #include "leasehold/transfer/moving_store.hpp"
 #include "leasehold/unit/absent_units.hpp"
 #include "leasehold/unit/judge.hpp"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <condition_variable>
@@ -180,12 +179,12 @@ backend::listing read_units(backend::store& from, fleet::overview& all,
   result.found.holders
     = std::make_shared<run_holders>(std::move(units.holders));
   if (auto& caveat = result.found.caveat; units.left_out != 0 && caveat.empty())
-    caveat = fmt::format("After the first {} records, only units in trouble or "
-                         "in use are shown; {} others are left out.",
-                         most_overview_rows, units.left_out);
+    caveat = formatted("After the first {} records, only units in trouble or "
+                       "in use are shown; {} others are left out.",
+                       most_overview_rows, units.left_out);
   else if (units.never_run != 0 && caveat.empty())
-    caveat = fmt::format("{} more units that have never run are not shown.",
-                         units.never_run);
+    caveat = formatted("{} more units that have never run are not shown.",
+                       units.never_run);
   return records;
 }
 

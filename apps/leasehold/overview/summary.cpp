@@ -2,15 +2,13 @@
 #include "leasehold/overview/summary.hpp"
 
 #include "leasehold/store/readers.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/text/remedy.hpp"
 #include "leasehold/text/runs.hpp"
-
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <map>
@@ -68,22 +66,21 @@ std::string load_text(const holder_load& x, std::int64_t now_us) {
   std::string result;
   for (auto* each : x.pools) {
     result
-      += fmt::format("{}, weight {}",
-                     each->pool.empty() ? "a pool" : each->pool, each->weight);
+      += formatted("{}, weight {}", each->pool.empty() ? "a pool" : each->pool,
+                   each->weight);
     if (!each->problems.empty())
       result += ", troubled";
     if (each->own_failures != 0)
       result += ", failing";
     else if (each->max_held != 0 && !each->stopping)
-      result += fmt::format(", at most {}", each->max_held);
+      result += formatted(", at most {}", each->max_held);
     result += each->stopping  ? ", stopping; "
               : each->drained ? ", drained; "
                               : "; ";
   }
   auto& first = *x.pools.front();
-  return fmt::format(
-    "{}version {}, up {}", result, first.version,
-    internal::approximate(duration{now_us - first.started_us}));
+  return formatted("{}version {}, up {}", result, first.version,
+                   internal::approximate(duration{now_us - first.started_us}));
 }
 
 std::array<std::size_t, fleet::unit_condition_count>
@@ -116,17 +113,16 @@ facts_of(const fleet::unit_report& x, const fleet::view& all) {
   if (x.record) {
     result.emplace_back("lease", describe_lease(*x.record, now_us));
     if (has_readers(x))
-      result.emplace_back("readers",
-                          fmt::format("{}", fmt::join(x.readers, ", ")));
+      result.emplace_back("readers", internal::join(x.readers, ", "));
     if (!x.record->details.contact.empty())
       result.emplace_back("contact", x.record->details.contact);
     if (x.record->state_bytes)
       result.emplace_back("checkpoint", short_size(*x.record->state_bytes));
   }
-  result.emplace_back(
-    "last success", x.success_us() == 0
-                      ? "none"
-                      : fmt::format("{} ({})", time_ago(x.success_us(), now_us),
+  result.emplace_back("last success",
+                      x.success_us() == 0
+                        ? "none"
+                        : formatted("{} ({})", time_ago(x.success_us(), now_us),
                                     local_time(x.success_us())));
   if (auto* run = x.last_failure(); run != nullptr && run != &x.runs.front())
     result.emplace_back("last failure", run_text(*run, now_us));

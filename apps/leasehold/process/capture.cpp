@@ -5,8 +5,8 @@
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/signals.hpp"
 #include "leasehold/process/spawn.hpp"
+#include "leasehold/support/format.hpp"
 
-#include <fmt/format.h>
 #include <poll.h>
 #include <sys/wait.h>
 
@@ -46,7 +46,7 @@ std::optional<std::string> read_ending(const descriptor& line, duration limit) {
     return std::nullopt;
   if (got.code != CLD_EXITED)
     return "was ended by signal " + app::signal_name(got.number);
-  return got.number == 0 ? "" : fmt::format("exited with {}", got.number);
+  return got.number == 0 ? "" : formatted("exited with {}", got.number);
 }
 
 /// Reads the command's output until the command ends. It does not wait for the
@@ -61,7 +61,7 @@ captured_output collect_output(const descriptor& output, const descriptor& line,
     if (::poll(events.data(), events.size(), -1) > 0 && events[1].revents != 0)
       ending = read_ending(line, limit);
     if (read_all(output.get(), max_bytes, text, {}) == read_result::over_limit)
-      ending = fmt::format("printed more than {} bytes", max_bytes);
+      ending = formatted("printed more than {} bytes", max_bytes);
   }
   return {std::move(text), std::move(*ending)};
 }

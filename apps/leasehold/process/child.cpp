@@ -3,9 +3,9 @@
 
 #include "leasehold/process/shortage.hpp"
 #include "leasehold/process/start_failure.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/transient_error.hpp"
 
-#include <fmt/format.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -37,8 +37,8 @@ std::string explain_end(const guard_message& how) {
   if (how.code == 0)
     return "took more than 30s and was killed";
   return how.code == CLD_EXITED
-           ? fmt::format("exited with {}", how.number)
-           : fmt::format("was killed by signal {}", how.number);
+           ? formatted("exited with {}", how.number)
+           : formatted("was killed by signal {}", how.number);
 }
 
 /// Process names can contain arbitrary bytes.
@@ -51,7 +51,7 @@ std::string plain(std::string name) {
 }
 
 std::string name_with_pid(const std::string& name, pid_t pid) {
-  return fmt::format("{} ({})", name, pid);
+  return formatted("{} ({})", name, pid);
 }
 
 } // namespace

@@ -8,9 +8,9 @@
 #include "leasehold/process/guard/guard_loop.hpp"
 #include "leasehold/process/output/user_file.hpp"
 #include "leasehold/process/spawn.hpp"
+#include "leasehold/support/format.hpp"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -29,7 +29,7 @@ namespace {
   ::execvp(words.front(), words.data());
   auto code = errno;
   auto text
-    = fmt::format("leasehold detach: {}: {}\n", argv[0], std::strerror(code));
+    = formatted("leasehold detach: {}: {}\n", argv[0], std::strerror(code));
   [[maybe_unused]] auto n = ::write(STDERR_FILENO, text.data(), text.size());
   ::_exit(code == ENOENT ? 127 : 126);
 }
@@ -43,7 +43,7 @@ int shell_code(int status) {
 void bypass_relay() {
   auto relay = internal::environment_value(relay_variable);
   for (auto fd : {STDOUT_FILENO, STDERR_FILENO}) {
-    auto prefix = fmt::format("{}:", file_id::of(fd).number);
+    auto prefix = formatted("{}:", file_id::of(fd).number);
     if (!relay.starts_with(prefix))
       continue;
     if (auto file = open_to_append(relay.substr(prefix.size()), std::nullopt))

@@ -4,9 +4,9 @@
 #include "leasehold/process/detach.hpp"
 #include "leasehold/process/file_id.hpp"
 #include "leasehold/process/output/user_file.hpp"
+#include "leasehold/support/format.hpp"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -24,7 +24,7 @@ constexpr const char* state_variable = "LEASEHOLD_STATE";
 
 child_exit failed(int code, std::string_view what) {
   return {.code = code,
-          .detail = fmt::format("{}: {}", what, std::strerror(code))};
+          .detail = formatted("{}: {}", what, std::strerror(code))};
 }
 
 bool has_nul(const std::string& x) {
@@ -40,7 +40,7 @@ std::optional<child_exit> find_mistake(const child_spec& spec) {
   for (auto& [name, value] : spec.environment)
     if (name.empty() || name.find('=') != std::string::npos || has_nul(name)
         || has_nul(value))
-      return failed(EINVAL, fmt::format("environment variable '{}'", name));
+      return failed(EINVAL, formatted("environment variable '{}'", name));
   return std::nullopt;
 }
 
@@ -60,7 +60,7 @@ std::optional<child_exit> open_output_file(prepared_child& x) {
   auto& path = x.spec.output_file;
   x.output = open_to_append(path, x.plan.user);
   if (!x.output)
-    return failed(errno, fmt::format("output file '{}'", path));
+    return failed(errno, formatted("output file '{}'", path));
   if (is_rotatable(x.output)) {
     // The stop command also runs after we were killed, when the relay is gone.
     if (!x.spec.stop_command.empty()) {
@@ -68,7 +68,7 @@ std::optional<child_exit> open_output_file(prepared_child& x) {
         = ::fcntl(x.output.get(), F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
       x.stop_output.reset(x.plan.stop_output);
       if (!x.stop_output)
-        return failed(errno, fmt::format("output file '{}'", path));
+        return failed(errno, formatted("output file '{}'", path));
     }
     auto ends = make_output_pipe(x.plan.user);
     if (!ends)
@@ -81,8 +81,8 @@ std::optional<child_exit> open_output_file(prepared_child& x) {
     std::error_code ignored;
     x.spec.environment.emplace_back(
       relay_variable,
-      fmt::format("{}:{}", file_id::of(x.output.get()).number,
-                  std::filesystem::absolute(path, ignored).string()));
+      formatted("{}:{}", file_id::of(x.output.get()).number,
+                std::filesystem::absolute(path, ignored).string()));
   }
   // One descriptor for both keeps their lines in order.
   x.plan.output = x.plan.error = x.output.get();
@@ -161,7 +161,7 @@ std::optional<child_exit> find_user(prepared_child& x) {
     return std::nullopt;
   x.plan.user = find_identity(spec.user);
   if (!x.plan.user)
-    return failed(ENOENT, fmt::format("user '{}'", spec.user));
+    return failed(ENOENT, formatted("user '{}'", spec.user));
   auto& user = *x.plan.user;
   spec.environment.insert(spec.environment.begin(), {{"HOME", user.home},
                                                      {"LOGNAME", user.name},
@@ -181,9 +181,9 @@ make_files(prepared_child& x, child_id id, const runtime_folder& folder,
     folder, static_cast<std::uint64_t>(id), x.plan.user);
   x.socket = files->make_socket();
   if (!x.socket)
-    return failed(errno, fmt::format("socket '{}'", files->socket_path()));
+    return failed(errno, formatted("socket '{}'", files->socket_path()));
   if (x.spec.state && !files->make_state(*x.spec.state))
-    return failed(errno, fmt::format("state file '{}'", files->state_path()));
+    return failed(errno, formatted("state file '{}'", files->state_path()));
   x.socket.renew_by(
     [keeper, files](bool is_there) { return files->renew(is_there); });
   x.spec.environment.emplace_back(socket_variable, files->socket_path());
@@ -200,13 +200,11 @@ std::optional<child_exit> make_safe_files(prepared_child& x, child_id id,
   std::optional<child_exit> result;
   for (auto attempts = 3; attempts > 0; --attempts) {
     if (!folder.restore())
-      return failed(errno,
-                    fmt::format("runtime directory '{}'", folder.path()));
+      return failed(errno, formatted("runtime directory '{}'", folder.path()));
     result = make_files(x, id, folder);
     if (folder.is_there())
       break;
-    result
-      = failed(ENOENT, fmt::format("runtime directory '{}'", folder.path()));
+    result = failed(ENOENT, formatted("runtime directory '{}'", folder.path()));
   }
   for (auto& base : default_bases()) {
     if (!result || (result->code != ENOSPC && result->code != EDQUOT))

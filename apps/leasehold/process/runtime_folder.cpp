@@ -2,12 +2,11 @@
 #include "leasehold/process/runtime_folder.hpp"
 
 #include "leasehold/process/file_id.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -150,9 +149,9 @@ runtime_folder::runtime_folder(const std::string& base) {
   if (!make_new(bases))
     throw std::system_error(
       errno, std::generic_category(),
-      fmt::format("cannot create a runtime directory in {}; set TMPDIR to a "
-                  "writable directory",
-                  fmt::join(bases, ", ")));
+      formatted("cannot create a runtime directory in {}; set TMPDIR to a "
+                "writable directory",
+                internal::join(bases, ", ")));
 }
 
 runtime_folder::~runtime_folder() {

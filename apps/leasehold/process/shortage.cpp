@@ -2,8 +2,8 @@
 #include "leasehold/process/shortage.hpp"
 
 #include "leasehold/process/descriptor.hpp"
+#include "leasehold/support/format.hpp"
 
-#include <fmt/format.h>
 #include <sys/resource.h>
 
 #include <cerrno>
@@ -35,11 +35,11 @@ std::string explain_shortage(int code) {
   if ((code == EAGAIN || code == ENOMEM) && limit_of(RLIMIT_AS) != "unlimited")
     text += "; ulimit -v allows " + limit_of(RLIMIT_AS) + " bytes";
   if (code == EAGAIN)
-    return fmt::format("{}; this user or container has reached its limit on "
-                       "processes and threads: ulimit -u is {}",
-                       text, limit_of(RLIMIT_NPROC));
+    return formatted("{}; this user or container has reached its limit on "
+                     "processes and threads: ulimit -u is {}",
+                     text, limit_of(RLIMIT_NPROC));
   if (code == EMFILE)
-    return fmt::format("{}; ulimit -n is {}", text, limit_of(RLIMIT_NOFILE));
+    return formatted("{}; ulimit -n is {}", text, limit_of(RLIMIT_NOFILE));
   return text;
 }
 
@@ -55,7 +55,7 @@ void need_threads(std::size_t count) {
     } catch (const std::system_error& x) {
       enough.count_down();
       throw std::system_error(x.code(),
-                              fmt::format("cannot start {} threads", count));
+                              formatted("cannot start {} threads", count));
     }
     enough.count_down();
   }

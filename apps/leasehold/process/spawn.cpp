@@ -4,11 +4,10 @@
 #include "leasehold/process/guard/cgroup.hpp"
 #include "leasehold/process/guard/guard_start.hpp"
 #include "leasehold/process/light_start.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/threads.hpp"
 
 #include <fcntl.h>
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -76,8 +75,8 @@ bool takes_our_orders(const std::string& program) {
 }
 
 std::string describe(const std::optional<identity>& user) {
-  return user ? fmt::format("{}:{}:{}", user->user, user->group,
-                            fmt::join(user->groups, ":"))
+  return user ? formatted("{}:{}:{}", user->user, user->group,
+                          internal::join(user->groups, ":"))
               : "-";
 }
 
@@ -86,7 +85,7 @@ std::vector<std::string> write_order(const launch_plan& plan, window_time until,
                                      int status, int line, light_start& guard) {
   std::vector<std::string> result;
   auto put = [&result](std::size_t place, const auto& word) {
-    result.push_back(fmt::format("{}={}", place, word));
+    result.push_back(formatted("{}={}", place, word));
   };
   auto cgroup = next_cgroup();
   put(order_word::signature, protocol_signature{}.text);
@@ -104,9 +103,8 @@ std::vector<std::string> write_order(const launch_plan& plan, window_time until,
   put(order_word::terminal, guard.pass(plan.terminal));
   for (auto fd : plan.passed)
     guard.pass_in_place(fd);
-  put(order_word::passed, fmt::to_string(fmt::join(plan.passed, ":")));
-  put(order_word::ignored_signals,
-      fmt::to_string(fmt::join(plan.ignored_signals, ":")));
+  put(order_word::passed, internal::join(plan.passed, ":"));
+  put(order_word::ignored_signals, internal::join(plan.ignored_signals, ":"));
   put(order_word::descriptor_limit, first_limit);
   put(order_word::directory, plan.directory);
   std::size_t place = order_word::lists;

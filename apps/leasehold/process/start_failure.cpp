@@ -4,8 +4,8 @@
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/file_id.hpp"
 #include "leasehold/process/shortage.hpp"
+#include "leasehold/support/format.hpp"
 
-#include <fmt/format.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -36,7 +36,7 @@ std::string explain_execution(int code, const std::string& path) {
                              && (disk.f_flag & ST_NOEXEC) != 0)
     return "its file system is mounted with noexec; move it to another";
   if (code == EACCES && ::access(path.c_str(), X_OK) != 0)
-    return fmt::format("{}; chmod +x makes it executable", std::strerror(code));
+    return formatted("{}; chmod +x makes it executable", std::strerror(code));
   if (code == ENOEXEC && !is_script && !text.starts_with("\177ELF"))
     return "it has no #! line; add one, such as #!/bin/sh";
   if (code != ENOENT || text.empty())
@@ -46,7 +46,7 @@ std::string explain_execution(int code, const std::string& path) {
   auto line = text.substr(2, text.find('\n') - 2);
   auto begin = std::min(line.find_first_not_of(" \t"), line.size());
   auto name = line.substr(begin, line.find_first_of(" \t\r", begin) - begin);
-  return fmt::format(
+  return formatted(
     "its interpreter {}, named on its first line, was not found{}",
     internal::printable(name),
     line.ends_with('\r') ? ": the file has Windows line ends (CRLF); convert "
@@ -70,9 +70,9 @@ std::string explain_name(const std::string& name,
     return "; to set a variable, write env in front of it";
   auto here = (directory.empty() ? "." : directory) + '/' + name;
   if (name.find('/') == std::string::npos && S_ISREG(status_of(here).st_mode))
-    return fmt::format("; to run the file in {}, write ./{}",
-                       directory.empty() ? "the current directory" : directory,
-                       name);
+    return formatted("; to run the file in {}, write ./{}",
+                     directory.empty() ? "the current directory" : directory,
+                     name);
   return {};
 }
 
@@ -107,15 +107,14 @@ std::string explain_start_failure(const launch_message& failure,
                                   const launch_plan& plan) {
   auto& program = plan.arguments.front();
   if (failure.step == start_step::execute)
-    return fmt::format("cannot execute '{}': {}", program,
-                       explain_execution(failure.error, plan));
+    return formatted("cannot execute '{}': {}", program,
+                     explain_execution(failure.error, plan));
   auto reason = explain_shortage(failure.error);
   if (failure.step == start_step::identity && plan.user)
-    return fmt::format("cannot become user '{}': {}", plan.user->name, reason);
+    return formatted("cannot become user '{}': {}", plan.user->name, reason);
   if (failure.step == start_step::directory)
-    return fmt::format("cannot enter directory '{}': {}", plan.directory,
-                       reason);
-  return fmt::format("cannot start '{}': {}", program, reason);
+    return formatted("cannot enter directory '{}': {}", plan.directory, reason);
+  return formatted("cannot start '{}': {}", program, reason);
 }
 
 } // namespace leasehold::process

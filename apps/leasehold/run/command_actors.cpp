@@ -5,9 +5,9 @@
 #include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/log/supervisor_log.hpp"
 #include "leasehold/process/signals.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/output.hpp"
 
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <stdexcept>
@@ -31,10 +31,10 @@ process::supervisor_options supervisor_options_for(const run_settings& settings,
   options.owns_all_children = true;
   if (!settings.quiet && isatty(STDERR_FILENO) != 0)
     options.on_rest_waits = [](const std::string& label, duration left) {
-      print_diagnostic(fmt::format(
-        "the command for {} has exited; waiting up to {} for the "
-        "processes it left behind (Ctrl-C stops them)",
-        internal::printable(label), internal::format_duration(left)));
+      print_diagnostic(
+        formatted("the command for {} has exited; waiting up to {} for the "
+                  "processes it left behind (Ctrl-C stops them)",
+                  internal::printable(label), internal::format_duration(left)));
     };
   log_supervisor_problems(options, log);
   return options;

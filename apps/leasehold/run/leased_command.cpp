@@ -2,9 +2,9 @@
 #include "leasehold/run/leased_command.hpp"
 
 #include "leasehold/identifier.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/output.hpp"
 
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -89,9 +89,9 @@ process::child_spec leased_command::begin_term(const assignment& job) {
     spec.stop_command = {"/bin/sh", "-c", settings_.stop_command};
   set_limits(spec, settings_.ttl, settings_.grace);
   if (settings_.is_election && !settings_.quiet && isatty(STDERR_FILENO) != 0)
-    print_diagnostic(fmt::format("leading {} (token {})",
-                                 internal::printable(settings_.work_id),
-                                 job.tok.number()));
+    print_diagnostic(formatted("leading {} (token {})",
+                               internal::printable(settings_.work_id),
+                               job.tok.number()));
   return spec;
 }
 
@@ -181,7 +181,7 @@ std::string leased_command::file_error(const char* option,
                                        const std::string& path, int code) {
   std::lock_guard guard{mtx_};
   term_.report.io_failed = true;
-  return fmt::format("{} {}: {}", option, path, std::strerror(code));
+  return formatted("{} {}: {}", option, path, std::strerror(code));
 }
 
 void leased_command::on_lease_lost(std::string reason) {

@@ -16,10 +16,10 @@
 #include "leasehold/runner/runner.hpp"
 #include "leasehold/store/choice.hpp"
 #include "leasehold/store/quota_watch.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/output.hpp"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <malloc.h>
 #include <unistd.h>
 
@@ -147,9 +147,9 @@ private:
     plan.on_killed = [this](auto&) {
       if (!killed_)
         print_diagnostic(
-          fmt::format("the command was killed, since it did not stop within "
-                      "{}; raise --grace if it needs longer",
-                      internal::format_duration(settings_.grace)));
+          formatted("the command was killed, since it did not stop within "
+                    "{}; raise --grace if it needs longer",
+                    internal::format_duration(settings_.grace)));
     };
     plan.events.on_stopped = [this](int number) {
       loop_.post([this, number] { terminal_.follow_child(number); });
@@ -238,7 +238,7 @@ private:
       if (auto error = process::write_all(report_file_.get(),
                                           to_json_line(x, settings_, code)))
         print_diagnostic(
-          fmt::format("cannot write the report: {}", std::strerror(error)));
+          formatted("cannot write the report: {}", std::strerror(error)));
     auto repeats = should_repeat(x, settings_);
     // If a stop signal comes before the next term, the program exits with this
     // code.
@@ -373,7 +373,7 @@ int run_command(const run_settings& settings,
       open(path.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644)});
     if (!report_file) {
       print_diagnostic(
-        fmt::format("--report {}: {}", path, std::strerror(errno)));
+        formatted("--report {}: {}", path, std::strerror(errno)));
       return exit_code::io_failed;
     }
   }

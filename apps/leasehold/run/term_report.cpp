@@ -4,12 +4,12 @@
 #include "leasehold/exit_code.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/store/query.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/document.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/runs.hpp"
 
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 namespace leasehold::app {
@@ -57,15 +57,15 @@ std::string loss_message(const term_report& x, const process::child_exit& end,
   auto effect
     = end.stop_requested || end.killed || end.how == exit_kind::not_started
         ? "the command was stopped"
-        : fmt::format("the command had already exited with {}",
-                      process::shell_exit_code(end));
+        : formatted("the command had already exited with {}",
+                    process::shell_exit_code(end));
   auto why = x.detail.empty() ? std::string{explain(x.code)} : x.detail;
   if (x.recorded != exit_mode::none)
-    return fmt::format("the lease on {} (token {}) was about to expire: {}; "
-                       "{}, and the lease was released",
-                       work, x.number, why, effect);
-  return fmt::format("the lease on {} (token {}) is lost: {}; {}", work,
-                     x.number, why, effect);
+    return formatted("the lease on {} (token {}) was about to expire: {}; "
+                     "{}, and the lease was released",
+                     work, x.number, why, effect);
+  return formatted("the lease on {} (token {}) is lost: {}; {}", work, x.number,
+                   why, effect);
 }
 
 /// Prints the message for an outcome that is not an error. `--quiet` suppresses
@@ -77,23 +77,23 @@ void print_notice(const term_report& x, const run_settings& settings) {
   auto wait = settings.wait.value_or(duration{0});
   auto has_waited = wait > duration{0};
   if (cause == "held")
-    print_diagnostic(fmt::format(
+    print_diagnostic(formatted(
       "{}\n  wait {} with --wait {}, or inspect it with: leasehold {} {}{}",
       x.detail, has_waited ? "longer" : "for it",
       internal::format_duration(has_waited ? wait * 2
                                            : std::chrono::minutes{1}),
       settings.places == 0 ? "show" : "list", argument, settings.store_flags));
   else if (cause == "already_retired")
-    print_diagnostic(fmt::format(
+    print_diagnostic(formatted(
       "{} is retired; to run it again: leasehold reset {} --retired{}", work,
       argument, settings.store_flags));
   else if (settings.repeats() && !x.stopped && x.child)
     print_diagnostic(
-      fmt::format("{} (token {}): {}; standing by again{}", work, x.number,
-                  x.detail.empty() ? "the command finished" : x.detail,
-                  // A Ctrl-C that the command has handled never reached us, so
-                  // tell the user how to quit.
-                  x.had_terminal ? " (press Ctrl-C now to quit)" : ""));
+      formatted("{} (token {}): {}; standing by again{}", work, x.number,
+                x.detail.empty() ? "the command finished" : x.detail,
+                // A Ctrl-C that the command has handled never reached us, so
+                // tell the user how to quit.
+                x.had_terminal ? " (press Ctrl-C now to quit)" : ""));
   else if (x.obeyed_wish() && x.child)
     print_diagnostic(x.detail + "; the command was stopped");
   else if (cause == "stopped" && !settings.is_lock)
@@ -148,8 +148,8 @@ void print_outcome(const term_report& x, const run_settings& settings,
     print_diagnostic(loss_message(x, *x.child, work));
   } else if (cause == "lost") {
     print_diagnostic(
-      fmt::format("the lease on {} is lost: {}; the command was not started",
-                  work, x.detail));
+      formatted("the lease on {} is lost: {}; the command was not started",
+                work, x.detail));
   } else if (x.child && !x.child->detail.empty()) {
     print_diagnostic(x.child->detail);
   } else if (cause == "timed_out") {
@@ -160,12 +160,12 @@ void print_outcome(const term_report& x, const run_settings& settings,
   } else if (cause == "store") {
     if (x.child && x.recorded == exit_mode::none)
       print_diagnostic(
-        fmt::format("the command has ended with 0; only the release of {} "
-                    "(token {}) failed{}",
-                    work, x.number,
-                    settings.state_out.empty()
-                      ? ""
-                      : ", so the --state-out file may not have been stored"));
+        formatted("the command has ended with 0; only the release of {} "
+                  "(token {}) failed{}",
+                  work, x.number,
+                  settings.state_out.empty()
+                    ? ""
+                    : ", so the --state-out file may not have been stored"));
     report(source, x.code, x.also, x.detail);
   } else if (!settings.quiet) {
     print_notice(x, settings);

@@ -3,11 +3,11 @@
 
 #include "leasehold/identifier.hpp"
 #include "leasehold/store/first_contact.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/records.hpp"
 
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <cstdio>
@@ -50,8 +50,8 @@ void wait_display::update(const backend::listing& record) {
   std::lock_guard guard{mtx_};
   if (cause_ != ec::lease_held || record.rows.empty())
     return;
-  text_ = fmt::format("{} is {}", internal::printable(work_id_),
-                      describe_lease(record.rows.front(), record.now_us));
+  text_ = formatted("{} is {}", internal::printable(work_id_),
+                    describe_lease(record.rows.front(), record.now_us));
   show();
 }
 
@@ -68,8 +68,8 @@ void wait_display::end() {
   if (terminal_)
     put("\r\x1b[K");
   else
-    print_diagnostic(fmt::format("waited {} for {}", elapsed(took),
-                                 internal::printable(work_id_)));
+    print_diagnostic(formatted("waited {} for {}", elapsed(took),
+                               internal::printable(work_id_)));
 }
 
 void wait_display::show() const {

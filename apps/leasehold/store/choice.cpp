@@ -7,13 +7,12 @@
 #include "leasehold/store/first_contact.hpp"
 #include "leasehold/store/outer_store.hpp"
 #include "leasehold/store/same_store.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/url/default_timeout.hpp"
 #include "leasehold/url/url_login.hpp"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <cstdlib>
@@ -79,14 +78,14 @@ void require_same_store(const globals& flags, config::store_options store,
   });
   if (is_same)
     return;
-  fail(
-    is_outage(why.code) ? exit_code::store_unavailable : exit_code::bad_config,
-    fmt::format("LEASEHOLD_STORE names the store {}, but {} names {}, {}; "
-                "unset LEASEHOLD_STORE to use the file's store, or choose "
-                "one with --store{}",
-                in_variable.display(), flags.config, in_file.display(),
-                why.ok() ? "which is another one" : "which may be another one",
-                why.ok() ? "" : "\n  " + why.detail));
+  fail(is_outage(why.code) ? exit_code::store_unavailable
+                           : exit_code::bad_config,
+       formatted("LEASEHOLD_STORE names the store {}, but {} names {}, {}; "
+                 "unset LEASEHOLD_STORE to use the file's store, or choose "
+                 "one with --store{}",
+                 in_variable.display(), flags.config, in_file.display(),
+                 why.ok() ? "which is another one" : "which may be another one",
+                 why.ok() ? "" : "\n  " + why.detail));
 }
 
 void take_given_url(const globals& flags, config::store_options& store) {

@@ -5,10 +5,9 @@
 #include "leasehold/fleet/wishes.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/store/readers.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/unit/absent_units.hpp"
 #include "leasehold/unit/judge.hpp"
-
-#include <fmt/format.h>
 
 #include <optional>
 
@@ -18,9 +17,9 @@ void require_leases(const backend::store_source& source,
                     std::string_view what) {
   if (!has_fencing_tokens(source))
     fail(exit_code::bad_config,
-         fmt::format("{} does not work with layout=locks, which stores only an "
-                     "owner and an expiry; use a store URL without it",
-                     what));
+         formatted("{} does not work with layout=locks, which stores only an "
+                   "owner and an expiry; use a store URL without it",
+                   what));
 }
 
 backend::store_source choose_lease_store(const globals& flags,
@@ -34,8 +33,7 @@ void require_new_table(const backend::store_source& source,
                        const backend::failure& found, std::string_view what) {
   if (found.also != ec::schema_outdated)
     return;
-  print_diagnostic(source,
-                   fmt::format("cannot use {}: {}", what, found.detail));
+  print_diagnostic(source, formatted("cannot use {}: {}", what, found.detail));
   throw command_failed{exit_code::bad_data};
 }
 
@@ -45,7 +43,7 @@ void require_support(const backend::store_source& source,
   for (auto* group : {&settings.pools, &settings.elections})
     for (auto& x : *group) {
       auto option = [&x](const char* key) {
-        return fmt::format("the {} of {}", key, internal::printable(x.name));
+        return formatted("the {} of {}", key, internal::printable(x.name));
       };
       if (x.share != config::share_mode::greedy)
         require_leases(source, option("share"));

@@ -11,14 +11,13 @@
 #include "leasehold/schedule/period.hpp"
 #include "leasehold/session/source_parts.hpp"
 #include "leasehold/store/certificates.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/text/runs.hpp"
 #include "leasehold/unit/judge.hpp"
 #include "leasehold/unit/past.hpp"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <future>
@@ -103,7 +102,7 @@ std::string clock_warning(const backend::store_source& source) {
   if (found.code != ec::none
       || off <= internal::tolerated_skew + found.tolerance)
     return {};
-  return fmt::format(
+  return formatted(
     "its clock is {} {} ours: leases are not affected, but one of the clocks "
     "is wrong",
     internal::format_duration(std::chrono::round<std::chrono::seconds>(off)),
@@ -118,7 +117,7 @@ void require_work_id(const std::string& text) {
 void require_unit(const std::string& text) {
   if (auto problem = fleet::work_id_problem(text); !problem.empty())
     fail(exit_code::usage,
-         fmt::format("work ID {} {}", internal::printable(text), problem));
+         formatted("work ID {} {}", internal::printable(text), problem));
 }
 
 void require_text(std::string_view flag, const std::string& text) {
@@ -129,7 +128,7 @@ void require_text(std::string_view flag, const std::string& text) {
 
 void print_diagnostic(const backend::store_source& source,
                       std::string_view text) {
-  print_diagnostic(fmt::format("store {}: {}", source.display(), text));
+  print_diagnostic(formatted("store {}: {}", source.display(), text));
 }
 
 void warn_about(const globals& flags, const backend::store_source& source,
@@ -157,11 +156,11 @@ int report(const backend::store_source& source, ec code, ec also,
     // If the URL's password is masked, the suggested command cannot include the
     // URL.
     text
-      += fmt::format("{}create it with: {}{}",
-                     text.find('\n') == std::string::npos ? "; " : "\n", remedy,
-                     url.find("***") == std::string::npos
-                       ? " -s " + shell_word(url)
-                       : ", with the URL in LEASEHOLD_STORE");
+      += formatted("{}create it with: {}{}",
+                   text.find('\n') == std::string::npos ? "; " : "\n", remedy,
+                   url.find("***") == std::string::npos
+                     ? " -s " + shell_word(url)
+                     : ", with the URL in LEASEHOLD_STORE");
   }
   print_diagnostic(source, text);
   explain_certificates(source, text);
@@ -196,9 +195,9 @@ std::string awaited_text(const backend::store_source& source,
     return {};
   auto unit = own.rows.empty() ? judge.judge_absent(work_id)
                                : judge.judge(own.rows.front(), own.now_us);
-  return fmt::format("it has not run yet\n  in pool {} it is {}: {}",
-                     internal::printable(unit.pool), to_string(unit.condition),
-                     on_one_line(condition_text(unit, all)));
+  return formatted("it has not run yet\n  in pool {} it is {}: {}",
+                   internal::printable(unit.pool), to_string(unit.condition),
+                   on_one_line(condition_text(unit, all)));
 }
 
 found_lease find_lease(const globals& flags, const std::string& work_id,
@@ -215,11 +214,11 @@ found_lease find_lease(const globals& flags, const std::string& work_id,
     return result;
   auto why = awaited_text(result.source, from, work_id);
   fail(exit_code::no,
-       fmt::format("{} has no lease in {}; {}", internal::printable(work_id),
-                   result.source.display(),
-                   why.empty()
-                     ? "it was never acquired, or its record was deleted"
-                     : why));
+       formatted("{} has no lease in {}; {}", internal::printable(work_id),
+                 result.source.display(),
+                 why.empty()
+                   ? "it was never acquired, or its record was deleted"
+                   : why));
 }
 
 void require_token(const globals& flags, const found_lease& found,
@@ -228,19 +227,19 @@ void require_token(const globals& flags, const found_lease& found,
   if (x.number == expected && (holder.empty() || x.holder_id == holder))
     return;
   fail(exit_code::refused,
-       fmt::format("{} is {}; you expected token {}, so nothing was changed\n"
-                   "  inspect it with: leasehold show {}{}",
-                   internal::printable(x.work_id),
-                   describe_lease(x, found.got.now_us), expected,
-                   shell_word(as_name(x.work_id)), store_flags(flags)));
+       formatted("{} is {}; you expected token {}, so nothing was changed\n"
+                 "  inspect it with: leasehold show {}{}",
+                 internal::printable(x.work_id),
+                 describe_lease(x, found.got.now_us), expected,
+                 shell_word(as_name(x.work_id)), store_flags(flags)));
 }
 
 void execute(found_lease& on, const backend::operation& op) {
   auto got = on.session->execute({&op, 1}).front();
   if (got.code == ec::fenced || got.code == ec::lease_expired)
     fail(exit_code::refused,
-         fmt::format("{} has just changed hands; nothing was changed",
-                     internal::printable(op.work_id)));
+         formatted("{} has just changed hands; nothing was changed",
+                   internal::printable(op.work_id)));
   require_ok(on.source, got);
 }
 

@@ -2,10 +2,8 @@
 #include "leasehold/store/readers.hpp"
 
 #include "leasehold/fleet/share_records.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/shared_holder.hpp"
-
-#include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include <algorithm>
 
@@ -28,9 +26,9 @@ void name_readers(backend::store& from, fleet::unit_report& x) {
   if (all.empty())
     return;
   auto first = std::span{all}.first(all.size() == 2 ? 2 : 1);
-  auto text = fmt::format("{}", fmt::join(first, " and "));
+  auto text = internal::join(first, " and ");
   if (all.size() > first.size())
-    text += fmt::format(" and {} more", all.size() - first.size());
+    text += formatted(" and {} more", all.size() - first.size());
   x.holder_id = text.append(internal::is_shared_holder(x.holder_id)
                               ? internal::shared_suffix
                               : internal::places_suffix);

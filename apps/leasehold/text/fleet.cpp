@@ -3,11 +3,10 @@
 
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/identifier.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/text/runs.hpp"
-
-#include <fmt/format.h>
 
 namespace leasehold::app {
 
@@ -60,7 +59,7 @@ std::map<std::string, std::string> failing_members(const fleet::view& all) {
     if (x.own_failures == 0)
       continue;
     auto& text = result[x.pool];
-    text += fmt::format(
+    text += formatted(
       "{}member {} of pool {} is failing, and takes work last; "
       "see why with: leasehold history --failed --holder {}",
       text.empty() ? "" : "; ", internal::printable(x.holder_id),
@@ -70,23 +69,22 @@ std::map<std::string, std::string> failing_members(const fleet::view& all) {
 }
 
 std::string wish_text(const fleet::wish& x) {
-  auto what = x.kind == wish_kind::pause ? paused_text(x)
-              : x.kind == wish_kind::drain
-                ? "holder " + internal::printable(x.subject)
-              : x.units.size() == 1
-                ? internal::printable(x.units.begin()->first)
-                : fmt::format("a group of {} units", x.units.size());
-  return fmt::format("{} is {}", what, describe(x));
+  auto what
+    = x.kind == wish_kind::pause   ? paused_text(x)
+      : x.kind == wish_kind::drain ? "holder " + internal::printable(x.subject)
+      : x.units.size() == 1        ? internal::printable(x.units.begin()->first)
+                            : formatted("a group of {} units", x.units.size());
+  return formatted("{} is {}", what, describe(x));
 }
 
 std::string wish_summary(const fleet::wish& x, std::int64_t now_us) {
   auto text = x.kind == wish_kind::pause   ? x.subject + (x.is_exact ? "" : "*")
               : x.kind == wish_kind::drain ? x.subject
               : x.units.size() == 1        ? x.units.begin()->first
-                                    : fmt::format("{} units", x.units.size());
+                                    : formatted("{} units", x.units.size());
   if (!x.reason.empty())
     text += ": " + x.reason;
-  text += fmt::format(" (by {}, {}", x.by, time_ago(x.since_us, now_us));
+  text += formatted(" (by {}, {}", x.by, time_ago(x.since_us, now_us));
   if (x.until_us != 0 && x.kind != wish_kind::handover)
     text += ", for another "
             + internal::approximate(duration{x.until_us - now_us});
@@ -102,8 +100,7 @@ std::string wish_note(const fleet::view& all, std::string_view work_id) {
   auto* x = paused != nullptr ? paused : handover_of(all, work_id);
   if (x == nullptr)
     return {};
-  auto text
-    = fmt::format("{} by {}", x == paused ? "paused" : "handover", x->by);
+  auto text = formatted("{} by {}", x == paused ? "paused" : "handover", x->by);
   if (x == paused && x->until_us != 0)
     text += " for another "
             + internal::approximate(duration{x->until_us - all.now_us});
@@ -113,22 +110,22 @@ std::string wish_note(const fleet::view& all, std::string_view work_id) {
 std::string health_text(const fleet::type_health& x, std::int64_t now_us) {
   std::string text;
   if (x.overdue != 0)
-    text = fmt::format("{} has {}{} overdue {}: that of {} was due {}{}",
-                       internal::printable(x.type),
-                       x.overdue >= x.most_counted ? "at least " : "",
-                       x.overdue, x.overdue == 1 ? "alarm" : "alarms",
-                       internal::printable(x.type + ':' + x.example_id),
-                       time_ago(x.example_due_us, now_us),
-                       x.failing != 0 ? ", and its handler keeps failing" : "");
+    text = formatted("{} has {}{} overdue {}: that of {} was due {}{}",
+                     internal::printable(x.type),
+                     x.overdue >= x.most_counted ? "at least " : "", x.overdue,
+                     x.overdue == 1 ? "alarm" : "alarms",
+                     internal::printable(x.type + ':' + x.example_id),
+                     time_ago(x.example_due_us, now_us),
+                     x.failing != 0 ? ", and its handler keeps failing" : "");
   if (!x.example_error.empty())
-    text += fmt::format(": {}; once that is mended, run: {}",
-                        on_one_line(x.example_error),
-                        unit_command("trigger --prefix", x.type + ':'));
+    text += formatted(": {}; once that is mended, run: {}",
+                      on_one_line(x.example_error),
+                      unit_command("trigger --prefix", x.type + ':'));
   if (x.troubled != 0)
-    text += fmt::format(
-      "{}requests to {}{} fail: {}", text.empty() ? "" : "; ",
-      x.troubled == 1 ? "" : fmt::format("{} shards of ", x.troubled),
-      internal::printable(x.type), on_one_line(x.trouble));
+    text += formatted("{}requests to {}{} fail: {}", text.empty() ? "" : "; ",
+                      x.troubled == 1 ? ""
+                                      : formatted("{} shards of ", x.troubled),
+                      internal::printable(x.type), on_one_line(x.trouble));
   return text;
 }
 
@@ -136,8 +133,8 @@ std::string activity_text(const fleet::unit_report& x) {
   if (!x.shard)
     return progress_text(x.progress);
   auto rate = x.shard->requests_per_second;
-  return fmt::format("{} active, {:.{}f} requests/s", x.shard->active_entities,
-                     rate, rate > 0 && rate < 10 ? 1 : 0);
+  return formatted("{} active, {:.{}f} requests/s", x.shard->active_entities,
+                   rate, rate > 0 && rate < 10 ? 1 : 0);
 }
 
 void write_fields(document_writer& out, const fleet::wish& x) {

@@ -2,10 +2,10 @@
 #include "leasehold/text/output.hpp"
 
 #include "leasehold/exit_code.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/escape.hpp"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -42,8 +42,8 @@ int finish_output(int code) {
   flush_output();
   if (output_error == 0)
     return code;
-  print_diagnostic(fmt::format("cannot write to standard output: {}",
-                               std::strerror(output_error)));
+  print_diagnostic(formatted("cannot write to standard output: {}",
+                             std::strerror(output_error)));
   return exit_code::io_failed;
 }
 
@@ -71,7 +71,7 @@ void print_stderr(std::string_view text) {
 }
 
 void print_diagnostic(std::string_view text) {
-  print_stderr(fmt::format("leasehold: {}", text));
+  print_stderr(formatted("leasehold: {}", text));
 }
 
 void hold_messages(std::vector<std::string>* to) {
@@ -100,10 +100,10 @@ void confirm(const globals& flags, std::string_view what) {
     return;
   if (isatty(STDIN_FILENO) == 0 || isatty(STDERR_FILENO) == 0)
     fail(exit_code::usage,
-         fmt::format("{}: this cannot be undone; pass --yes to confirm", what));
+         formatted("{}: this cannot be undone; pass --yes to confirm", what));
   std::fflush(stdout);
   auto question
-    = fmt::format("{}; this cannot be undone. Continue? [y/N] ", what);
+    = formatted("{}; this cannot be undone. Continue? [y/N] ", what);
   std::fwrite(question.data(), 1, question.size(), stderr);
   std::string answer;
   for (int c = std::getchar(); c != EOF && c != '\n'; c = std::getchar())

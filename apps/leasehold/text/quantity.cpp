@@ -2,24 +2,23 @@
 #include "leasehold/text/quantity.hpp"
 
 #include "leasehold/exit_code.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/output.hpp"
-
-#include <fmt/format.h>
 
 namespace leasehold::app {
 
 std::string short_size(std::uint64_t bytes) {
   if (bytes < 1000)
-    return fmt::format("{} B", bytes);
+    return formatted("{} B", bytes);
   if (bytes < 1'000'000)
-    return fmt::format("{} k", bytes / 1000);
-  return fmt::format("{} M", bytes / 1'000'000);
+    return formatted("{} k", bytes / 1000);
+  return formatted("{} M", bytes / 1'000'000);
 }
 
 std::string short_time(duration x) {
   using namespace std::chrono_literals;
   if (x > -10ms && x < 10ms)
-    return fmt::format("{:.1f}ms", static_cast<double>(x.count()) / 1000);
+    return formatted("{:.1f}ms", static_cast<double>(x.count()) / 1000);
   return x < duration::zero() ? '-' + internal::approximate(-x)
                               : internal::approximate(x);
 }
@@ -30,9 +29,9 @@ duration duration_flag(std::string_view flag, const std::string& value,
   if (result && *result >= low && *result <= high)
     return *result;
   fail(exit_code::usage,
-       fmt::format("{} {}: expected {}, from {} to {}", flag, value,
-                   internal::duration_hint, internal::format_duration(low),
-                   internal::format_duration(high)));
+       formatted("{} {}: expected {}, from {} to {}", flag, value,
+                 internal::duration_hint, internal::format_duration(low),
+                 internal::format_duration(high)));
 }
 
 } // namespace leasehold::app

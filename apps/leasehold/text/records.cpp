@@ -4,14 +4,13 @@
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/duration.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/output.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"
 #include "leasehold/unit/judge.hpp"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
@@ -186,13 +185,13 @@ std::string describe_lease(const backend::row& x, std::int64_t now_us) {
   auto state = state_of(x, now_us);
   auto holder = fleet::holder_in_words(without_operator_tag(x.holder_id));
   if (state == "held")
-    return fmt::format("held by {} (token {}) for another {}, or longer if it "
-                       "is renewed",
-                       holder, x.number, left_of(x, now_us));
+    return formatted("held by {} (token {}) for another {}, or longer if it "
+                     "is renewed",
+                     holder, x.number, left_of(x, now_us));
   if (state == "lapsed")
-    return fmt::format("lapsed: last held by {} (token {})", holder, x.number);
-  return fmt::format("{}: {} (token {}) released it ({})", state, holder,
-                     x.number, release_word(x, now_us));
+    return formatted("lapsed: last held by {} (token {})", holder, x.number);
+  return formatted("{}: {} (token {}) released it ({})", state, holder,
+                   x.number, release_word(x, now_us));
 }
 
 cell state_cell(std::string_view state, const canvas& on) {
@@ -216,7 +215,7 @@ cell ending_cell(run_ending x, const canvas& on) {
   auto color = is_failure(x) ? tone::attention : tone::plain;
   if (!on.is_terminal || color == tone::plain)
     return {to_string(x), color};
-  return {fmt::format("{} {}", to_string(x), on.symbol(color)), color};
+  return {formatted("{} {}", to_string(x), on.symbol(color)), color};
 }
 
 cell previous_ending_cell(const fleet::unit_report& x, const canvas& on) {

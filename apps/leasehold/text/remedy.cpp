@@ -3,13 +3,12 @@
 
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/unit/judge.hpp"
 #include "leasehold/unit/lateness.hpp"
 #include "leasehold/unit/removal.hpp"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 
@@ -92,8 +91,8 @@ std::string remedy_of(const fleet::unit_report& x, const fleet::view& all) {
   if (x.record && state_of(*x.record, all.now_us) == "held")
     return x.is_late || x.condition == fleet::unit_condition::quarantined
              ? unit_command(
-               fmt::format("break --expect-token {} --wait --reason stuck",
-                           x.record->number),
+               formatted("break --expect-token {} --wait --reason stuck",
+                         x.record->number),
                x.work_id)
              : unit_command("history", x.work_id);
   if (x.is_unlisted)

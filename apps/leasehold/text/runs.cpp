@@ -3,6 +3,7 @@
 
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
@@ -10,8 +11,6 @@
 #include "leasehold/text/remedy.hpp"
 #include "leasehold/unit/judge.hpp"
 #include "leasehold/unit/lateness.hpp"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
@@ -44,7 +43,7 @@ std::string failing_text(const fleet::unit_report& x, const fleet::view& all) {
   const auto* run = trouble_run(x);
   auto text = run == nullptr ? "it has failed" : run_text(*run, now_us);
   if (x.standing.failures > 1 && x.condition == unit_condition::failing)
-    text += fmt::format("; {} times in a row", x.standing.failures);
+    text += formatted("; {} times in a row", x.standing.failures);
   if (auto next_us = std::max(x.retry_us, x.due_us);
       next_us > now_us + 1'000'000 && has_running_pool(x, all))
     text += "; next run in " + time_span(now_us, next_us);
@@ -55,8 +54,8 @@ std::string skipped_text(const run_note& x) {
   auto first = local_time(x.skipped_us, "%Y-%m-%d %H:%M");
   return x.skipped == 1
            ? "the run due at " + first
-           : fmt::format("{}{} runs due since {}",
-                         x.skipped >= 100 ? "at least " : "", x.skipped, first);
+           : formatted("{}{} runs due since {}",
+                       x.skipped >= 100 ? "at least " : "", x.skipped, first);
 }
 
 std::string uncovered_text(const fleet::unit_report& x, std::int64_t now_us) {
@@ -87,14 +86,14 @@ std::string late_text(const fleet::unit_report& x, std::int64_t now_us) {
   auto is_running = !x.runs.empty() && x.runs.front().ended_us == 0;
   auto success = std::ranges::find_if(x.runs, is_success, &run_record::ending);
   auto night = success == x.runs.end() ? "" : due_time_text(*success);
-  return fmt::format("was due {}, and {}; {}{}", time_ago(x.due_us, now_us),
-                     is_running       ? "is still running"
-                     : x.awaits_place ? "waits for a place in its semaphore"
-                                      : "nobody works on it",
-                     x.success_us() == 0 ? "it has never succeeded"
-                                         : "its last success was "
-                                             + time_ago(x.success_us(), now_us),
-                     night.empty() ? "" : ", for " + night);
+  return formatted("was due {}, and {}; {}{}", time_ago(x.due_us, now_us),
+                   is_running       ? "is still running"
+                   : x.awaits_place ? "waits for a place in its semaphore"
+                                    : "nobody works on it",
+                   x.success_us() == 0 ? "it has never succeeded"
+                                       : "its last success was "
+                                           + time_ago(x.success_us(), now_us),
+                   night.empty() ? "" : ", for " + night);
 }
 
 std::string exit_code_text(const run_note& x) {
@@ -237,7 +236,7 @@ tone tone_of(unit_condition x) {
 cell marked_cell(std::string text, tone color, const canvas& on) {
   if (!on.is_terminal)
     return {std::move(text), color};
-  return {fmt::format("{} {}", on.symbol(color), text), color};
+  return {formatted("{} {}", on.symbol(color), text), color};
 }
 
 std::string why_text(const run_record& x) {
@@ -270,7 +269,7 @@ std::string run_text(const run_record& x, std::int64_t now_us) {
   auto is_verb = x.ending == run_ending::failed || is_success(x.ending)
                  || x.ending == run_ending::crashed
                  || x.ending == run_ending::gave_up;
-  auto text = fmt::format(
+  auto text = formatted(
     "{}{} {} ({}) on {}", is_verb || x.ended_us == 0 ? "" : "was ",
     x.ended_us == 0 ? "began" : ending_text(x.ending),
     time_ago(when_us, now_us),
@@ -296,7 +295,7 @@ std::string progress_text(const std::optional<run_progress>& x) {
   if (!x)
     return {};
   if (auto percent = percent_of(*x))
-    return fmt::format("{}/{} ({}%)", x->done, x->total, *percent);
+    return formatted("{}/{} ({}%)", x->done, x->total, *percent);
   return std::to_string(x->done);
 }
 

@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/text/table.hpp"
 
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/output.hpp"
 
-#include <fmt/format.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -194,8 +194,8 @@ canvas canvas_of(const globals& flags) {
 std::string to_text(const cell& x, const canvas& on) {
   if (!on.colors || x.color == tone::plain)
     return x.text;
-  return fmt::format("{}{}\x1b[0m",
-                     tone_styles[std::to_underlying(x.color)].color, x.text);
+  return formatted("{}{}\x1b[0m",
+                   tone_styles[std::to_underlying(x.color)].color, x.text);
 }
 
 std::string to_table(const std::vector<std::vector<cell>>& lines,

@@ -2,13 +2,12 @@
 #include "leasehold/top/screen.hpp"
 
 #include "leasehold/overview/packed_runs.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/fleet.hpp"
 #include "leasehold/text/quantity.hpp"
 #include "leasehold/text/runs.hpp"
-
-#include <fmt/format.h>
 
 #include <algorithm>
 #include <array>
@@ -62,7 +61,7 @@ void add_fact(std::vector<std::string>& to, std::string_view name,
   constexpr std::size_t indent = 14;
   auto room = on.width > indent ? on.width - indent : std::string::npos;
   for (auto& part : wrap_text(on_one_line(raw), room))
-    add_line(to, fmt::format("{:<{}}{}", std::exchange(name, ""), indent, part),
+    add_line(to, formatted("{:<{}}{}", std::exchange(name, ""), indent, part),
              tone::plain, on);
 }
 
@@ -70,9 +69,9 @@ void add_fact(std::vector<std::string>& to, std::string_view name,
 std::string top_note(const unit_report& x, const fleet::view& all) {
   auto text = brief_text(x, all);
   if (auto* run = past_failure(x, all.now_us))
-    text += fmt::format("{}{} {}", text.empty() ? "" : "; ",
-                        ending_text(run->ending),
-                        time_ago(run->ended_us, all.now_us));
+    text += formatted("{}{} {}", text.empty() ? "" : "; ",
+                      ending_text(run->ending),
+                      time_ago(run->ended_us, all.now_us));
   auto progress = activity_text(x);
   return on_one_line(progress
                      + (progress.empty() || text.empty() ? ""
@@ -196,9 +195,9 @@ screen::lines screen::heading(const canvas& on) const {
   auto& all = *seen_.all;
   lines result;
   add_line(result,
-           fmt::format("leasehold top  {}  {}",
-                       local_time(all.fleet.now_us, "%H:%M:%S"),
-                       on_one_line(store_name_)),
+           formatted("leasehold top  {}  {}",
+                     local_time(all.fleet.now_us, "%H:%M:%S"),
+                     on_one_line(store_name_)),
            tone::plain, on);
   auto text = counted(all.units.size(), "unit");
   auto counts = count_conditions(all);
@@ -206,7 +205,7 @@ screen::lines screen::heading(const canvas& on) const {
   std::string_view separator = ": ";
   for (std::size_t i = 0; i < counts.size(); ++i) {
     auto condition = static_cast<fleet::unit_condition>(i);
-    auto part = fmt::format("{} {}", counts.at(i), to_string(condition));
+    auto part = formatted("{} {}", counts.at(i), to_string(condition));
     if (counts.at(i) == 0)
       continue;
     // Counts that do not fit into the line are left out. That hits the healthy
@@ -228,7 +227,7 @@ screen::lines screen::heading(const canvas& on) const {
     add_line(result,
              (problems.size() == 1
                 ? ""
-                : fmt::format("1 of {} problems: ", problems.size()))
+                : formatted("1 of {} problems: ", problems.size()))
                + on_one_line(problems.front().text),
              tone::bad, on);
   auto& types = seen_.all->types;
@@ -257,8 +256,8 @@ void screen::add_members(lines& to, const canvas& on, std::size_t most) const {
   add_lines(to, to_table(table, {}, {3}, on));
   if (shown < loads_.size())
     add_line(to,
-             fmt::format("and {} more with {} or fewer", loads_.size() - shown,
-                         loads_[shown].held),
+             formatted("and {} more with {} or fewer", loads_.size() - shown,
+                       loads_[shown].held),
              tone::quiet, on);
 }
 
@@ -285,10 +284,10 @@ void screen::add_news(lines& to, const canvas& on, std::size_t most) const {
   if (worst != nullptr)
     add_line(
       to,
-      on_one_line(fmt::format("earlier: {} {} {}: {}", shown_id(worst->work_id),
-                              ending_text(worst->last_failure()->ending),
-                              time_ago(worst->last_failure()->ended_us, now_us),
-                              why_text(*worst->last_failure()))),
+      on_one_line(formatted("earlier: {} {} {}: {}", shown_id(worst->work_id),
+                            ending_text(worst->last_failure()->ending),
+                            time_ago(worst->last_failure()->ended_us, now_us),
+                            why_text(*worst->last_failure()))),
       tone::plain, on);
 }
 
@@ -372,11 +371,10 @@ std::string screen::footer() const {
     return "Filter: " + filter_ + "_   Enter keep  Esc drop";
   if (mode_ != mode::units)
     return "Esc back  Up/Down scroll  q quit";
-  return fmt::format(
-    "{}/{}  Enter details  / {}  p {}  s by {}  ? help  q quit",
-    std::min(cursor_ + 1, units_.size()), units_.size(),
-    filter_.empty() ? "filter" : '"' + filter_ + '"',
-    only_trouble_ ? "all" : "problems", sort_orders.at(order_));
+  return formatted("{}/{}  Enter details  / {}  p {}  s by {}  ? help  q quit",
+                   std::min(cursor_ + 1, units_.size()), units_.size(),
+                   filter_.empty() ? "filter" : '"' + filter_ + '"',
+                   only_trouble_ ? "all" : "problems", sort_orders.at(order_));
 }
 
 screen::lines screen::draw(const canvas& on, std::size_t rows) {

@@ -2,10 +2,10 @@
 #include "leasehold/top/terminal.hpp"
 
 #include "leasehold/process/signals.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
 #include "leasehold/text/output.hpp"
 
-#include <fmt/format.h>
 #include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/signalfd.h>
@@ -69,7 +69,7 @@ std::string take_key(std::string_view& input) {
   if (first == '\x7f' || first == '\b')
     return "backspace";
   if (static_cast<unsigned char>(first) < ' ')
-    return fmt::format("ctrl-{}", static_cast<char>(first + 'a' - 1));
+    return formatted("ctrl-{}", static_cast<char>(first + 'a' - 1));
   return std::string{key};
 }
 
@@ -121,7 +121,7 @@ void full_screen::show(std::vector<std::string> lines) {
   std::string text;
   for (std::size_t i = 0; i < lines.size(); ++i)
     if (i >= shown_.size() || lines[i] != shown_[i])
-      text += fmt::format("\x1b[{};1H\x1b[2K{}\x1b[0m", i + 1, lines[i]);
+      text += formatted("\x1b[{};1H\x1b[2K{}\x1b[0m", i + 1, lines[i]);
   shown_ = std::move(lines);
   write_to_screen(text);
 }

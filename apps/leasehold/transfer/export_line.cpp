@@ -4,8 +4,8 @@
 #include "leasehold/process/base64.hpp"
 #include "leasehold/sql/schema.hpp"
 #include "leasehold/support/digest.hpp"
+#include "leasehold/support/format.hpp"
 
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 namespace leasehold::app {
@@ -53,7 +53,7 @@ bool any_field(exported_record& named, F f) {
 void require_field(bool holds, std::string_view field,
                    std::string_view problem) {
   if (!holds)
-    throw bad_line{fmt::format("its {} {}", field, problem)};
+    throw bad_line{formatted("its {} {}", field, problem)};
 }
 
 /// Refuses a record that some kind of store could not hold.
@@ -115,7 +115,7 @@ private:
   }
 
   void add(std::int64_t x) {
-    to += fmt::format_int{x}.c_str();
+    to += std::to_string(x);
   }
 
   void add(const std::optional<std::string>& state) {
@@ -193,7 +193,7 @@ public:
 
   bool parse_error(std::size_t at, const std::string&,
                    const nlohmann::json::exception&) override {
-    throw bad_line{fmt::format("it is not JSON from byte {} on", at)};
+    throw bad_line{formatted("it is not JSON from byte {} on", at)};
   }
 
   std::optional<export_line> line;

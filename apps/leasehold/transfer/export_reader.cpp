@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/transfer/export_reader.hpp"
 
-#include <fmt/format.h>
+#include "leasehold/support/format.hpp"
 
 namespace leasehold::app {
 
@@ -31,7 +31,7 @@ std::string_view export_reader::next_line(std::size_t longest) {
         return text;
     }
   } catch (const internal::bad_text& x) {
-    throw bad_line{fmt::format("it {}", x.what())};
+    throw bad_line{formatted("it {}", x.what())};
   }
   return {};
 }
@@ -48,8 +48,8 @@ export_head export_reader::read_head() {
   if (head == nullptr)
     throw bad_line{"it is not the first line of an export"};
   if (head->version < 1 || head->version > export_head{}.version)
-    throw bad_line{fmt::format(
-      "it has version {}, which needs a newer leasehold", head->version)};
+    throw bad_line{formatted("it has version {}, which needs a newer leasehold",
+                             head->version)};
   return *head;
 }
 
@@ -60,8 +60,8 @@ std::optional<exported_record> export_reader::next() {
   auto found = read_export_line(text);
   if (auto* x = std::get_if<exported_record>(&found)) {
     if (x->work_id <= last_id_)
-      throw bad_line{fmt::format("work ID {} is repeated or out of order",
-                                 internal::printable(x->work_id))};
+      throw bad_line{formatted("work ID {} is repeated or out of order",
+                               internal::printable(x->work_id))};
     last_id_ = x->work_id;
     ++end_.records;
     end_.last_token = std::max(end_.last_token, x->rec.number);
@@ -71,8 +71,8 @@ std::optional<exported_record> export_reader::next() {
   if (last == nullptr)
     throw bad_line{"another export begins here"};
   if (last->records != end_.records)
-    throw bad_line{fmt::format("it counts {} records, but {} are before it",
-                               last->records, end_.records)};
+    throw bad_line{formatted("it counts {} records, but {} are before it",
+                             last->records, end_.records)};
   end_.last_token = std::max(end_.last_token, last->last_token);
   if (!next_line(longest_record).empty())
     throw bad_line{"it follows the end of the export"};

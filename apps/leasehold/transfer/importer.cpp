@@ -6,9 +6,8 @@
 #include "leasehold/session/store_identity.hpp"
 #include "leasehold/session/token_jump.hpp"
 #include "leasehold/store/choice.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/output.hpp"
-
-#include <fmt/format.h>
 
 #include <future>
 
@@ -23,8 +22,8 @@ std::string name_of_record(const internal::named_record& x) {
   if (fleet::is_wish_record(x.work_id))
     add_row(one, {.with_state = true}, x.work_id, x.rec);
   auto wish = one.rows.empty() ? std::nullopt : fleet::decode_wish(one.rows[0]);
-  return wish ? fmt::format("the {} of {}", to_string(wish->kind),
-                            internal::printable(wish->subject))
+  return wish ? formatted("the {} of {}", to_string(wish->kind),
+                          internal::printable(wish->subject))
               : internal::printable(x.work_id);
 }
 
@@ -40,9 +39,8 @@ void record_sample::add(const internal::named_record& x) {
 }
 
 std::string record_sample::text() const {
-  return fmt::format("{}: {}{}", counted(count, "record"),
-                     internal::join(names),
-                     count > std::ssize(names) ? ", and more" : "");
+  return formatted("{}: {}{}", counted(count, "record"), internal::join(names),
+                   count > std::ssize(names) ? ", and more" : "");
 }
 
 void importer::prepare(const globals& flags, mode how) {
@@ -62,8 +60,8 @@ void importer::prepare(const globals& flags, mode how) {
   // The second follows it, when the records can no longer change.
   if (check_existing_records(how, found.empty()) && how == mode::replace) {
     report_.deleted = survey_records(source_);
-    confirm(flags, fmt::format("--replace deletes from {} its {}",
-                               source_.display(), report_.deleted.text()));
+    confirm(flags, formatted("--replace deletes from {} its {}",
+                             source_.display(), report_.deleted.text()));
   }
   put_seal(merging_seal);
   has_records_ = check_existing_records(how, found.empty());
@@ -139,7 +137,7 @@ bool importer::check_existing_records(mode how, bool may_have_holders) {
   if (rows.empty())
     return false;
   if (how == mode::refuse)
-    refuse_store(fmt::format(
+    refuse_store(formatted(
       "it has records already, such as {}, so nothing was imported; if work "
       "has run there, they may be newer than the export's; if they are only a "
       "copy, add --replace, which deletes them; or name an empty store, or "
@@ -181,10 +179,10 @@ void importer::write(const std::vector<internal::named_record>& batch,
   } catch (const internal::session_error& e) {
     if (!is_outage(e.code))
       require_own_seal();
-    throw internal::session_error{
-      e.code, e.also,
-      fmt::format("lines {} to {}: {}", first_line,
-                  first_line + std::ssize(batch) - 1, e.what())};
+    throw internal::session_error{e.code, e.also,
+                                  formatted("lines {} to {}: {}", first_line,
+                                            first_line + std::ssize(batch) - 1,
+                                            e.what())};
   }
 }
 

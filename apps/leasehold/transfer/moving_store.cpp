@@ -3,9 +3,9 @@
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/session/token_jump.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/text/output.hpp"
 
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <csignal>
@@ -35,19 +35,18 @@ int with_transfer(
   const backend::store_source& source,
   const std::function<void(internal::table_transfer&)>& use) try {
   if (!source.parts().open_transfer)
-    fail(
-      exit_code::usage,
-      fmt::format("store {}: {}", source.display(),
-                  source.kind() == "leasehold"
-                    ? "a node does not manage its table for clients; run "
-                      "this with the URL of the database"
-                  : source.kind() == "kubernetes"
-                    ? "it has no export, import or seal. After a restore of "
-                      "the cluster, add token-offset to the URL. To move a "
-                      "checkpoint, pipe `leasehold checkpoint get WORK` into "
-                      "`leasehold run WORK -s NEW -- leasehold checkpoint put`"
-                    : "memory and plain locks keep nothing to move or "
-                      "restore; name a database with leases"));
+    fail(exit_code::usage,
+         formatted("store {}: {}", source.display(),
+                   source.kind() == "leasehold"
+                     ? "a node does not manage its table for clients; run "
+                       "this with the URL of the database"
+                   : source.kind() == "kubernetes"
+                     ? "it has no export, import or seal. After a restore of "
+                       "the cluster, add token-offset to the URL. To move a "
+                       "checkpoint, pipe `leasehold checkpoint get WORK` into "
+                       "`leasehold run WORK -s NEW -- leasehold checkpoint put`"
+                     : "memory and plain locks keep nothing to move or "
+                       "restore; name a database with leases"));
   use(*source.parts().open_transfer());
   return exit_code::ok;
 
@@ -74,7 +73,7 @@ backend::listing first_record(const backend::store_source& source) {
 }
 
 std::string record_survey::text() const {
-  return fmt::format(
+  return formatted(
     "{}, of which {} was changed last, at {}", counted(count, "record"),
     internal::printable(latest_work_id), internal::rfc3339(latest_us));
 }
@@ -133,7 +132,7 @@ std::string find_held_leases(const backend::store_source& source) {
   std::vector<std::string> found;
   for_each_record(source, [&found](const backend::row& x, std::int64_t now_us) {
     if (x.exit == exit_mode::none && x.expires_us >= now_us)
-      found.push_back(fmt::format(
+      found.push_back(formatted(
         "{} holds {} for {}", internal::printable(x.holder_id),
         fleet::is_member_record(x.work_id) ? "a place in a pool"
                                            : internal::printable(x.work_id),
@@ -164,7 +163,7 @@ void transfer_progress::show(std::int64_t records) {
   // The final "\r" returns the cursor to the start of the line. In a pipeline,
   // a message of the other command then starts there, and not after this text.
   std::fputs(
-    fmt::format("\r\x1b[K{} {} so far\r", counted(records, "record"), verb_)
+    formatted("\r\x1b[K{} {} so far\r", counted(records, "record"), verb_)
       .c_str(),
     stderr);
 }

@@ -4,10 +4,10 @@
 #include "leasehold/exit_code.hpp"
 #include "leasehold/process/descriptor.hpp"
 #include "leasehold/process/guard/descendants.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/full_store.hpp"
 #include "leasehold/support/overflow_user.hpp"
 
-#include <fmt/format.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -61,9 +61,9 @@ checkpoint_result no_connection(const std::string& path, int error) {
   if (error == ENOENT && is_base_removed(path))
     return failed_result(
       ec::unavailable,
-      fmt::format("LEASEHOLD_SOCKET '{}' was removed along with its directory; "
-                  "set TMPDIR to a directory that outlives the command",
-                  path));
+      formatted("LEASEHOLD_SOCKET '{}' was removed along with its directory; "
+                "set TMPDIR to a directory that outlives the command",
+                path));
   switch (error) {
     // The socket exists for as long as its run lasts. If nothing listens on it,
     // the run is over, or its runner was killed.
@@ -72,26 +72,24 @@ checkpoint_result no_connection(const std::string& path, int error) {
     case ECONNREFUSED:
       return failed_result(
         ec::lease_expired,
-        fmt::format("this run is over: nothing is listening on "
-                    "LEASEHOLD_SOCKET '{}' ({}); stop working",
-                    path, reason));
+        formatted("this run is over: nothing is listening on "
+                  "LEASEHOLD_SOCKET '{}' ({}); stop working",
+                  path, reason));
     case ENAMETOOLONG:
       return failed_result(
         ec::invalid_argument, app::exit_code::usage,
-        fmt::format("LEASEHOLD_SOCKET '{}' is not a leasehold socket: {}", path,
-                    reason));
+        formatted("LEASEHOLD_SOCKET '{}' is not a leasehold socket: {}", path,
+                  reason));
     case EACCES:
     case EPERM:
-      return failed_result(
-        ec::store_failed,
-        fmt::format("LEASEHOLD_SOCKET '{}': {}; only the user "
-                    "that runs the command may use it",
-                    path, reason));
+      return failed_result(ec::store_failed,
+                           formatted("LEASEHOLD_SOCKET '{}': {}; only the user "
+                                     "that runs the command may use it",
+                                     path, reason));
     default:
       return failed_result(
         ec::unavailable,
-        fmt::format("cannot connect to LEASEHOLD_SOCKET '{}': {}", path,
-                    reason));
+        formatted("cannot connect to LEASEHOLD_SOCKET '{}': {}", path, reason));
   }
 }
 
@@ -223,9 +221,9 @@ checkpoint_result checkpoint_client::ask(const child_request& request) const {
   if (is_foreign_socket(fd.get()))
     return failed_result(
       ec::store_failed,
-      fmt::format("LEASEHOLD_SOCKET '{}' now belongs to another "
-                  "user; nothing was sent to it",
-                  socket_path_));
+      formatted("LEASEHOLD_SOCKET '{}' now belongs to another "
+                "user; nothing was sent to it",
+                socket_path_));
   std::string line;
   auto code = 0;
   // After a timeout, keep waiting while the lease lasts, because a busy runner
@@ -262,13 +260,13 @@ checkpoint_result checkpoint_client::ask(const child_request& request) const {
   if (code == ETIMEDOUT)
     return failed_result(
       outcome,
-      fmt::format("the runner has not answered within {}, perhaps because the "
-                  "store is away; use --timeout to wait longer",
-                  internal::format_duration(timeout_)));
+      formatted("the runner has not answered within {}, perhaps because the "
+                "store is away; use --timeout to wait longer",
+                internal::format_duration(timeout_)));
   return failed_result(outcome, code == 0
                                   ? "the runner closed the connection"
-                                  : fmt::format("no answer from the runner: {}",
-                                                std::strerror(code)));
+                                  : formatted("no answer from the runner: {}",
+                                              std::strerror(code)));
 }
 
 } // namespace leasehold::process

@@ -4,9 +4,9 @@
 #include "leasehold/backend/store.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/process/base64.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/text.hpp"
 
-#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 
 #include <algorithm>
@@ -83,8 +83,8 @@ parsed_request parse_put(request_members& members,
                    "state_base64 is not standard, padded base64");
   if (state->size() > max_state_bytes)
     return refused(exits::bad_data,
-                   fmt::format("the state is {} bytes; the limit is {}",
-                               state->size(), max_state_bytes),
+                   formatted("the state is {} bytes; the limit is {}",
+                             state->size(), max_state_bytes),
                    ec::state_too_large);
   auto progress = internal::parse_progress(members.progress.value_or(""));
   if (members.progress && !progress)
@@ -178,13 +178,13 @@ parsed_request parse_request(std::string_view line,
 
 std::string format_request(const child_request& request) {
   if (request.op != checkpoint_op::put)
-    return fmt::format("{{\"op\":\"{}\"}}\n",
-                       op_names.at(static_cast<std::size_t>(request.op)));
+    return formatted("{{\"op\":\"{}\"}}\n",
+                     op_names.at(static_cast<std::size_t>(request.op)));
   return R"({"op":"put","state_base64":")"
          + encode_base64(request.state.value_or(""))
          + (request.progress
-              ? fmt::format(R"(","progress":"{}/{})", request.progress->done,
-                            request.progress->total)
+              ? formatted(R"(","progress":"{}/{})", request.progress->done,
+                          request.progress->total)
               : "")
          + "\"}\n";
 }

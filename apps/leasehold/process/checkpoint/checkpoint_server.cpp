@@ -1,7 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/process/checkpoint/checkpoint_server.hpp"
 
-#include <fmt/format.h>
+#include "leasehold/support/format.hpp"
+
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -49,9 +50,9 @@ std::size_t budget(std::size_t longest_line) {
 
 std::string too_long(std::size_t max_state_bytes) {
   return format_error(to_string(ec::state_too_large), 65,
-                      fmt::format("the state is larger than {} bytes, which is "
-                                  "the limit; store less, or a reference to it",
-                                  max_state_bytes));
+                      formatted("the state is larger than {} bytes, which is "
+                                "the limit; store less, or a reference to it",
+                                max_state_bytes));
 }
 
 std::string too_much_pending() {

@@ -3,9 +3,9 @@
 
 #include "leasehold/identifier.hpp"
 #include "leasehold/process/file_id.hpp"
+#include "leasehold/support/format.hpp"
 
 #include <fcntl.h>
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -27,8 +27,8 @@ constexpr auto touch_interval = 1h;
 child_files::child_files(const runtime_folder& folder, std::uint64_t number,
                          const std::optional<identity>& user)
   : folder_(folder), user_(user), home_(folder.path()),
-    socket_path_(fmt::format("{}/{}.sock", home_, number)),
-    state_path_(fmt::format("{}/{}.state", home_, number)),
+    socket_path_(formatted("{}/{}.sock", home_, number)),
+    state_path_(formatted("{}/{}.state", home_, number)),
     next_touch_(steady_clock::now() + touch_interval) {
   // nop
 }

@@ -3,9 +3,9 @@
 
 #include "leasehold/process/file_id.hpp"
 #include "leasehold/process/output/user_file.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/support/threads.hpp"
 
-#include <fmt/format.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
@@ -98,8 +98,8 @@ void file_relay::close(const stream_ptr& x) {
 void file_relay::report(const stream& x, int code,
                         const char* consequence) const {
   if (on_error_)
-    on_error_(fmt::format("output file '{}': {}; {}", x.path,
-                          std::strerror(code), consequence));
+    on_error_(formatted("output file '{}': {}; {}", x.path, std::strerror(code),
+                        consequence));
 }
 
 } // namespace leasehold::process

@@ -2,8 +2,8 @@
 #include "leasehold/process/output/output_sink.hpp"
 
 #include "leasehold/process/file_id.hpp"
+#include "leasehold/support/format.hpp"
 
-#include <fmt/format.h>
 #include <poll.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
@@ -46,7 +46,7 @@ output_sink::output_sink(event_loop& loop, int fd, std::size_t limit,
   // the pipe or terminal gives a private one. If that is not allowed, the sink
   // polls before each small write.
   reopened_ = above_stdio(
-    descriptor{::open(fmt::format("/proc/self/fd/{}", fd).c_str(),
+    descriptor{::open(formatted("/proc/self/fd/{}", fd).c_str(),
                       O_WRONLY | O_NONBLOCK | O_CLOEXEC | O_NOCTTY)});
   if (reopened_)
     fd_ = reopened_.get();
