@@ -36,16 +36,16 @@ void after_releases(Self* self, const lease_actor& lease, await_releases which,
           [then](const caf::error&) { then(); });
 }
 
-/// Asks `lease` for a grant, or with `is_reader` for a share of a lock. Only a
-/// LEASE from spawn_lease has shares. The request has no timeout: a LEASE
+/// Asks `lease` for a grant, or with `is_reader` for that of a reader. Only a
+/// LEASE from spawn_lease has readers. The request has no timeout: a LEASE
 /// answers each call, even when it ends, and a call may wait for days.
 template <class Self, class OnGrant, class OnError>
 void ask_for_grant(Self* self, const lease_actor& lease, acquire_request call,
                    bool is_reader, OnGrant on_grant, OnError on_error) {
-  using share_source = actor_with<caf::result<grant>(share_request)>;
+  using reader_source = actor_with<caf::result<grant>(reader_request)>;
   if (is_reader)
-    post(self, share_request{std::move(call)})
-      .request(caf::actor_cast<share_source>(lease), caf::infinite)
+    post(self, reader_request{std::move(call)})
+      .request(caf::actor_cast<reader_source>(lease), caf::infinite)
       .then(on_grant, on_error);
   else
     post(self, std::move(call))

@@ -160,8 +160,8 @@ struct acquire_request {
 
 namespace internal {
 
-/// Asks for a share of a lock. `due`, `places` and `managed` are ignored.
-struct share_request {
+/// Asks for the grant of a reader. `due`, `places` and `managed` are ignored.
+struct reader_request {
   acquire_request call;
 };
 

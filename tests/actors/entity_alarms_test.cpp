@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Tests the alarms of entities, and the deletion of their records.
+#include "leasehold/entity_records/entity_records.hpp"
 #include "leasehold/fleet/control.hpp"
-#include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/worker/child.hpp"
 
 #include "support/entity_world.hpp"

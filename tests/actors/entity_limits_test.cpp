@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Calls between types, deadlines, limits, and what a crash costs.
-#include "leasehold/fleet/entity_records.hpp"
+#include "leasehold/entity_records/entity_records.hpp"
 
 #include "support/entity_world.hpp"
 

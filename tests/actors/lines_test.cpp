@@ -2,7 +2,7 @@
 //
 // One name is one exclusion, and one line gives everybody a turn. The store
 // sends no notifications.
-#include "leasehold/fleet/entity_records.hpp"
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/lock_actor.hpp"
 
 #include "support/fleet_world.hpp"
@@ -42,9 +42,9 @@ struct fixture : test::fleet_world {
                            .is_nested = is_nested};
     if (how != reads)
       return {lease, call<grant>(lease, wanted)};
-    using source = actor_with<caf::result<grant>(internal::share_request)>;
+    using source = actor_with<caf::result<grant>(internal::reader_request)>;
     return {lease, call<grant>(caf::actor_cast<source>(lease),
-                               internal::share_request{wanted})};
+                               internal::reader_request{wanted})};
   }
 
   user start(int how, bool waits = true) {
@@ -115,7 +115,7 @@ BOOST_AUTO_TEST_CASE(a_place_that_is_taken_during_the_attempt_is_counted) {
 }
 
 // contract 466
-BOOST_AUTO_TEST_CASE(a_place_ends_with_the_share_of_its_name) {
+BOOST_AUTO_TEST_CASE(a_place_ends_with_the_stake_in_its_name) {
   auto broken = start(3);
   auto end = watch(broken.held().hold);
   steal("w");
@@ -274,12 +274,12 @@ BOOST_AUTO_TEST_CASE(a_dead_reader_shuts_no_reader_out) {
 }
 
 // contract 503
-BOOST_AUTO_TEST_CASE(a_reader_that_meets_a_closing_mark_soon_tries_again) {
+BOOST_AUTO_TEST_CASE(a_reader_that_meets_a_closing_beacon_soon_tries_again) {
   auto first = start(reads);
-  const fleet::mark_name name{"w", first.held().tok.number(),
-                              fleet::mark_kind::closing};
+  const fleet::beacon_name name{"w", first.held().tok.number(),
+                                fleet::beacon_kind::closing};
   auto closing
-    = backend::operation::acquire(fleet::mark_work_id(name, 1), "x", 1h);
+    = backend::operation::acquire(fleet::beacon_work_id(name, 1), "x", 1h);
   script->after = [&](auto&, auto&) { data.execute(std::array{closing}); };
   auto second = start(reads);
   script->after = nullptr;

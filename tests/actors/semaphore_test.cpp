@@ -134,7 +134,7 @@ BOOST_AUTO_TEST_CASE(newcomers_try_different_places) {
     post_anon(a, acquire_request{.work_id = "db", .wait = true, .places = 50});
   run();
   BOOST_TEST(records() == 50u);
-  // Two are for the name and the mark.
+  // Two are for the name and the beacon.
   BOOST_TEST(script->count(backend::op_kind::acquire) == 52u);
 }
 

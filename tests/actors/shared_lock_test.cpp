@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-#include "leasehold/fleet/entity_records.hpp"
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/lock_actor.hpp"
 #include "leasehold/vacuum/record_sweep.hpp"
 
@@ -66,9 +66,9 @@ struct fixture : test::fleet_world {
     data.execute(std::array{backend::operation::fence(tok, wait)});
   }
 
-  static bool is_mark(const backend::operation& op, fleet::mark_kind kind) {
-    auto mark = fleet::mark_in(op.work_id);
-    return mark.number != 0 && mark.kind == kind;
+  static bool is_beacon(const backend::operation& op, fleet::beacon_kind kind) {
+    auto beacon = fleet::beacon_in(op.work_id);
+    return beacon.number != 0 && beacon.kind == kind;
   }
 };
 
@@ -160,7 +160,7 @@ BOOST_AUTO_TEST_CASE(a_release_and_a_new_reader_find_a_break_out) {
 }
 
 // A store may apply the operations of one call on several records in any order.
-BOOST_AUTO_TEST_CASE(a_reader_checks_its_token_before_it_deletes_its_mark) {
+BOOST_AUTO_TEST_CASE(a_reader_checks_its_token_before_it_deletes_its_beacon) {
   auto reader = read(a);
   std::map<backend::op_kind, int> first_call;
   script->after
@@ -181,10 +181,10 @@ BOOST_AUTO_TEST_CASE(on_a_sealed_store_the_last_reader_lets_the_token_lapse) {
 }
 
 // contract 502
-BOOST_AUTO_TEST_CASE(a_reader_is_lost_if_only_its_mark_is_not_renewed) {
+BOOST_AUTO_TEST_CASE(a_reader_is_lost_if_only_its_beacon_is_not_renewed) {
   auto reader = read(a);
   refuse(ec::unavailable, ec::none,
-         [](auto& op) { return is_mark(op, fleet::mark_kind::reading); });
+         [](auto& op) { return is_beacon(op, fleet::beacon_kind::reading); });
   auto end = watch(reader.held().hold);
   advance(30s);
   BOOST_TEST(code_of(end->reason.value_or(caf::error{}))
@@ -249,7 +249,7 @@ BOOST_AUTO_TEST_CASE(a_reader_that_gives_up_leaves_nothing_behind) {
 }
 
 // contract 504
-BOOST_AUTO_TEST_CASE(the_readers_of_one_process_cost_one_mark) {
+BOOST_AUTO_TEST_CASE(the_readers_of_one_process_cost_one_beacon) {
   std::vector<user> all(100);
   for (auto& x : all)
     x = read(a);
@@ -328,7 +328,7 @@ BOOST_AUTO_TEST_CASE(a_reader_that_may_not_join_waits_as_behind_a_writer) {
   advance(5s);
   BOOST_TEST(!stranger.got->ended);
   BOOST_TEST(std::ranges::none_of(script->seen, [](auto& op) {
-    return is_mark(op, fleet::mark_kind::reading);
+    return is_beacon(op, fleet::beacon_kind::reading);
   }));
   unlock(opener);
   advance(1s);
@@ -336,9 +336,9 @@ BOOST_AUTO_TEST_CASE(a_reader_that_may_not_join_waits_as_behind_a_writer) {
 }
 
 // contract 505
-BOOST_AUTO_TEST_CASE(a_name_leaves_room_for_its_marks) {
+BOOST_AUTO_TEST_CASE(a_name_leaves_room_for_its_beacons) {
   name.assign(464, 'x');
-  BOOST_TEST(fleet::mark_work_id({name, INT64_MAX}, 0).size() == 512u);
+  BOOST_TEST(fleet::beacon_work_id({name, INT64_MAX}, 0).size() == 512u);
   BOOST_TEST(read(a).is_inside());
   name += 'x';
   BOOST_TEST(read(a).refusal() == ec::invalid_argument);

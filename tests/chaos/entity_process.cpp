@@ -8,7 +8,7 @@
 // The sender prints how many requests it has made after each line of input.
 // At the end of the input it checks the history, and waits for all alarms.
 #include "leasehold/caf_extensions/callbacks.hpp"
-#include "leasehold/fleet/shards.hpp"
+#include "leasehold/entity_records/shards.hpp"
 #include "leasehold/leasehold.hpp"
 #include "leasehold/network/peers.hpp"
 #include "leasehold/support/text.hpp"

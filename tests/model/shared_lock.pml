@@ -1,34 +1,34 @@
 /* SPDX-License-Identifier: Apache-2.0
 
-   The protocol of shared locks and places (ADR 99), as lease/lock_share.cpp and
-   lease/share_queues.cpp follow it.
+   The protocol of shared locks and places (ADR 99), as waiting/stake.cpp and
+   waiting/joint_turns.cpp follow it.
    check.py runs it, as it is and with each MISTAKE.
 
    Each reader stands for the readers of one process. It may stop for ever
    after any step. A list reads one record after the other. A stale list that
-   shows the reader's new mark equals a fresh one whose answer was slow, so
-   only the stale lists that lack this mark need a case of their own.
+   shows the reader's new beacon equals a fresh one whose answer was slow, so
+   only the stale lists that lack this beacon need a case of their own.
 
    A reader may want a place instead. Process 0 then allows two holders, and
    the others one, which stands for any smaller number. */
 
-#define NO_CLOSING_MARK 1
-#define LOOKS_BEFORE_ITS_MARK 2
-#define DELETES_CLOSING_MARK_IN_DOUBT 3
+#define NO_CLOSING_BEACON 1
+#define LOOKS_BEFORE_ITS_BEACON 2
+#define DELETES_CLOSING_BEACON_IN_DOUBT 3
 #define SKIPS_THE_RENEWAL 4
-#define JOINS_WITHOUT_A_MARK 5
-#define UNDOES_AFTER_ITS_MARK 6
+#define JOINS_WITHOUT_A_BEACON 5
+#define UNDOES_AFTER_ITS_BEACON 6
 #define ENTERS_ON_A_STALE_LIST 7
 #define CLOSES_ON_A_STALE_LIST 8
 #define TRUSTS_THE_TIME_OF_A_LIST 9
-#define IGNORES_A_LAPSED_CLOSING_MARK 10
-#define SWEEPS_A_CLOSING_MARK_EARLY 11
-#define WORKS_WITH_A_LAPSED_MARK 12
+#define IGNORES_A_LAPSED_CLOSING_BEACON 10
+#define SWEEPS_A_CLOSING_BEACON_EARLY 11
+#define WORKS_WITH_A_LAPSED_BEACON 12
 #define OPENER_SKIPS_THE_LOOK 13
 #define JOINS_ANOTHER_KIND 14
 #define SKIPS_THE_COUNT 15
 #define COUNTS_BEFORE_ITS_PLACE 16
-#define PLACE_OUTLASTS_ITS_SHARE 17
+#define PLACE_OUTLASTS_ITS_STAKE 17
 #define makes(x) (MISTAKE == x)
 
 #define LAST_TOKEN 3
@@ -39,12 +39,12 @@ byte current, last;
 mtype = { alone, reads, places };
 mtype suffix = alone;
 
-/* The tokens that have ever had a mark. A stale list may show any of them. */
-bool had_mark[LAST_TOKEN + 1];
+/* The tokens that have ever had a beacon. A stale list may show any of them. */
+bool had_beacon[LAST_TOKEN + 1];
 
-/* For each reader, the token in its mark while that is held, in its closing
-   mark, in its open window, and in a release that is still on its way. */
-byte mark[READERS], closing[READERS], working[READERS], late[READERS];
+/* For each reader, the token in its beacon while that is held, in its closing
+   beacon, in its open window, and in a release that is still on its way. */
+byte beacon[READERS], closing[READERS], working[READERS], late[READERS];
 bool closing_lapsed[READERS];
 
 /* For each reader: what it wants, whether the window of the grant with which it
@@ -59,7 +59,7 @@ byte earlier[READERS];
 
 inline end_window(r) {
   working[r] = 0; has_opened[r] = false;
-  uses_place[r] = uses_place[r] && makes(PLACE_OUTLASTS_ITS_SHARE)
+  uses_place[r] = uses_place[r] && makes(PLACE_OUTLASTS_ITS_STAKE)
 }
 
 inline count_places() {
@@ -119,9 +119,9 @@ inline look_for_closing() {
 
 inline look_for_readers() {
   if
-  :: for (i : 0 .. READERS - 1) { found = found || mark[i] == t }
+  :: for (i : 0 .. READERS - 1) { found = found || beacon[i] == t }
   :: found = !makes(CLOSES_ON_A_STALE_LIST)
-     /* By its own clock, a replica that lags shows renewed marks as lapsed. */
+     /* By its own clock, a lagging replica shows renewed beacons as lapsed. */
   :: makes(TRUSTS_THE_TIME_OF_A_LIST)
   fi;
   i = 0
@@ -143,36 +143,36 @@ active [READERS] proctype reader() {
         is_opener = true; has_opened[me] = true
       :: current != 0 && suffix != alone &&
          (suffix == wants[me] || makes(JOINS_ANOTHER_KIND)) &&
-         (had_mark[current] || makes(JOINS_WITHOUT_A_MARK))
+         (had_beacon[current] || makes(JOINS_WITHOUT_A_BEACON))
       fi;
       t = current; round++
     };
     if
     :: is_opener -> /* The grant came too late, and is undone. */
       atomic { release(t) }; goto over
-    :: makes(LOOKS_BEFORE_ITS_MARK) -> look_for_closing()
+    :: makes(LOOKS_BEFORE_ITS_BEACON) -> look_for_closing()
     :: true
     fi;
-    atomic { mark[me] = t; had_mark[t] = true };
+    atomic { beacon[me] = t; had_beacon[t] = true };
     if
-    :: /* The mark came too late. It is undone, and written again. */
-      mark[me] = 0; mark[me] = t; is_repeated = true
-    :: makes(UNDOES_AFTER_ITS_MARK) -> atomic { release(t) }; goto over
+    :: /* The beacon came too late. It is undone, and written again. */
+      beacon[me] = 0; beacon[me] = t; is_repeated = true
+    :: makes(UNDOES_AFTER_ITS_BEACON) -> atomic { release(t) }; goto over
     :: goto leave /* The caller has given up. */
     :: true
     fi;
     if
     :: is_opener && (!is_repeated || makes(OPENER_SKIPS_THE_LOOK)) ->
-      atomic { working[me] = (has_opened[me] && mark[me] == t -> t : 0) }
+      atomic { working[me] = (has_opened[me] && beacon[me] == t -> t : 0) }
     :: true ->
       if
-      :: makes(LOOKS_BEFORE_ITS_MARK)
+      :: makes(LOOKS_BEFORE_ITS_BEACON)
       :: else -> look_for_closing()
       fi;
       atomic {
         if
         :: !found && (current == t || makes(SKIPS_THE_RENEWAL)) &&
-           (mark[me] == t || makes(WORKS_WITH_A_LAPSED_MARK)) ->
+           (beacon[me] == t || makes(WORKS_WITH_A_LAPSED_BEACON)) ->
           working[me] = t
         :: else
         fi
@@ -195,13 +195,13 @@ leave:
       for (i : 0 .. READERS - 1) { earlier[i] = earlier[i] & ~(1 << me) };
       i = 0
     };
-    /* The first look only saves the closing mark, so it may find anything. An
+    /* The first look only saves the closing beacon, so it may find anything. An
        opener's two writes are one request, which has no order. */
     if
-    :: mark[me] = 0; goto over
-    :: !makes(NO_CLOSING_MARK) -> mark[me] = 0; closing[me] = t
-    :: !makes(NO_CLOSING_MARK) && is_opener -> closing[me] = t; mark[me] = 0
-    :: makes(NO_CLOSING_MARK) -> mark[me] = 0
+    :: beacon[me] = 0; goto over
+    :: !makes(NO_CLOSING_BEACON) -> beacon[me] = 0; closing[me] = t
+    :: !makes(NO_CLOSING_BEACON) && is_opener -> closing[me] = t; beacon[me] = 0
+    :: makes(NO_CLOSING_BEACON) -> beacon[me] = 0
     fi;
     look_for_readers();
     if
@@ -210,7 +210,7 @@ leave:
     :: !found -> /* The release gets no answer. */
       late[me] = t;
       if
-      :: !makes(DELETES_CLOSING_MARK_IN_DOUBT) -> break
+      :: !makes(DELETES_CLOSING_BEACON_IN_DOUBT) -> break
       :: else
       fi
     fi;
@@ -227,13 +227,13 @@ over:
 inline anything_about(r) {
   if
   :: late[r] != 0 -> release(late[r]); late[r] = 0
-     /* A window ends before its mark lapses. */
-  :: mark[r] != 0 -> mark[r] = 0; end_window(r)
-  :: closing[r] != 0 && makes(IGNORES_A_LAPSED_CLOSING_MARK) ->
+     /* A window ends before its beacon lapses. */
+  :: beacon[r] != 0 -> beacon[r] = 0; end_window(r)
+  :: closing[r] != 0 && makes(IGNORES_A_LAPSED_CLOSING_BEACON) ->
     closing_lapsed[r] = true
-     /* A closing mark outlasts its token, so a sweep finds only old ones. */
+     /* A closing beacon outlasts its token, so a sweep finds only old ones. */
   :: closing[r] != 0 &&
-     (closing[r] != current || makes(SWEEPS_A_CLOSING_MARK_EARLY)) ->
+     (closing[r] != current || makes(SWEEPS_A_CLOSING_BEACON_EARLY)) ->
     closing[r] = 0
   fi
 }

@@ -113,11 +113,11 @@
   X(restart_removes_others, "a member removes the units of its neighbour")     \
   X(loop_ignores_the_line, "a process that takes a lease in a loop keeps it")  \
   X(closing_mark_is_ignored, "a reader enters while another one releases")     \
-  X(enters_on_a_stale_list, "a list counts that lacks the reader's mark")      \
-  X(closes_on_a_stale_list, "a list counts that lacks the closing mark")       \
-  X(list_has_the_time, "marks lapse by the clock of a replica")                \
+  X(enters_on_a_stale_list, "a list counts that lacks the reader's beacon")    \
+  X(closes_on_a_stale_list, "a list counts that lacks the closing beacon")     \
+  X(list_has_the_time, "beacons lapse by the clock of a replica")              \
   X(closer_looks_once, "the last reader does not look again")                  \
-  X(closing_ends_in_doubt, "a closing mark goes while its release may come")   \
+  X(closing_ends_in_doubt, "a closing beacon goes while its release may come") \
   X(entry_is_not_confirmed, "a reader enters without a renewal")               \
   X(joins_without_a_mark, "a reader joins the token of a break")               \
   X(undoes_after_its_mark, "an opener that turns back releases at once")       \

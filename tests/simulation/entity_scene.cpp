@@ -4,7 +4,7 @@
 // perhaps to a singleton. Every process but the first also serves these.
 // Requests set, move and cancel alarms.
 #include "leasehold/entities.hpp"
-#include "leasehold/fleet/shards.hpp"
+#include "leasehold/entity_records/shards.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/worker.hpp"
 

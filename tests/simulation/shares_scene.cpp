@@ -3,10 +3,10 @@
 // Readers and writers contend for one lock, while they crash, pause, lose the
 // store and get stale lists, and an operator breaks the lock. Afterwards the
 // readers always overlap, and the writers must still get their turns.
-#include "leasehold/fleet/entity_records.hpp"
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/share_records.hpp"
 #include "leasehold/lock_actor.hpp"
+#include "leasehold/waiting/beacons.hpp"
 
 #include "simulation/stage.hpp"
 #include "simulation/users.hpp"
@@ -163,7 +163,7 @@ private:
 
   void on_write(const backend::operation& op, const backend::outcome&) {
     past_.emplace_back(outside_->now(),
-                       outside_->list_now(internal::share_query(name)));
+                       outside_->list_now(internal::beacon_query(name)));
     for (auto& [id, x] : workers_)
       if (is_release(op) && x.is_at_work()
           && x.view->tok().number() == op.number)
@@ -171,7 +171,7 @@ private:
   }
 
   /// A replica shows the records of an earlier time, by its own clock. It may
-  /// also have the newest mark, but a clock that is ahead, or be slow to
+  /// also have the newest beacon, but a clock that is ahead, or be slow to
   /// answer.
   void make_stale(backend::listing& got, ticks& delay) {
     if (past_.empty() || !luck_.chance(stale_rate_))

@@ -4,7 +4,7 @@
 #pragma once
 
 #include "leasehold/entities.hpp"
-#include "leasehold/fleet/shards.hpp"
+#include "leasehold/entity_records/shards.hpp"
 #include "leasehold/worker.hpp"
 
 #include "support/fleet_world.hpp"

@@ -72,7 +72,7 @@ void router::on_exit() {
 }
 
 std::size_t session_map::destination(const backend::operation& op) const {
-  // A renewal with a request ID is a step of entering a share, and no reason to
+  // A renewal with a request ID is a step of entering a stake, and no reason to
   // open the connection for renewals.
   if (op.kind == backend::op_kind::renew && op.request == 0)
     return sessions;

@@ -3,7 +3,7 @@
 
 #include "leasehold/blocking/host.hpp"
 #include "leasehold/blocking/open_call.hpp"
-#include "leasehold/lease/pending_releases.hpp"
+#include "leasehold/outbox/pending_releases.hpp"
 
 #include <unistd.h>
 

@@ -456,7 +456,7 @@ public:
              : nullptr;
   }
 
-  /// A thread that is a reader asks about its own share; others about any hold.
+  /// A thread that is a reader asks about its own grant; others about any hold.
   bool is_held() const {
     if (auto seen = view.load(); seen && seen->locked())
       return true;

@@ -4,10 +4,10 @@
 #include "leasehold/blocking.hpp"
 #include "leasehold/blocking/rendezvous.hpp"
 #include "leasehold/fleet/control.hpp"
-#include "leasehold/lease/turns.hpp"
 #include "leasehold/pool.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/runner/runner.hpp"
+#include "leasehold/waiting/waiters.hpp"
 #include "leasehold/work.hpp"
 #include "leasehold/worker/stuck_work.hpp"
 

@@ -6,7 +6,7 @@
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/entities.hpp"
-#include "leasehold/fleet/shards.hpp"
+#include "leasehold/entity_records/shards.hpp"
 
 #include <cstddef>
 #include <string>

@@ -6,7 +6,7 @@
 #include "leasehold/entities/delivery.hpp"
 #include "leasehold/entities/host.hpp"
 #include "leasehold/entities/region.hpp"
-#include "leasehold/fleet/entity_records.hpp"
+#include "leasehold/entity_records/entity_records.hpp"
 #include "leasehold/fleet/options.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/log_events.hpp"

@@ -2,7 +2,7 @@
 #include "leasehold/entities/entity_router.hpp"
 
 #include "leasehold/entities/delivery.hpp"
-#include "leasehold/fleet/shards.hpp"
+#include "leasehold/entity_records/shards.hpp"
 
 #include <algorithm>
 #include <iterator>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/entities/store_calls.hpp"
-#include "leasehold/fleet/entity_records.hpp"
+#include "leasehold/entity_records/entity_records.hpp"
 
 #include <cstdint>
 #include <functional>

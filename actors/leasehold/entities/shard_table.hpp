@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/entities/host_context.hpp"
-#include "leasehold/fleet/shards.hpp"
+#include "leasehold/entity_records/shards.hpp"
 
 #include <cstdint>
 #include <optional>

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "leasehold/entities.hpp"
-#include "leasehold/fleet/entity_records.hpp"
+#include "leasehold/entity_records/entity_records.hpp"
 #include "leasehold/fleet/port.hpp"
 
 #include <cstdint>

@@ -2,8 +2,7 @@
 #include "leasehold/fleet/records.hpp"
 
 #include "leasehold/backend/catalogue.hpp"
-#include "leasehold/fleet/entity_records.hpp"
-#include "leasehold/fleet/lines.hpp"
+#include "leasehold/fleet/key_values.hpp"
 #include "leasehold/fleet/options.hpp"
 
 #include <algorithm>
@@ -103,7 +102,7 @@ bool is_wish_about(std::string_view work_id, std::string_view subject) {
 }
 
 std::string encode(member x) {
-  line_writer out;
+  key_value_writer out;
   each_key(x, out);
   for (auto& problem : x.problems) {
     out("problem", problem.text);
@@ -113,7 +112,7 @@ std::string encode(member x) {
 }
 
 std::string encode(wish x) {
-  line_writer out;
+  key_value_writer out;
   each_key(x, out);
   for (auto& [work_id, what] : x.units) {
     out("unit", work_id);
@@ -128,7 +127,7 @@ std::optional<member> decode_member(const backend::row& record) {
   if (!record.state || !is_member_record(record.work_id))
     return std::nullopt;
   member x;
-  for (line_reader in{*record.state}; in.next();) {
+  for (key_value_reader in{*record.state}; in.next();) {
     each_key(x, in);
     if (in.key == "problem")
       in(in.key, x.problems.emplace_back().text);
@@ -156,7 +155,7 @@ std::optional<wish> decode_wish(const backend::row& record) {
     return std::nullopt;
   wish x;
   transfer* current = nullptr;
-  for (line_reader in{*record.state}; in.next();) {
+  for (key_value_reader in{*record.state}; in.next();) {
     if (in.key == "unit") {
       current = &x.units[in.text()];
     } else if (current != nullptr) {
@@ -178,7 +177,7 @@ std::optional<wish> decode_wish(const backend::row& record) {
 
 std::string group_lines(const member& x, const std::string& group,
                         bool has_direct_peers) {
-  line_writer out{std::string{group_line_start} + group + '\n'};
+  key_value_writer out{std::string{group_line_start} + group + '\n'};
   // With `has_direct_peers`, the client shares its pool with members that use
   // the store directly. Only the oldest member with the same units publishes
   // their list (the roster), and nodes recognize the pool by it. So clear the

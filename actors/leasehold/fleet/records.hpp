@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // Encodes members (running pools) and wishes (operators' requests, such as
-// pauses) as records of the store. lines.hpp has their format.
+// pauses) as records of the store. key_values.hpp has their format.
 #pragma once
 
 #include "leasehold/backend/catalogue.hpp"

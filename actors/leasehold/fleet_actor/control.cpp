@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/control.hpp"
 
-#include "leasehold/fleet/places.hpp"
+#include "leasehold/fleet/pool_semaphores.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/session.hpp"

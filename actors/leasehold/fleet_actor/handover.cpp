@@ -4,7 +4,7 @@
 // request (a `wish`), and rewrites that as units move. So holders keep no state
 // for a handover, and it ends if that process dies.
 #include "leasehold/fleet/control.hpp"
-#include "leasehold/fleet/places.hpp"
+#include "leasehold/fleet/pool_semaphores.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/fleet/view_reading.hpp"

@@ -2,7 +2,7 @@
 //
 // An operator's call to run units now.
 #include "leasehold/fleet/control.hpp"
-#include "leasehold/fleet/places.hpp"
+#include "leasehold/fleet/pool_semaphores.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/named_time.hpp"

@@ -3,7 +3,7 @@
 // The part of a trigger that makes entities retry their failing alarms now.
 #pragma once
 
-#include "leasehold/fleet/entity_records.hpp"
+#include "leasehold/entity_records/entity_records.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 #include "leasehold/unit/judge.hpp"
 

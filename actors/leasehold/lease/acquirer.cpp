@@ -4,6 +4,7 @@
 #include "leasehold/lease/refusals.hpp"
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/support/request_id.hpp"
+#include "leasehold/waiting/refusals.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -27,8 +28,8 @@ constexpr caf::actor_clock::duration_type local_turn = 10ms;
 
 acquirer::acquirer(lease_impl::base* self, outbox& out, repeater& again,
                    pending_releases& releases, state_fetcher& states,
-                   share_calls& calls, lines& all, const lease_options& options,
-                   installer install)
+                   record_calls& calls, lines& all,
+                   const lease_options& options, installer install)
   : self_(self), outbox_(out), repeater_(again), releases_(releases),
     states_(states), lines_(all), options_(options),
     install_(std::move(install)),

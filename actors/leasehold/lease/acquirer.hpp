@@ -1,13 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/lease/outage_wait.hpp"
-#include "leasehold/lease/repeater.hpp"
 #include "leasehold/lease/state_fetcher.hpp"
-#include "leasehold/lease/turns.hpp"
-#include "leasehold/lease/writer_turns.hpp"
+#include "leasehold/outbox/outage_wait.hpp"
+#include "leasehold/outbox/repeater.hpp"
 #include "leasehold/protocol/alarms.hpp"
 #include "leasehold/session/token_jump.hpp"
+#include "leasehold/waiting/waiters.hpp"
+#include "leasehold/waiting/writer_turns.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -37,7 +37,7 @@ public:
   /// All that it gets by reference must outlive the acquirer.
   acquirer(lease_impl::base* self, outbox& out, repeater& again,
            pending_releases& releases, state_fetcher& states,
-           share_calls& calls, lines& all, const lease_options& options,
+           record_calls& calls, lines& all, const lease_options& options,
            installer install);
 
   void start(grant_call wanted);

@@ -6,9 +6,10 @@
 #include "leasehold/lease/lone_slots.hpp"
 #include "leasehold/lease/outer_leases.hpp"
 #include "leasehold/lease/refusals.hpp"
-#include "leasehold/lease/repeater.hpp"
-#include "leasehold/lease/share_queues.hpp"
+#include "leasehold/outbox/repeater.hpp"
 #include "leasehold/renewal/renewal.hpp"
+#include "leasehold/waiting/joint_turns.hpp"
+#include "leasehold/waiting/refusals.hpp"
 
 #include <functional>
 #include <memory>
@@ -38,14 +39,14 @@ public:
       states_(this, outbox_, state_waits_, options_),
       releases_(this, options_, shares<release_gauge>::shared),
       repeater_(this, outbox_, releases_, options_),
-      share_calls_(this, outbox_, options_),
-      lines_(this, share_calls_, repeater_, releases_),
-      acquirer_(this, outbox_, repeater_, releases_, states_, share_calls_,
+      record_calls_(this, outbox_, options_),
+      lines_(this, record_calls_, repeater_, releases_),
+      acquirer_(this, outbox_, repeater_, releases_, states_, record_calls_,
                 lines_, options_, std::bind_front(&lease::install, this)),
       watches_(this), readers_(this, releases_, watches_, renewal_, options_,
                                std::bind_front(&lease::wake_waiters, this)),
-      shares_(this, share_calls_, lines_, readers_),
-      outer_(share_calls_, std::bind_front(&lease::begin_wait, this)) {
+      joint_turns_(this, record_calls_, lines_, readers_),
+      outer_(record_calls_, std::bind_front(&lease::begin_wait, this)) {
     // nop
   }
 
@@ -88,7 +89,7 @@ private:
     exit_mode found = exit_mode::none;
     caf::actor_clock::time_point granted_at;
     /// For a place that is not released: the token of its reader.
-    token share{};
+    token reader{};
     /// The holder has ended the automatic renewals on purpose. From then on,
     /// the LEASE passes calls to the store even if `window` has run out.
     bool stopped = false;
@@ -202,12 +203,12 @@ private:
 
   /// Calls `begin` with a callback that answers the present message.
   caf::result<confirmation>
-  answer_later(const std::function<void(const lock_share::on_end&)>& begin);
+  answer_later(const std::function<void(const stake::on_end&)>& begin);
 
   using on_attempt = repeater::on_attempt;
 
-  /// Sends the release or the deletion of a lease. For a place it also ends the
-  /// share, and `then` hears of a success only after that.
+  /// Sends the release or the deletion of a lease. For a place it also releases
+  /// its reader, and `then` hears of a success only after that.
   void submit_end(held* entry, backend::operation op,
                   const repeats_ptr& repeats, const on_attempt& then);
 
@@ -246,12 +247,12 @@ private:
   state_fetcher states_;
   pending_releases releases_;
   repeater repeater_;
-  share_calls share_calls_;
+  record_calls record_calls_;
   lines lines_;
   acquirer acquirer_;
   watches watches_;
   readers readers_;
-  share_queues shares_;
+  joint_turns joint_turns_;
   outer_leases outer_;
   /// The held leases by work ID. Each key points into the token of its entry.
   std::unordered_map<std::string_view, held> held_;

@@ -27,11 +27,11 @@ lease::behavior_type lease::make_behavior() {
   return exit_aware(
     this, [this](caf::exit_msg& msg) { wind_down(msg.reason); },
     [this](acquire_request& x) { return accept(x, false); },
-    [this](share_request& x) { return accept(x.call, true); },
+    [this](reader_request& x) { return accept(x.call, true); },
     [this](const cancel_acquire& x) {
       outer_.cancel(x.ticket);
       acquirer_.cancel(x);
-      shares_.cancel(x.ticket);
+      joint_turns_.cancel(x.ticket);
     },
     [this](const keep_request& x) -> caf::result<confirmation> {
       auto* entry = find(x.tok);
@@ -74,7 +74,7 @@ lease::behavior_type lease::make_behavior() {
     [this](release_request& x) { return release(x); },
     [this](forget_request& x) { return forget(x); },
     [this](const await_releases& x) {
-      return answer_later([&](const lock_share::on_end& reply) {
+      return answer_later([&](const stake::on_end& reply) {
         auto confirm = [reply] { reply(caf::error{}); };
         await(x, confirm);
       });
@@ -82,8 +82,8 @@ lease::behavior_type lease::make_behavior() {
     [this](const flush&) { outbox_.on_flush(); },
     [this](const wake&) {
       acquirer_.on_wake();
-      share_calls_.on_wake();
-      shares_.on_wake();
+      record_calls_.on_wake();
+      joint_turns_.on_wake();
       lines_.on_wake();
       outbox_.on_wake();
       repeater_.on_wake();
@@ -118,14 +118,14 @@ caf::result<grant> lease::accept(acquire_request& request, bool is_reader) {
 void lease::begin_wait(grant_call x) {
   x.request.wait = x.request.wait && !x.request.is_nested;
   if (x.is_reader || x.request.places != 0)
-    shares_.start(std::move(x));
+    joint_turns_.start(std::move(x));
   else
     acquirer_.start(std::move(x));
 }
 
 void lease::end_waits() {
   outer_.close();
-  shares_.close();
+  joint_turns_.close();
   acquirer_.close();
 }
 
@@ -139,7 +139,7 @@ void lease::on_exit() {
       reply();
   }
   held_.clear();
-  share_calls_.close();
+  record_calls_.close();
   readers_.stop_all(caf::exit_reason::user_shutdown);
   caf::anon_send_exit(renewal_, caf::exit_reason::user_shutdown);
   state_waits_.clear();
@@ -170,8 +170,8 @@ std::optional<grant> lease::install(const token& tok,
   if (auto pos = held_.find(work_id); pos != held_.end()) {
     // A new grant proves that the older token is superseded.
     lose(pos->second, ec::fenced, ec::none, "acquired again by this process");
-    if (readers_.contains(pos->second.share))
-      readers_.stop(pos->second.share);
+    if (readers_.contains(pos->second.reader))
+      readers_.stop(pos->second.reader);
     erase(work_id);
   }
   auto lasts = terms->window_of_grant(duration{got.expires_us - got.now_us});
@@ -188,13 +188,13 @@ std::optional<grant> lease::install(const token& tok,
   // Earlier versions let the holder of a place store a checkpoint.
   if (how.of_places != 0)
     got.previous.state.reset();
-  const auto* share
-    = how.of_places != 0 ? shares_.share_for(how.ticket) : nullptr;
+  const auto* reader
+    = how.of_places != 0 ? joint_turns_.reader_for(how.ticket) : nullptr;
   x.window = std::make_shared<lease_window>(
-    *options_.clock, until, share != nullptr ? share->window : nullptr);
-  if (share != nullptr) {
-    x.share = share->tok;
-    watches_.add(this, share->hold, [this, tok](const caf::error& why) {
+    *options_.clock, until, reader != nullptr ? reader->window : nullptr);
+  if (reader != nullptr) {
+    x.reader = reader->tok;
+    watches_.add(this, reader->hold, [this, tok](const caf::error& why) {
       if (auto* place = find(tok);
           place != nullptr && place->hold && is_loss(code_of(why)))
         lose(*place, code_of(why), also_of(why), detail_of(why));
@@ -220,8 +220,8 @@ void lease::on_hold_down(const token& tok, caf::actor_id id) {
   if (entry == nullptr || entry->hold_id != id)
     return;
   entry->hold = nullptr;
-  if (readers_.contains(entry->share))
-    readers_.stop(entry->share);
+  if (readers_.contains(entry->reader))
+    readers_.stop(entry->reader);
   if (auto why = entry->window->why_lost(); why != ec::none)
     report_loss(*entry, why);
   entry->pending.clear();

@@ -5,7 +5,7 @@
 // work keeps its lease.
 #pragma once
 
-#include "leasehold/lease/outbox.hpp"
+#include "leasehold/outbox/outbox.hpp"
 
 #include <atomic>
 #include <cstddef>

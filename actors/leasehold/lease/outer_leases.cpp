@@ -3,8 +3,8 @@
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/lease/refusals.hpp"
 #include "leasehold/support/process_facts.hpp"
+#include "leasehold/waiting/refusals.hpp"
 
 #include <unistd.h>
 
@@ -68,7 +68,7 @@ void outer_leases::check_from(std::size_t index, grant_call x) {
     else
       check_from(index + 1, std::move(call));
   };
-  calls_.list({.work_id = all[index].work_id}, share_calls::never, then);
+  calls_.list({.work_id = all[index].work_id}, record_calls::never, then);
 }
 
 void outer_leases::cancel(std::uint64_t ticket) {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/lease/share_calls.hpp"
-#include "leasehold/lease/turns.hpp"
+#include "leasehold/outbox/record_calls.hpp"
+#include "leasehold/waiting/waiters.hpp"
 
 #include <map>
 
@@ -13,7 +13,7 @@ namespace leasehold::internal {
 class outer_leases {
 public:
   /// `go_on` gets each call, with `is_nested` set if that is the case.
-  outer_leases(share_calls& calls, std::function<void(grant_call)> go_on)
+  outer_leases(record_calls& calls, std::function<void(grant_call)> go_on)
     : calls_(calls), go_on_(std::move(go_on)) {
     // nop
   }
@@ -31,7 +31,7 @@ private:
   /// Goes on with the ancestor's lease that has this index.
   void check_from(std::size_t index, grant_call x);
 
-  share_calls& calls_;
+  record_calls& calls_;
   const std::function<void(grant_call)> go_on_;
   std::map<std::uint64_t, grant_call> checking_;
   std::uint64_t last_id_ = 0;

@@ -1,16 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The words for an acquire that is refused.
+// The words for a call that no wait would help.
 #pragma once
 
 #include "leasehold/errors.hpp"
-#include "leasehold/fleet/line_records.hpp"
 
 namespace leasehold::internal {
-
-/// `got` has the code `lease_held`.
-std::string describe_holder(const std::string& work_id,
-                            const backend::outcome& got);
 
 /// `got` has the code `not_due`.
 std::string describe_due(const std::string& work_id,
@@ -19,22 +14,5 @@ std::string describe_due(const std::string& work_id,
 
 /// Refuses a work ID that is not valid.
 caf::error check_work_id(std::string_view work_id);
-
-/// The answer of a LEASE that is ending.
-caf::error ended_error();
-
-caf::error cancelled_acquire(const std::string& work_id);
-
-/// For a caller that holds the name itself, and so cannot wait for it.
-caf::error own_lock_refusal(const std::string& name);
-
-/// For a caller that does not wait, while the holder `first` waits in the line.
-std::string describe_waiter(const std::string& name, const std::string& first);
-
-/// For a reader or a caller of a place, whose turn it is not.
-caf::error refusal_by_line(const fleet::line_claim& claim,
-                           const fleet::line_view& seen);
-
-caf::error timeout_of_claim(const fleet::line_claim& claim, duration timeout);
 
 } // namespace leasehold::internal

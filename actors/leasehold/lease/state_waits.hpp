@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
-#include "leasehold/lease/outbox.hpp"
+#include "leasehold/outbox/outbox.hpp"
 #include "leasehold/renewal/renewal.hpp"
 
 #include <map>

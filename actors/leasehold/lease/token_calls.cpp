@@ -171,8 +171,8 @@ void lease::record_checkpoint(const token& tok, ec code, std::uint32_t digest) {
   }
 }
 
-caf::result<confirmation> lease::answer_later(
-  const std::function<void(const lock_share::on_end&)>& begin) {
+caf::result<confirmation>
+lease::answer_later(const std::function<void(const stake::on_end&)>& begin) {
   auto promise = make_promise(nullptr);
   caf::result<confirmation> result = *promise;
   begin([promise](const caf::error& why) {
@@ -208,13 +208,13 @@ caf::result<confirmation> lease::renew(renew_request& request) {
     settle(tok, "Renew", got, how, promise);
   };
   auto op = backend::operation::renew(request.tok, ttl);
-  if (known == nullptr || !readers_.contains(known->share)) {
+  if (known == nullptr || !readers_.contains(known->reader)) {
     submit(known, std::move(op), std::move(request.repeats),
            std::move(conclude));
     return *promise;
   }
-  // A place is worth no more than the share of its name.
-  readers_.renew(known->share, [=, this](const caf::error& why) {
+  // A place is worth no more than the stake in its name.
+  readers_.renew(known->reader, [=, this](const caf::error& why) {
     if (!why)
       submit(find(request.tok), op, request.repeats, conclude);
     else if (promise->pending())
@@ -227,18 +227,18 @@ void lease::submit_end(held* entry, backend::operation op,
                        const repeats_ptr& repeats, const on_attempt& then) {
   acquirer_.on_release(op.work_id,
                        entry != nullptr ? entry->granted_at : clock().now());
-  if (entry == nullptr || entry->share.empty())
+  if (entry == nullptr || entry->reader.empty())
     return submit(entry, std::move(op), repeats, then);
 
   struct meeting {
-    std::optional<caf::error> of_share;
+    std::optional<caf::error> of_reader;
     std::function<void()> rest;
   };
 
   auto both = std::make_shared<meeting>();
-  readers_.release(std::exchange(entry->share, {}), exit_mode::finished,
+  readers_.release(std::exchange(entry->reader, {}), exit_mode::finished,
                    repeats, [both](const caf::error& why) {
-                     both->of_share = why;
+                     both->of_reader = why;
                      if (both->rest)
                        std::exchange(both->rest, nullptr)();
                    });
@@ -248,11 +248,11 @@ void lease::submit_end(held* entry, backend::operation op,
              return then(got, how);
            both->rest = [own = both.get(), then, got, how]() mutable {
              // A `break` of the name has ended the place before its release.
-             if (code_of(own->of_share.value_or(caf::error{})) == ec::fenced)
+             if (code_of(own->of_reader.value_or(caf::error{})) == ec::fenced)
                got.code = ec::fenced;
              then(got, how);
            };
-           if (both->of_share)
+           if (both->of_reader)
              std::exchange(both->rest, nullptr)();
          });
 }

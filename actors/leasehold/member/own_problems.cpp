@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/member/own_problems.hpp"
 
-#include "leasehold/fleet/places.hpp"
+#include "leasehold/fleet/pool_semaphores.hpp"
 #include "leasehold/support/text.hpp"
+#include "leasehold/waiting/places.hpp"
 
 #include <algorithm>
 
@@ -33,7 +34,7 @@ struct unit_group {
 std::string collision_text(const unit_group& units, const view& all,
                            const member& self) {
   if (*units.first == self.semaphore)
-    return own_semaphore_problem(self.semaphore);
+    return internal::own_semaphore_problem(self.semaphore);
   auto name = place_in(*units.first).semaphore;
   auto owner = std::ranges::find(all.members, name, &member::semaphore);
   const auto& pool = name == self.semaphore || owner == all.members.end()

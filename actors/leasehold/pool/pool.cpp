@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/backend/catalogue.hpp"
-#include "leasehold/lease/pending_releases.hpp"
 #include "leasehold/lease_actor.hpp"
+#include "leasehold/outbox/pending_releases.hpp"
 #include "leasehold/pool/pool_class.hpp"
 #include "leasehold/slot/semaphore_place.hpp"
 

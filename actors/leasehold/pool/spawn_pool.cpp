@@ -2,11 +2,11 @@
 //
 // Checks the options of a POOL, and fills in their defaults.
 #include "leasehold/backend/actor_port.hpp"
-#include "leasehold/fleet/places.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/member/timetable.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/settings/overrides.hpp"
+#include "leasehold/waiting/places.hpp"
 
 #include <unordered_set>
 
@@ -27,11 +27,11 @@ caf::error check(const fleet::options& x, const lease_actor& lease) {
                "a weight of " + std::to_string(x.weight)
                  + " is out of range; use 1 to "
                  + std::to_string(internal::max_weight));
-  if (auto problem = fleet::semaphore_problem(
+  if (auto valid = internal::check_semaphore(
         x.semaphore.empty() ? x.name : x.semaphore, x.places);
-      x.places != 0 && !problem.empty())
+      x.places != 0 && !valid)
     return bad(ec::pool_config_invalid,
-               problem + " (fleet.semaphore, or else fleet.name)");
+               valid.error().detail + " (fleet.semaphore, or else fleet.name)");
   if (x.only_triggered && x.schedule)
     return bad(ec::pool_config_invalid,
                "fleet.only_triggered rules out a schedule; remove one of them");
@@ -89,7 +89,7 @@ caf::error check(const pool_options& options) {
   if (const auto& name = x.semaphore.empty() ? x.name : x.semaphore;
       x.places != 0 && std::ranges::contains(options.work_ids, name))
     return bad(ec::pool_config_invalid,
-               fleet::own_semaphore_problem(name) + " in fleet.semaphore");
+               internal::own_semaphore_problem(name) + " in fleet.semaphore");
   return check(x, options.lease);
 }
 

@@ -46,7 +46,7 @@ struct run_terms {
   duration late_after{0};
   /// A schedule or an operator's trigger decides when the unit runs.
   bool has_schedule = false;
-  /// The run holds a share of a lock instead of a lease of its own.
+  /// The run is a reader of a lock, and has no lease of its own.
   bool is_reader = false;
   /// The run is to leave no trace in the unit's history.
   bool is_dry_run = false;

@@ -59,12 +59,12 @@ inline void note_checkpoint(const hold_actor& whom, ec failure) {
     last->failure = failure;
 }
 
-/// The HOLD of a process's share of a lock. It shares the token of the share's
-/// mark, which RENEWAL renews together with the lock's own token.
-class share_hold : public hold, public shares<const token> {
+/// The HOLD of a process's stake in a lock. It shares the token of the stake's
+/// beacon, which RENEWAL renews together with the lock's own token.
+class stake_hold : public hold, public shares<const token> {
 public:
-  share_hold(caf::actor_config& cfg, token lock, token mark)
-    : hold(cfg, std::move(lock)), shares<const token>{std::move(mark)} {
+  stake_hold(caf::actor_config& cfg, token lock, token beacon)
+    : hold(cfg, std::move(lock)), shares<const token>{std::move(beacon)} {
     // nop
   }
 };

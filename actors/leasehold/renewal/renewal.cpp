@@ -94,7 +94,7 @@ void renewal::start(lease_id id, keep& what) {
   }
   auto& x = entries_[id];
   x.held = std::move(what);
-  x.has_mark = x.held.hold && shared_by<const token>(x.held.hold) != nullptr;
+  x.has_beacon = x.held.hold && shared_by<const token>(x.held.hold) != nullptr;
   x.due = now + first_wait(x.held);
   arm(id, x);
   alarms_.arm(this, renewal_impl{this});
@@ -238,7 +238,7 @@ void renewal::send_due() {
     }
     ids.push_back(pos->first);
     ops.push_back(backend::operation::renew(held.tok, held.terms->ttl));
-    if (pos->second.has_mark) {
+    if (pos->second.has_beacon) {
       ids.push_back(pos->first);
       ops.push_back(backend::operation::renew(
         *shared_by<const token>(held.hold), held.terms->ttl));
@@ -258,7 +258,7 @@ void renewal::send_due() {
                 send_due();
                 for (std::size_t i = 0; i < ids.size(); ++i) {
                   const auto* got = &reply.outcomes[i];
-                  // The share of a lock needs both of its renewals.
+                  // A stake in a lock needs both of its renewals.
                   if (i + 1 < ids.size() && ids[i + 1] == ids[i]) {
                     ++i;
                     got = &worse_of(*got, reply.outcomes[i]);

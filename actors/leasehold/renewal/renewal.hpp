@@ -61,8 +61,8 @@ private:
     int attempt = 1;
     bool in_flight = false;
     bool has_waiting_state = false;
-    /// The HOLD is a share_hold.
-    bool has_mark = false;
+    /// The HOLD is a stake_hold.
+    bool has_beacon = false;
     /// Null while all is well.
     std::unique_ptr<trouble> bad;
 

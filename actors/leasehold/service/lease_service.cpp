@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/lease_service.hpp"
 
-#include "leasehold/lease/turns.hpp"
 #include "leasehold/log_events.hpp"
 #include "leasehold/pool/fixed_pool.hpp"
 #include "leasehold/pool/stop_signals.hpp"
 #include "leasehold/service/list_follower.hpp"
 #include "leasehold/support/log_line.hpp"
+#include "leasehold/waiting/waiters.hpp"
 #include "leasehold/worker/stuck_work.hpp"
 
 #include <algorithm>

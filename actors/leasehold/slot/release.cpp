@@ -48,7 +48,7 @@ void slot::conclude() {
   post(this, stop_request{x.held.tok}).send(options_->lease);
   if (verdict.release != exit_mode::none)
     return release();
-  // A place that was revoked still has its share of the name.
+  // A place that was revoked still has its stake in the name.
   if (x.lost == ec::fenced && single_ && single_->call.places != 0)
     post_anon(options_->lease,
               release_request{x.held.tok, exit_mode::finished});

@@ -4,10 +4,10 @@
 #include "leasehold/unit/judge.hpp"
 
 #include "leasehold/backend/operator_grant.hpp"
-#include "leasehold/fleet/places.hpp"
+#include "leasehold/entity_records/shards.hpp"
+#include "leasehold/fleet/pool_semaphores.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/roster.hpp"
-#include "leasehold/fleet/shards.hpp"
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/unit/lateness.hpp"

@@ -2,7 +2,7 @@
 #include "leasehold/vacuum/record_sweep.hpp"
 
 #include "leasehold/backend/rules.hpp"
-#include "leasehold/fleet/entity_records.hpp"
+#include "leasehold/entity_records/entity_records.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/row_finder.hpp"
@@ -112,7 +112,7 @@ private:
   }
 
   /// Whether `x` is one of leasehold's own records (a semaphore's place or
-  /// waiter, a reader's mark, or an entity's alarm) and holds no checkpoint,
+  /// waiter, a reader's beacon, or an entity's alarm) and holds no checkpoint,
   /// run or alarm.
   static bool is_empty(const backend::row& x, std::int64_t now_us) {
     auto kind = kind_of(x);
@@ -121,7 +121,7 @@ private:
         return line.ending == run_ending::crashed
                || line.ending == run_ending::lost;
       });
-    return kind == record_kind::place_waiter || is_share_mark(x)
+    return kind == record_kind::place_waiter || is_beacon(x)
            || (kind == record_kind::alarm && !x.state_bytes);
   }
 

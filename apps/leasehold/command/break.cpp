@@ -2,14 +2,13 @@
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
-#include "leasehold/fleet/entity_records.hpp"
-#include "leasehold/fleet/line_records.hpp"
 #include "leasehold/log/log.hpp"
 #include "leasehold/process/at_work.hpp"
 #include "leasehold/support/format.hpp"
 #include "leasehold/support/shared_holder.hpp"
 #include "leasehold/text/records.hpp"
 #include "leasehold/unit/past.hpp"
+#include "leasehold/waiting/whose_turn.hpp"
 
 #include <unistd.h>
 
@@ -42,8 +41,8 @@ bool is_over(const backend::listing& got, std::int64_t number) {
 /// another holder, unless the name is held for places.
 std::vector<backend::row> revoke_places(backend::store& from,
                                         const backend::row& of) {
-  auto got = from.list(fleet::line_query({of.work_id, 1}));
-  auto held = fleet::held_places({of.work_id}, got);
+  auto got = from.list(internal::line_query({of.work_id, 1}));
+  auto held = internal::held_places({of.work_id}, got);
   auto is_semaphore = of.holder_id.ends_with(internal::places_suffix);
   std::erase_if(got.rows, [&](auto& x) {
     return !held.contains(x.work_id)

@@ -5,9 +5,9 @@
 #include "leasehold/child_worker/child_worker.hpp"
 #include "leasehold/config/load.hpp"
 #include "leasehold/daemon/problem_board.hpp"
-#include "leasehold/fleet/places.hpp"
 #include "leasehold/log/repeat_filter.hpp"
 #include "leasehold/support/format.hpp"
+#include "leasehold/waiting/places.hpp"
 
 #include <algorithm>
 #include <optional>
@@ -146,7 +146,8 @@ private:
                                 internal::printable(id), why);
       if (pool_.places != 0
           && id == (pool_.semaphore.empty() ? pool_.name : pool_.semaphore))
-        got.problem = fleet::own_semaphore_problem(id) + " in semaphore.name";
+        got.problem
+          = internal::own_semaphore_problem(id) + " in semaphore.name";
     }
   }
 

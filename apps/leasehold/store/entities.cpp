@@ -2,9 +2,9 @@
 #include "leasehold/store/entities.hpp"
 
 #include "leasehold/backend/catalogue.hpp"
+#include "leasehold/entity_records/shards.hpp"
 #include "leasehold/fleet/control.hpp"
 #include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet/shards.hpp"
 #include "leasehold/store/query.hpp"
 #include "leasehold/text/escape.hpp"
 #include "leasehold/text/output.hpp"

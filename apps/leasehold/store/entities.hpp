@@ -4,7 +4,7 @@
 // and the trouble reports of shards.
 #pragma once
 
-#include "leasehold/fleet/entity_records.hpp"
+#include "leasehold/entity_records/entity_records.hpp"
 #include "leasehold/fleet/overview.hpp"
 #include "leasehold/store/choice.hpp"
 

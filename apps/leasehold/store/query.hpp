@@ -3,8 +3,8 @@
 // Blocking calls to the store, and the messages for their failures.
 #pragma once
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/exit_code.hpp"
-#include "leasehold/fleet/entity_records.hpp"
 #include "leasehold/store/choice.hpp"
 
 #include <cstdint>

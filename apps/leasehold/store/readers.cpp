@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/store/readers.hpp"
 
-#include "leasehold/fleet/share_records.hpp"
 #include "leasehold/support/format.hpp"
 #include "leasehold/support/shared_holder.hpp"
+#include "leasehold/waiting/beacons.hpp"
 
 #include <algorithm>
 
@@ -16,9 +16,9 @@ bool has_readers(const fleet::unit_report& x) {
 void name_readers(backend::store& from, fleet::unit_report& x) {
   if (!has_readers(x))
     return;
-  auto got = from.list(internal::share_query(x.work_id));
+  auto got = from.list(internal::beacon_query(x.work_id));
   auto seen
-    = internal::view_of_share(got, x.work_id, x.record->number, got.now_us);
+    = internal::view_of_beacons(got, x.work_id, x.record->number, got.now_us);
   auto& all = x.readers;
   all.resize(seen.readers.size());
   std::ranges::transform(seen.readers, all.begin(), &backend::row::holder_id);

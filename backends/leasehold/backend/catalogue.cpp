@@ -17,7 +17,7 @@ namespace {
 
 constexpr std::string_view waiter_tag = "#wait-";
 
-constexpr std::string_view share_tag = "#share#";
+constexpr std::string_view beacon_tag = "#share#";
 constexpr std::string_view reading_tag = "-read-";
 constexpr std::string_view closing_tag = "-stop-";
 constexpr std::size_t random_digits = 16;
@@ -119,6 +119,10 @@ record_kind kind_of(const backend::row& record, const semaphore_sizes& in_use) {
            : record_kind::work;
 }
 
+token token_of_row(const backend::row& x) {
+  return internal::token_access::make(x.work_id, x.holder_id, x.number, 0);
+}
+
 std::string_view sweep_prefix_problem(std::string_view prefix) noexcept {
   if (prefix.empty())
     return "would select all work; name the beginning of some work IDs";
@@ -203,51 +207,55 @@ std::string holder_in_words(std::string_view holder_id) {
            : internal::printable(holder_id);
 }
 
-std::string marked_name_problem(const std::string& name, const char* kind) {
-  // The most that the work ID of a mark adds to the name of its lock.
-  constexpr std::size_t mark_suffix_bytes = 48;
-  constexpr auto longest = internal::max_identifier_bytes - mark_suffix_bytes;
+internal::fallible<> check_joint_name(const std::string& name,
+                                      const char* kind) {
+  // The most that the work ID of a beacon adds to the name of its lock.
+  constexpr std::size_t token_digits = 19;
+  constexpr auto beacon_suffix_bytes
+    = beacon_tag.size() + token_digits + reading_tag.size() + random_digits;
+  constexpr auto longest = internal::max_identifier_bytes - beacon_suffix_bytes;
   auto title = "the name " + internal::printable(name) + " of a " + kind + " ";
   if (auto problem = work_id_problem(name); !problem.empty())
-    return title.append(problem);
+    return internal::fail_with(ec::invalid_argument, title.append(problem));
   if (name.size() > longest)
-    return title + "is too long; use at most " + std::to_string(longest)
-           + " bytes";
+    return internal::fail_with(ec::invalid_argument,
+                               title + "is too long; use at most "
+                                 + std::to_string(longest) + " bytes");
   return {};
 }
 
-std::string share_prefix(std::string_view name) {
-  return std::string{name}.append(share_tag);
+std::string beacon_prefix(std::string_view name) {
+  return std::string{name}.append(beacon_tag);
 }
 
-std::string mark_work_id(const mark_name& x, std::uint64_t random) {
-  return share_prefix(x.lock)
+std::string beacon_work_id(const beacon_name& x, std::uint64_t random) {
+  return beacon_prefix(x.lock)
     .append(std::to_string(x.number))
-    .append(x.kind == mark_kind::reading ? reading_tag : closing_tag)
+    .append(x.kind == beacon_kind::reading ? reading_tag : closing_tag)
     .append(internal::hex_digits(random));
 }
 
-mark_name mark_in(std::string_view work_id) noexcept {
-  auto pos = work_id.rfind(share_tag);
+beacon_name beacon_in(std::string_view work_id) noexcept {
+  auto pos = work_id.rfind(beacon_tag);
   if (pos == std::string_view::npos)
     return {};
-  mark_name x{work_id.substr(0, pos)};
-  auto rest = work_id.substr(pos + share_tag.size());
+  beacon_name x{work_id.substr(0, pos)};
+  auto rest = work_id.substr(pos + beacon_tag.size());
   auto got = std::from_chars(rest.data(), rest.data() + rest.size(), x.number);
   rest.remove_prefix(static_cast<std::size_t>(got.ptr - rest.data()));
   if (rest.starts_with(closing_tag))
-    x.kind = mark_kind::closing;
+    x.kind = beacon_kind::closing;
   else if (!rest.starts_with(reading_tag))
     return {};
   rest.remove_prefix(reading_tag.size());
   return x.number > 0 && rest.size() == random_digits
              && rest.find_first_not_of("0123456789abcdef") == rest.npos
            ? x
-           : mark_name{};
+           : beacon_name{};
 }
 
-bool is_share_mark(const backend::row& record) {
-  return !record.state_bytes && mark_in(record.work_id).number != 0;
+bool is_beacon(const backend::row& record) {
+  return !record.state_bytes && beacon_in(record.work_id).number != 0;
 }
 
 // -- lines --------------------------------------------------------------------
@@ -263,14 +271,14 @@ std::string_view name_of_waiter(std::string_view work_id) noexcept {
 }
 
 std::string line_cursor(std::string_view name, bool with_places) {
-  return with_places ? semaphore_prefix(name) : share_prefix(name);
+  return with_places ? semaphore_prefix(name) : beacon_prefix(name);
 }
 
 bool is_line_query(const backend::list_query& query) noexcept {
   const auto& prefix = query.prefix;
-  return prefix.ends_with(share_tag) || prefix.ends_with(waiter_tag)
+  return prefix.ends_with(beacon_tag) || prefix.ends_with(waiter_tag)
          || (prefix.ends_with('#')
-             && (query.after == prefix || query.after.ends_with(share_tag)));
+             && (query.after == prefix || query.after.ends_with(beacon_tag)));
 }
 
 // -- entities -----------------------------------------------------------------

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "leasehold/backend/store.hpp"
+#include "leasehold/failure.hpp"
 #include "leasehold/identifier.hpp"
 #include "leasehold/run_note.hpp"
 
@@ -54,6 +55,9 @@ record_kind kind_of(std::string_view work_id) noexcept;
 /// recognized by its history, or by belonging to a semaphore in `in_use`.
 record_kind kind_of(const backend::row& record,
                     const semaphore_sizes& in_use = {});
+
+/// The token of a listed record, with which anybody can delete that record.
+token token_of_row(const backend::row& x);
 
 /// Says why `prefix` cannot select the work IDs for a sweep, which deletes old
 /// records; empty if it can.
@@ -120,30 +124,31 @@ bool is_waiter(const backend::row& record);
 /// the reader that its record names may have left.
 std::string holder_in_words(std::string_view holder_id);
 
-/// Why `name` cannot be that of a `kind` of lock with marks; empty if it can.
-std::string marked_name_problem(const std::string& name, const char* kind);
+/// Refuses a name that readers or places cannot hold together. The message
+/// calls it the name of a `kind`.
+internal::fallible<> check_joint_name(const std::string& name,
+                                      const char* kind);
 
-/// The prefix of the work IDs of a lock's marks, such as
-/// "backup#share#".
-std::string share_prefix(std::string_view name);
+/// The prefix of the work IDs of a lock's beacons, such as "backup#share#".
+std::string beacon_prefix(std::string_view name);
 
-/// A reading mark says that a process has readers under a token. A closing mark
-/// says that a process may be releasing that token.
-enum class mark_kind : std::uint8_t { reading, closing };
+/// A reading beacon says that a process has readers under a token. A closing
+/// beacon says that a process may be releasing that token.
+enum class beacon_kind : std::uint8_t { reading, closing };
 
-struct mark_name {
+struct beacon_name {
   std::string_view lock{};
-  /// The token of the lock; 0 if the work ID is not that of a mark.
+  /// The token of the lock; 0 if the work ID is not that of a beacon.
   std::int64_t number = 0;
-  mark_kind kind = mark_kind::reading;
+  beacon_kind kind = beacon_kind::reading;
 };
 
-/// The work ID of a mark, such as "backup#share#17-read-0123456789abcdef".
-std::string mark_work_id(const mark_name& x, std::uint64_t random);
+/// The work ID of a beacon, such as "backup#share#17-read-0123456789abcdef".
+std::string beacon_work_id(const beacon_name& x, std::uint64_t random);
 
-mark_name mark_in(std::string_view work_id) noexcept;
+beacon_name beacon_in(std::string_view work_id) noexcept;
 
-bool is_share_mark(const backend::row& record);
+bool is_beacon(const backend::row& record);
 
 // -- lines --------------------------------------------------------------------
 
@@ -153,11 +158,11 @@ std::string waiter_prefix(std::string_view name);
 /// The name that a waiter with this work ID waits for; empty for any other ID.
 std::string_view name_of_waiter(std::string_view work_id) noexcept;
 
-/// The cursor from which a list of `semaphore_prefix` shows the marks and the
+/// The cursor from which a list of `semaphore_prefix` shows the beacons and the
 /// waiters of a name, which sort after its places.
 std::string line_cursor(std::string_view name, bool with_places);
 
-/// Whether a query is for the marks or the line of one name.
+/// Whether a query is for the beacons or the line of one name.
 bool is_line_query(const backend::list_query& query) noexcept;
 
 /// Whether the record is the library's own bookkeeping, such as a pool member,
@@ -165,7 +170,7 @@ bool is_line_query(const backend::list_query& query) noexcept;
 /// units skip it.
 inline bool is_hidden(const backend::row& record) {
   return is_fleet_record(record.work_id) || is_waiter(record)
-         || is_share_mark(record);
+         || is_beacon(record);
 }
 
 // -- entities -----------------------------------------------------------------

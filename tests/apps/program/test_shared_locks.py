@@ -100,7 +100,7 @@ class OnEachStore(SharedLockTest):
             self.assertEqual(got.code, 0, got.err)
             return self.records() == ["v", "w"]
 
-        # The mark is written after the lock's record, and so lapses later.
+        # The beacon is written after the lock's record, so it lapses later.
         wait_for(is_swept, 10, self.records)
 
 

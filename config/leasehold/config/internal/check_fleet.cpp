@@ -113,8 +113,8 @@ void check_semaphore(const scope& options, const pool& x) {
   auto& name = x.semaphore.empty() ? x.name : x.semaphore;
   if (x.places == 0)
     return;
-  if (auto why = fleet::marked_name_problem(name, "semaphore"); !why.empty())
-    options.error("semaphore.places", why);
+  if (auto valid = fleet::check_joint_name(name, "semaphore"); !valid)
+    options.error("semaphore.places", valid.error().detail);
   if (std::ranges::find(x.work, name) != x.work.end())
     options.error("semaphore.places", "work ", printable(name),
                   " has the name of its pool's semaphore, so it would wait for "
