@@ -14,7 +14,7 @@ from typing import (TYPE_CHECKING, Any, AsyncIterable, AsyncIterator, Callable,
 
 from ._errors import LeaseLost, error
 from ._event_loop.awaiting import (Done, Pending, await_event, is_unstarted,
-                                   mark_as_coroutine, watching)
+                                   declare_coroutine, watching)
 from ._event_loop.off_loop import CallQueue
 from ._holding.request import is_on_event_loop
 from ._holding.term import holds
@@ -26,7 +26,7 @@ from ._run import (ON_ANSWER, ON_LOSS, ON_STOP, ON_TIME_LIMIT, Grant, Patience,
 
 if TYPE_CHECKING:
     from ._checkpoints.drivers import Driver
-    from ._steps.ledger import Ledger
+    from ._steps.tracker import StepTracker
 
 #: A task is cancelled this long before its window ends, since a timer may fire
 #: late.
@@ -69,16 +69,16 @@ class AsyncJob(BaseJob):
         """Like `Job.each`, but awaits what `fn` returns, and its workers are
         tasks. A cancellation, as by a loss, cancels them too."""
         from ._steps.each import Options, each
-        return self._expect_end(each(self._own_ledger(), items, fn, Options(
+        return self._expect_end(each(self._own_tracker(), items, fn, Options(
             key, workers, batch, transaction, name, changed, table)))
 
     def step(self, name: str,
              fn: Callable[[], object]) -> Coroutine[Any, Any, Any]:
         """Like `Job.step`, but awaits what `fn` returns."""
-        return self._expect_end(self._own_ledger().step(name, fn))
+        return self._expect_end(self._own_tracker().step(name, fn))
 
     def checkpoint(self, state: object) -> Pending:
-        self._refuse_beside_ledger()
+        self._refuse_beside_tracker()
         return self._expect_await(self._checkpoint(state))
 
     def checkpoint_in(self, connection: Any, state: object, *,
@@ -86,7 +86,7 @@ class AsyncJob(BaseJob):
         """Like `Job.checkpoint_in`. On a blocking connection the call is
         complete when it returns, so it needs no `await`."""
         from ._checkpoints.frameworks import driver_of
-        self._refuse_beside_ledger()
+        self._refuse_beside_tracker()
         driver = driver_of(connection)
         if driver.is_async:
             return self._expect_await(
@@ -100,10 +100,10 @@ class AsyncJob(BaseJob):
             self._store_in(driver, encode(state), table)
         return Done()
 
-    mark_as_coroutine(each)
-    mark_as_coroutine(step)
-    mark_as_coroutine(checkpoint)
-    mark_as_coroutine(checkpoint_in)
+    declare_coroutine(each)
+    declare_coroutine(step)
+    declare_coroutine(checkpoint)
+    declare_coroutine(checkpoint_in)
 
     async def read_state(self) -> Any:
         """As `state`, but asks the store, and lets the loop run meanwhile."""
@@ -116,11 +116,11 @@ class AsyncJob(BaseJob):
             self.check()
         return not self.stop_requested
 
-    def _own_ledger(self) -> "Ledger":
-        from ._steps.ledger import Ledger
+    def _own_tracker(self) -> "StepTracker":
+        from ._steps.tracker import StepTracker
         from ._steps.tasks import Tasks
-        return self._ledger or self._keep(
-            Ledger(self, True, asyncio.Lock(), Tasks))
+        return self._tracker or self._keep(
+            StepTracker(self, True, asyncio.Lock(), Tasks))
 
     def _expect_end(self, work: Coroutine[Any, Any, T]
                     ) -> Coroutine[Any, Any, T]:

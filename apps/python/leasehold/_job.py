@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
     from ._checkpoints.drivers import Driver
     from ._checkpoints.transaction import Call
-    from ._steps.ledger import Ledger
+    from ._steps.tracker import StepTracker
 
 T = TypeVar("T")
 
@@ -62,7 +62,7 @@ class BaseJob:
     """What Job and AsyncJob share."""
 
     #: What `each` and `step` share, from the first call of either.
-    _ledger: "Ledger | None" = None
+    _tracker: "StepTracker | None" = None
     _is_async = False
 
     def __init__(self, request: Request, run: Run, grant: Grant) -> None:
@@ -165,13 +165,13 @@ class BaseJob:
                         f"the checkpoint of {self.work_id!r} is not JSON; "
                         "read its bytes from job.raw_state") from None
 
-    def _keep(self, ledger: "Ledger") -> "Ledger":
-        """Of the ledgers that threads make at once, all get the first."""
-        first: Ledger = vars(self).setdefault("_ledger", ledger)
+    def _keep(self, tracker: "StepTracker") -> "StepTracker":
+        """Of the trackers that threads make at once, all get the first."""
+        first: StepTracker = vars(self).setdefault("_tracker", tracker)
         return first
 
-    def _refuse_beside_ledger(self) -> None:
-        if self._ledger:
+    def _refuse_beside_tracker(self) -> None:
+        if self._tracker:
             raise error("invalid_argument",
                         "job.each and job.step keep the checkpoint of "
                         f"{self.work_id!r}, and another would overwrite it; "
@@ -309,7 +309,7 @@ class BaseJob:
         # A script that its pool is stopping must not wait for the store.
         if reason and self._request.is_pooled and self._mode == RETURNED:
             return
-        if (self._ledger and self._ledger.has_work_left()
+        if (self._tracker and self._tracker.has_work_left()
                 and self._mode == RETURNED and not self._read_stop):
             self._failure = (
                 f"the block of {self.work_id!r} has ended although its "
@@ -412,19 +412,19 @@ class Job(BaseJob):
         all. Several calls in one run each need their own `name`.
         """
         from ._steps.each import Options, each
-        to_end(each(self._own_ledger(), items, fn, Options(
+        to_end(each(self._own_tracker(), items, fn, Options(
             key, workers, batch, transaction, name, changed, table)))
 
     def step(self, name: str, fn: Callable[[], object]) -> Any:
         """Calls `fn()`, unless an earlier attempt has stored this step, and
         returns its result as read back from JSON. At a stop, this raises
         Interrupted instead of the call."""
-        return to_end(self._own_ledger().step(name, fn))
+        return to_end(self._own_tracker().step(name, fn))
 
     def checkpoint(self, state: object) -> None:
         """Stores progress as JSON, or bytes as they are, and extends the
         lease. None clears it. Waits out an outage while the lease lasts."""
-        self._refuse_beside_ledger()
+        self._refuse_beside_tracker()
         holds.watch()
         self._store(encode(state), None)
 
@@ -434,7 +434,7 @@ class Job(BaseJob):
         connection, of Django, or of a SQLAlchemy session. Call it last, and
         then commit."""
         from ._checkpoints.frameworks import driver_of
-        self._refuse_beside_ledger()
+        self._refuse_beside_tracker()
         holds.watch()
         self._store_in(driver_of(connection), encode(state), table)
 
@@ -445,13 +445,13 @@ class Job(BaseJob):
         self.check()
         return not self.stop_requested
 
-    def _own_ledger(self) -> "Ledger":
+    def _own_tracker(self) -> "StepTracker":
         from ._steps.crews import BlockingLock, Threads
-        from ._steps.ledger import Ledger
-        return self._ledger or self._keep(
-            Ledger(self, False, BlockingLock(), Threads))
+        from ._steps.tracker import StepTracker
+        return self._tracker or self._keep(
+            StepTracker(self, False, BlockingLock(), Threads))
 
-    # The ledger awaits these, which block instead of suspending.
+    # The tracker awaits these, which block instead of suspending.
 
     async def _checkpoint(self, state: object) -> None:
         self._store(encode(state), None)

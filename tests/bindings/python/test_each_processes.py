@@ -141,7 +141,7 @@ class Processes(HolderTest):
     def test_term_releases_the_lease_although_a_call_outlasts_the_grace(self):
         self.world.write("sitecustomize.py",
                          "import leasehold._holding.term as x\n"
-                         "x.SPARED_SHARE = 0.001")
+                         "x.SPARED_FRACTION = 0.001")
         variables = self.environment()
         variables["PYTHONPATH"] += f":{self.world.folder}"
         self.environment = lambda **more: variables | more

@@ -435,7 +435,7 @@ class WriteLock(WithTable):
             ends.append(job.window_left + time.monotonic())
 
         ends = []
-        with mock.patch("leasehold._steps.turns.RENEWAL_SHARE", 0), \
+        with mock.patch("leasehold._steps.turns.RENEWAL_FRACTION", 0), \
                 self.open(ttl=3600).hold("w") as job:
             first_end = time.monotonic() + job.window_left
             time.sleep(0.2)

@@ -32,7 +32,7 @@ SLOW_STEP = """if True:
     import asyncio, leasehold, time
     def delay(kind, sleep):
         async def later(job, state, store=kind._checkpoint):
-            if not job._ledger.is_announcing:
+            if not job._tracker.is_announcing:
                 await sleep(7)
             await store(job, state)
         kind._checkpoint = later

@@ -26,7 +26,7 @@ class Driver:
     """
 
     dialect = ""
-    marks = "%s", "%s", "%s"
+    placeholders = "%s", "%s", "%s"
     remedy = "turn autocommit off, or begin a transaction"
 
     def __init__(self, connection: Any) -> None:
@@ -88,7 +88,7 @@ class Driver:
 
     def execute_once(self, call: Call) -> None:
         with closing(self.db.cursor()) as cursor:
-            cursor.execute(*call.render(self.dialect, self.marks))
+            cursor.execute(*call.render(self.dialect, self.placeholders))
 
     async def fetch_status(self) -> None:
         """Gets what `commits_by_itself` needs from an asynchronous driver."""
@@ -102,12 +102,12 @@ class Driver:
         if not self.is_async:
             return self.execute(call)
         try:
-            await self.send(*call.render(self.dialect, self.marks))
+            await self.send(*call.render(self.dialect, self.placeholders))
         except Exception as problem:
             if not lacks_snapshot_setting(problem):
                 raise
             call = call._replace(prefix="")
-            await self.send(*call.render(self.dialect, self.marks))
+            await self.send(*call.render(self.dialect, self.placeholders))
 
     async def send(self, text: str, *values: Any) -> None:
         """Runs a statement. `values` is nothing, or the tuple of its values.
@@ -137,7 +137,7 @@ class AutocommitProbe:
 
 
 class Sqlite(Driver):
-    dialect, marks = "sqlite", ("?", "?", "?")
+    dialect, placeholders = "sqlite", ("?", "?", "?")
     _has_autocommit = False
 
     def commits_by_itself(self) -> bool:
@@ -166,7 +166,7 @@ class Psycopg(Driver):
         super().__init__(connection)
         factory = connection.cursor_factory
         if "RawCursor" in repr(getattr(factory, "__mro__", factory)):
-            self.marks = Asyncpg.marks
+            self.placeholders = Asyncpg.placeholders
 
     def commits_by_itself(self) -> bool:
         return bool(self.db.autocommit and not self.db.info.transaction_status)
@@ -176,7 +176,7 @@ class Psycopg(Driver):
 
 
 class Asyncpg(Driver):
-    dialect, marks = "postgresql", ("$1", "$2", "$3")
+    dialect, placeholders = "postgresql", ("$1", "$2", "$3")
     remedy = "call this inside `async with connection.transaction()`"
 
     def __init__(self, connection: Any) -> None:

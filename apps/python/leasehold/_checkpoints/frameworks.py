@@ -100,7 +100,7 @@ def is_legacy(connection: Any) -> bool:
 class Alchemy(Driver):
     """A session or a connection of SQLAlchemy, with any driver below."""
 
-    marks = ":work", ":token", ":state"
+    placeholders = ":work", ":token", ":state"
 
     def __init__(self, given: Any) -> None:
         is_scoped = hasattr(given, "session_factory")
@@ -163,7 +163,8 @@ class Alchemy(Driver):
         await self.prepare_async(send_blocking)
 
     def execute_once(self, call: Call) -> None:
-        text, (work, token, state) = call.render(self.dialect, self.marks)
+        text, (work, token, state) = call.render(self.dialect,
+                                                 self.placeholders)
         hidden = (HiddenText(state) if isinstance(state, str)
                   else HiddenBytes(state))
         # The values are passed separately from the text, so that SQLAlchemy

@@ -28,12 +28,12 @@ class Call(NamedTuple):
     #: What precedes the statement on MariaDB and MySQL.
     prefix: str = WITHOUT_SNAPSHOT
 
-    def render(self, dialect: str, marks: tuple[str, ...]
+    def render(self, dialect: str, placeholders: tuple[str, ...]
                ) -> tuple[str, tuple[str, int, bytes | str]]:
         """The statement with these three placeholders, and their values."""
         separator = "`.`" if dialect == "mysql" else '"."'
         text = STATEMENTS[dialect].format(
-            self.routine.replace(".", separator), *marks)
+            self.routine.replace(".", separator), *placeholders)
         if dialect != "mysql":
             return text, (self.work_id, self.token, self.state)
         # MySQL gets both values in hex, which no character set conversion can

@@ -119,11 +119,11 @@ class Done(Pending):
         return iter(())
 
 
-def mark_as_coroutine(function: Any) -> None:
+def declare_coroutine(function: Any) -> None:
     """Makes `inspect` report a coroutine function, which mocks and adapters
     check for."""
-    if mark := getattr(inspect, "markcoroutinefunction", None):
-        mark(function)
+    if declare := getattr(inspect, "markcoroutinefunction", None):
+        declare(function)
     # Python 3.11 checks only this flag, which does not change how the function
     # runs.
     else:

@@ -19,9 +19,9 @@ from .own_run import OwnRun
 SIGNALS = signal.SIGTERM, signal.SIGINT
 handler_of: Callable[[int], object] = signal.getsignal
 
-#: The share of `grace` for which TERM spares the calls of `each` and `step`.
-#: The rest is for the release.
-SPARED_SHARE = 0.8
+#: The fraction of `grace` for which TERM spares the calls of `each` and
+#: `step`. The rest is for the release.
+SPARED_FRACTION = 0.8
 
 
 class Terminated(KeyboardInterrupt):
@@ -125,7 +125,7 @@ class Holds:
                             .difference(self._spared))
 
     def _remind(self) -> None:
-        time.sleep(self._grace * SPARED_SHARE)
+        time.sleep(self._grace * SPARED_FRACTION)
         self._is_overdue = True
         if self._reprieved:
             os.kill(os.getpid(), signal.SIGTERM)

@@ -12,7 +12,7 @@ from .._checkpoints.drivers import Asyncpg, Driver
 from .._checkpoints.frameworks import Django, driver_of, is_peewee
 from .._checkpoints.transaction import first_line_of, routine_of
 from .._errors import error
-from .ledger import Ledger
+from .tracker import StepTracker
 from .write_lock import take_write_lock
 
 ADVICE_ON_SQLITE = ("on SQLite no lease is renewed during a transaction, so "
@@ -20,21 +20,21 @@ ADVICE_ON_SQLITE = ("on SQLite no lease is renewed during a transaction, so "
                     "raise ttl, or make the calls shorter")
 
 
-class Mark(NamedTuple):
+class Sentinel(NamedTuple):
     """Something that lasts only as long as its transaction. Without it,
-    `require` fails with an error that quotes MARK, in any language."""
+    `require` fails with an error that quotes SENTINEL, in any language."""
 
     put: str
     require: str
 
 
-MARK = "leasehold_item"
-SAVEPOINT = Mark(f"savepoint {MARK}", f"release savepoint {MARK}")
+SENTINEL = "leasehold_item"
+SAVEPOINT = Sentinel(f"savepoint {SENTINEL}", f"release savepoint {SENTINEL}")
 #: After a savepoint, PostgreSQL would not let the item set its isolation.
-SETTING = Mark("set local leasehold.item = 1",
-               "select cast(coalesce(nullif(current_setting("
-               f"'leasehold.item', true), ''), '{MARK}') as int)")
-MARKS = {"sqlite": SAVEPOINT, "mysql": SAVEPOINT, "postgresql": SETTING}
+SETTING = Sentinel("set local leasehold.item = 1",
+                   "select cast(coalesce(nullif(current_setting("
+                   f"'leasehold.item', true), ''), '{SENTINEL}') as int)")
+SENTINEL_OF = {"sqlite": SAVEPOINT, "mysql": SAVEPOINT, "postgresql": SETTING}
 
 
 class Undo(Exception):
@@ -87,15 +87,16 @@ def opener_of(db: Any, is_async: bool) -> Callable[[], Any] | None:
 class Transactions:
     """One transaction after another."""
 
-    def __init__(self, db: Any, ledger: Ledger, table: str | None) -> None:
+    def __init__(self, db: Any, tracker: StepTracker,
+                 table: str | None) -> None:
         self._db = db
-        self._ledger = ledger
+        self._tracker = tracker
         self._table = table
-        self._opener = opener_of(db, ledger.is_async)
+        self._opener = opener_of(db, tracker.is_async)
         self._open: Any = None
         self._dialect = ""
         # Whether the leases are in this database.
-        self._is_shared = ledger.job._grant.store != "memory" or bool(table)
+        self._has_leases = tracker.job._grant.store != "memory" or bool(table)
         # Since when the open transaction has SQLite's write lock.
         self._locked_at: float | None = None
         # Whether the driver or a framework believes that it has begun one.
@@ -123,28 +124,28 @@ class Transactions:
             return
         await self.refuse_autocommit()
         self._expects_transaction = below.has_begun()
-        if self._is_shared:
+        if self._has_leases:
             # This refuses another kind of store before anything is committed.
-            routine_of(self._ledger.job._grant, self._table)
-            self._ledger.job._advice_on_loss = ADVICE_ON_SQLITE
-            await take_write_lock(below, self._ledger)
+            routine_of(self._tracker.job._grant, self._table)
+            self._tracker.job._advice_on_loss = ADVICE_ON_SQLITE
+            await take_write_lock(below, self._tracker)
             self._locked_at = time.monotonic()
         elif not below.has_begun():
             await below.send("begin immediate")
 
-    async def mark(self) -> None:
+    async def put_sentinel(self) -> None:
         """Call it before the item. The statement also makes a driver begin the
         transaction, so that a savepoint of the item lies inside."""
-        if self._dialect in MARKS:
-            await self.driver().send(MARKS[self._dialect].put)
+        if self._dialect in SENTINEL_OF:
+            await self.driver().send(SENTINEL_OF[self._dialect].put)
 
-    async def has_mark(self) -> bool:
-        """Whether the transaction is still the one that `mark` has seen."""
+    async def has_sentinel(self) -> bool:
+        """Whether the transaction is still the one that got the sentinel."""
         try:
-            if self._dialect in MARKS:
-                await self.driver().send(MARKS[self._dialect].require)
+            if self._dialect in SENTINEL_OF:
+                await self.driver().send(SENTINEL_OF[self._dialect].require)
         except Exception as problem:
-            if MARK not in first_line_of(problem):
+            if SENTINEL not in first_line_of(problem):
                 raise
             return False
         return True
@@ -178,7 +179,7 @@ class Transactions:
         self._expects_transaction = False
         if self._locked_at is not None:
             held = time.monotonic() - self._locked_at
-            self._ledger.job._turns.note_held(held)
+            self._tracker.job._turns.note_held(held)
             self._locked_at = None
 
     async def _leave(self, *ending: object) -> None:

@@ -11,7 +11,7 @@ from .._native import library as c
 from .calls import NotRun
 from .crews import Crew, Outcome, Part
 from .keys import in_order
-from .ledger import Ledger
+from .tracker import StepTracker
 from .progress import NOTHING, Changed, Progress, resume
 from .scopes import Scope
 
@@ -43,19 +43,19 @@ class Options(NamedTuple):
                              "pass both, or neither")
 
 
-async def each(ledger: Ledger, items: Any, function: Callable[[Any], object],
-               options: Options) -> None:
+async def each(tracker: StepTracker, items: Any,
+               function: Callable[[Any], object], options: Options) -> None:
     options.check()
     if not callable(function):
         raise TypeError("job.each takes the items and then a function, not a "
                         f"{type(function).__name__}")
-    if ledger.is_async and isinstance(items, AsyncIterable):
+    if tracker.is_async and isinstance(items, AsyncIterable):
         items = [x async for x in items]
     keys, items = in_order(list(items), options.key)
     has_transaction = options.transaction is not None
     walk = (WalkInTransactions if has_transaction else Walk)(
-        ledger, items, function, options)
-    with ledger.entered("each", options.name, has_transaction) as entry:
+        tracker, items, function, options)
+    with tracker.entered("each", options.name, has_transaction) as entry:
         await walk.run(keys, entry)
 
 
@@ -67,9 +67,11 @@ class Walk:
     #: Its name in the book.
     _entry: str
 
-    def __init__(self, ledger: Ledger, items: list[Any],
+    def __init__(self, tracker: StepTracker, items: list[Any],
                  function: Callable[[Any], object], options: Options) -> None:
-        self._ledger, self._job, self._options = ledger, ledger.job, options
+        self._tracker = tracker
+        self._job = tracker.job
+        self._options = options
         self._items, self._function = items, function
         self._title = repr(self._job.work_id) + (
             f" ({options.name})" if options.name else "")
@@ -86,15 +88,15 @@ class Walk:
         self._entry = entry
         left, size = self._resume(keys), self._options.batch or 1
         if not left:
-            return await self._ledger.note_calls()
+            return await self._tracker.note_calls()
         # This shows the total, and finds a store or a connection that cannot
         # take the checkpoint before any work is done.
-        self._ledger.is_announcing = True
+        self._tracker.is_announcing = True
         try:
             await self._announce()
         finally:
-            self._ledger.is_announcing = False
-        crew = (self._ledger.crew if self._options.workers > 1
+            self._tracker.is_announcing = False
+        crew = (self._tracker.crew if self._options.workers > 1
                 else Crew)(self._work)
         try:
             await self._hand_out(
@@ -112,7 +114,7 @@ class Walk:
             raise self._group()
 
     def _resume(self, keys: list[Any]) -> Sequence[int]:
-        stored = self._ledger.book.stored(self._entry) or NOTHING
+        stored = self._tracker.book.stored(self._entry) or NOTHING
         try:
             self._progress, left = resume(keys, stored, self._options.changed)
         except Changed:
@@ -145,7 +147,7 @@ class Walk:
         if self._halt or len(self._failures) >= MOST_FAILURES:
             return False
         try:
-            self._ledger.obey()
+            self._tracker.obey()
         except (Interrupted, LeaseLost) as why:
             self._halt = why
         return not self._halt
@@ -166,7 +168,7 @@ class Walk:
         return outcomes
 
     async def _work(self, part: Part) -> None:
-        scope = Scope(self._ledger, lambda: (
+        scope = Scope(self._tracker, lambda: (
             "each", self._options.name,
             [self._progress.keys[i] for i in part]))
         with scope:
@@ -175,7 +177,7 @@ class Walk:
                 [self._items[i] for i in part] if self._options.batch
                 else self._items[part[0]])
         if scope.prefix:
-            self._ledger.check_end_of(scope)
+            self._tracker.check_end_of(scope)
             self._prefixes[part[0]] = scope.prefix
 
     async def _announce(self) -> None:
@@ -183,7 +185,7 @@ class Walk:
 
     async def _store(self) -> None:
         began, spent, self._spent = time.monotonic(), self._spent, ()
-        await self._ledger.store(
+        await self._tracker.store(
             lambda x: x.without(spent).with_each(self._entry, self._progress))
         self._seconds_to_store = time.monotonic() - began
 
@@ -229,11 +231,11 @@ class Walk:
 class WalkInTransactions(Walk):
     """Commits each part together with its checkpoint."""
 
-    def __init__(self, ledger: Ledger, items: list[Any],
+    def __init__(self, tracker: StepTracker, items: list[Any],
                  function: Callable[[Any], object], options: Options) -> None:
         from .commits import Transactions
-        super().__init__(ledger, items, function, options)
-        self._db = Transactions(options.transaction, ledger, options.table)
+        super().__init__(tracker, items, function, options)
+        self._db = Transactions(options.transaction, tracker, options.table)
         # The last transaction has got its checkpoint, but no commit.
         self._has_undone_checkpoint = False
 
@@ -259,9 +261,9 @@ class WalkInTransactions(Walk):
             await self._transact(())
 
     async def _transact(self, part: Part) -> None:
-        ledger, db = self._ledger, self._db
+        tracker, db = self._tracker, self._db
         progress = self._progress.plus(part)
-        book = ledger.take_book().with_each(self._entry, progress)
+        book = tracker.take_book().with_each(self._entry, progress)
         state = book.encode()
         self._has_undone_checkpoint = False
         await self._begin(part)
@@ -276,10 +278,10 @@ class WalkInTransactions(Walk):
             if self._job._request.is_dry_run:
                 await db.roll_back()
             else:
-                ledger.is_in_doubt = True
+                tracker.is_in_doubt = True
                 await db.commit()
-            ledger.book, self._progress = book, progress
-            ledger.is_in_doubt = self._has_undone_checkpoint = False
+            tracker.book, self._progress = book, progress
+            tracker.is_in_doubt = self._has_undone_checkpoint = False
         except BaseException as problem:
             await self._undo(problem, state)
             if isinstance(problem, SystemExit):
@@ -290,7 +292,7 @@ class WalkInTransactions(Walk):
         try:
             await self._db.begin()
             if part:
-                await self._db.mark()
+                await self._db.put_sentinel()
         except BaseException as problem:
             self._halt = problem  # It would be the same for each part.
             with suppress(Exception):
@@ -298,7 +300,7 @@ class WalkInTransactions(Walk):
             raise
 
     async def _refuse_ended_transaction(self, part: Part) -> None:
-        if not await self._db.has_mark():
+        if not await self._db.has_sentinel():
             self._halt = error(
                 "invalid_argument",
                 f"the call of {self._title} for {self._keys_of(part)} has "
@@ -311,14 +313,14 @@ class WalkInTransactions(Walk):
     async def _undo(self, problem: BaseException, state: bytes) -> None:
         """Rolls back, and halts unless only this part has failed."""
         from .commits import is_refusal
-        ledger = self._ledger
+        tracker = self._tracker
         must_halt = problem is self._halt or (
             self._has_undone_checkpoint and isinstance(problem, Error))
         self._halt = problem
         with suppress(Exception):
             await self._db.roll_back()
             # A hook that runs after a commit may raise the same error.
-            if ledger.is_in_doubt and is_refusal(problem):
-                ledger.is_in_doubt = await self._job._read() == state
-            if not (ledger.is_in_doubt or must_halt):
+            if tracker.is_in_doubt and is_refusal(problem):
+                tracker.is_in_doubt = await self._job._read() == state
+            if not (tracker.is_in_doubt or must_halt):
                 self._halt = None

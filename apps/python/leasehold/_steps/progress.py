@@ -13,7 +13,7 @@ from operator import attrgetter
 from typing import Iterable, NamedTuple, Sequence
 
 from .keys import Key, plain, text_of, to_json
-from .sketch import Sketch, mark_of
+from .sketch import Sketch, digest_of
 
 
 class Stored(NamedTuple):
@@ -54,8 +54,8 @@ def add_span(spans: list[Span], new: Span) -> None:
     spans[first:last] = [Span(min(starts), max(ends), min(lows), max(highs))]
 
 
-def marks_at(keys: list[Key], positions: Iterable[int]) -> Iterable[int]:
-    return (mark_of(text_of(keys[i])) for i in positions)
+def digests_at(keys: list[Key], positions: Iterable[int]) -> Iterable[int]:
+    return (digest_of(text_of(keys[i])) for i in positions)
 
 
 class Progress(NamedTuple):
@@ -74,7 +74,7 @@ class Progress(NamedTuple):
             if n == len(order) or order[n] != i + 1:
                 start, first = order[first], n
                 add_span(spans, Span(start, i + 1, keys[start], keys[i]))
-        return Progress(keys, spans, self.sketch.plus(marks_at(keys, order)),
+        return Progress(keys, spans, self.sketch.plus(digests_at(keys, order)),
                         self.done + len(order))
 
     def encode(self) -> str:
@@ -101,8 +101,8 @@ def resume(keys: list[Key], stored: Stored, changed: str | None
             raise Changed from None
         return resume(keys, NOTHING, None)
     inside = array("q", (i for x in spans for i in range(x.start, x.end)))
-    marks = array("Q", marks_at(keys, inside))
-    sketch, seen = stored.sketch, Sketch().plus(marks)
+    digests = array("Q", digests_at(keys, inside))
+    sketch, seen = stored.sketch, Sketch().plus(digests)
     strangers = sketch.difference(seen)
     if strangers is None and inside:
         if not changed:
@@ -111,7 +111,7 @@ def resume(keys: list[Key], stored: Stored, changed: str | None
             return resume(keys, NOTHING, None)
         sketch = seen
     is_left = bytearray(b"\1") * len(keys)
-    for i, mark in zip(inside, marks):
-        is_left[i] = mark in (strangers or ())
+    for i, digest in zip(inside, digests):
+        is_left[i] = digest in (strangers or ())
     left = array("q", compress(range(len(keys)), is_left))
     return Progress(keys, spans, sketch, len(keys) - len(left)), left

@@ -18,22 +18,22 @@ def mix(number: int) -> int:
     return number * 0x9E3779B97F4A7C15 >> 28 & (1 << 36) - 1
 
 
-def mark_of(text: bytes) -> int:
-    """48 bits of hash, and 16 that tell one mark from a sum of several."""
+def digest_of(text: bytes) -> int:
+    """48 bits of hash, and 16 that tell one digest from a sum of several."""
     number = int.from_bytes(blake2b(text, digest_size=6).digest(), "little")
     return number << 16 | mix(number) >> 20
 
 
-def cells_of(mark: int) -> tuple[int, ...]:
+def cells_of(digest: int) -> tuple[int, ...]:
     """One cell in each row."""
-    bits = mix(mark >> 16)
+    bits = mix(digest >> 16)
     return (bits % WIDTH, WIDTH + (bits >> 5) % WIDTH,
             2 * WIDTH + (bits >> 10) % WIDTH, 3 * WIDTH + (bits >> 15) % WIDTH)
 
 
-def toggle(cells: list[int], mark: int) -> None:
-    for i in cells_of(mark):
-        cells[i] ^= mark
+def toggle(cells: list[int], digest: int) -> None:
+    for i in cells_of(digest):
+        cells[i] ^= digest
 
 
 class Sketch:
@@ -54,23 +54,23 @@ class Sketch:
         data = CELLS.pack(*self._cells)
         return binascii.b2a_base64(data, newline=False).decode()
 
-    def plus(self, marks: Iterable[int]) -> "Sketch":
+    def plus(self, digests: Iterable[int]) -> "Sketch":
         result = Sketch(self._cells)
-        for mark in marks:
-            toggle(result._cells, mark)
+        for digest in digests:
+            toggle(result._cells, digest)
         return result
 
     def difference(self, other: "Sketch") -> set[int] | None:
-        """The marks that only one of both has; None if they are too many."""
+        """The digests that only one of both has; None if they are too many."""
         cells = [a ^ b for a, b in zip(self._cells, other._cells)]
         found: set[int] = set()
-        # Each mark empties a cell for good, unless the sketch is damaged.
+        # Each digest empties a cell for good, unless the sketch is damaged.
         for _ in cells:
-            mark = next((x for i, x in enumerate(cells) if x
-                         and mix(x >> 16) >> 20 == x & 0xFFFF
-                         and i in cells_of(x)), 0)
-            if not mark:
+            digest = next((x for i, x in enumerate(cells) if x
+                           and mix(x >> 16) >> 20 == x & 0xFFFF
+                           and i in cells_of(x)), 0)
+            if not digest:
                 break
-            found ^= {mark}
-            toggle(cells, mark)
+            found ^= {digest}
+            toggle(cells, digest)
         return None if any(cells) else found

@@ -7,9 +7,9 @@ only if it stays free long enough.
 
 import time
 
-#: The share of their time for which the items leave the lock to renewals.
+#: The fraction of their time for which the items leave the lock to renewals.
 #: Those poll about once in a millisecond, and less often on a busy machine.
-PAUSE_SHARE = 0.05
+PAUSE_FRACTION = 0.05
 #: The items may hold the lock for this long without any pause.
 TURN_SECONDS = 0.1
 
@@ -18,8 +18,8 @@ TURN_SECONDS = 0.1
 LONG_PAUSE_SECONDS = 0.11
 LONG_TURN_SECONDS = 2
 
-#: No item begins later than this share of the ttl after a renewal.
-RENEWAL_SHARE = 0.1
+#: No item begins later than this fraction of the ttl after a renewal.
+RENEWAL_FRACTION = 0.1
 
 
 class Turns:
@@ -43,7 +43,7 @@ class Turns:
             pause = LONG_PAUSE_SECONDS
             self._long_turn = 0
         elif self._turn >= TURN_SECONDS:
-            pause = self._turn * PAUSE_SHARE
+            pause = self._turn * PAUSE_FRACTION
         if pause:
             self._turn = 0
         return pause
@@ -52,7 +52,7 @@ class Turns:
         """Whether the lease must now be renewed. An item would otherwise have
         only what is left of the window, which may be less than half."""
         now = time.monotonic()
-        if now - self._renewed_at < self._ttl * RENEWAL_SHARE:
+        if now - self._renewed_at < self._ttl * RENEWAL_FRACTION:
             return False
         self._renewed_at = now
         return True

@@ -10,7 +10,7 @@ from typing import Any, Iterator
 
 from .._checkpoints.drivers import Driver
 from .._errors import error
-from .ledger import Ledger
+from .tracker import StepTracker
 
 SQLITE_BUSY = 5
 SQLITE_BUSY_SNAPSHOT = 517
@@ -56,10 +56,10 @@ async def try_begin(driver: Driver) -> bool:
     return True
 
 
-async def take_write_lock(driver: Driver, ledger: Ledger) -> None:
+async def take_write_lock(driver: Driver, tracker: StepTracker) -> None:
     """Lets waiting writers in, and then begins a transaction with the lock.
     The wait for that ends with the lease, or at a stop."""
-    job = ledger.job
+    job = tracker.job
     # An open transaction makes way, such as the deferred one of a framework.
     if driver.has_begun():
         await driver.send("rollback" if job._request.is_dry_run else "commit")
@@ -69,6 +69,6 @@ async def take_write_lock(driver: Driver, ledger: Ledger) -> None:
         await job._renew()
     pause = SHORTEST_POLL_SECONDS
     while not await try_begin(driver):
-        ledger.obey()
+        tracker.obey()
         await job._pause(pause)
         pause = min(2 * pause, LONGEST_POLL_SECONDS)

@@ -203,8 +203,9 @@ class Redirect(hooks.Hooks):
             self.stop(job.work_id)
 
     def on_checkpoint(self, job: BaseJob) -> None:
-        # So `after` counts the items of an `each`. A lock has no ledger.
-        if (ledger := getattr(job, "_ledger", None)) and ledger.is_announcing:
+        # So `after` counts the items of an `each`. A lock has no tracker.
+        tracker = getattr(job, "_tracker", None)
+        if tracker and tracker.is_announcing:
             return
         if not job._loss and self._take_due("lose", job):
             # The lease is revoked only when the block ends, because the user's

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the calls of `each` and `step` in one block share; and `step`."""
+"""Tracks the calls of `each` and `step` in one block, and runs the steps."""
 
 import json
 import threading
@@ -48,17 +48,23 @@ class Host(Protocol):
                              table: str | None) -> None: ...
 
 
-class Ledger:
+class StepTracker:
+    """Knows which calls have begun, and stores what they finish in the book
+    that is the job's checkpoint."""
+
     def __init__(self, job: Host, is_async: bool,
                  lock: AsyncContextManager[None],
                  crew: Callable[[Work], Crew]) -> None:
-        self.job, self.is_async, self.crew = job, is_async, crew
+        self.job = job
+        self.is_async = is_async
+        self.crew = crew
         self.book = read_book(job.work_id, job.raw_state)
         #: A commit has ended with an error, and may have changed the book.
         self.is_in_doubt = False
         #: The checkpoint in flight only announces the total of an `each`.
         self.is_announcing = False
-        self._storing, self._entering = lock, threading.Lock()
+        self._storing = lock
+        self._entering = threading.Lock()
         # A command's run may have earlier blocks, also in other processes.
         if self.book.token != job._grant.token:
             self.book = self.book._replace(token=job._grant.token, calls=())
