@@ -4,6 +4,7 @@
 #include "leasehold/backend/store.hpp"
 #include "leasehold/caf.hpp"
 #include "leasehold/error.hpp"
+#include "leasehold/failure.hpp"
 
 #include <optional>
 #include <stdexcept>
@@ -26,7 +27,15 @@ std::optional<duration> due_in(const caf::error& err);
 
 namespace internal {
 
-/// The error of a failed store outcome.
+/// The failure that `err` reports, with a text even if `err` has no detail. Its
+/// code is `none` if `err` is no error.
+failure to_failure(const caf::error& err);
+
+/// The error for a reply or an exit reason.
+caf::error to_error(const failure& why);
+
+/// The error of a failed store outcome. It also has the due time or the
+/// retirement that the outcome names.
 caf::error to_error(const backend::outcome& x);
 
 /// The exit reason that asks a worker to stop for a wish. It equals

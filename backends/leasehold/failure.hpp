@@ -1,15 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The one way in which our own code says that it has failed.
+// Why a call has failed. The blocking calls show this type to users, and our
+// own code returns it in std::expected.
 #pragma once
 
 #include "leasehold/error.hpp"
 
+#include <concepts>
 #include <expected>
 #include <string>
 #include <utility>
 
-namespace leasehold::internal {
+namespace leasehold::blocking {
 
 /// Why a call failed. error.hpp says what to do about each code.
 struct failure {
@@ -30,6 +32,12 @@ struct failure {
   }
 };
 
+} // namespace leasehold::blocking
+
+namespace leasehold::internal {
+
+using blocking::failure;
+
 /// A value, or the failure that has prevented it.
 template <class T = void>
 using fallible = std::expected<T, failure>;
@@ -38,6 +46,21 @@ using fallible = std::expected<T, failure>;
 inline std::unexpected<failure> fail_with(ec code, std::string detail,
                                           ec also = ec::none) {
   return std::unexpected{failure{code, also, std::move(detail)}};
+}
+
+/// A type that has the fields of a failure among its own: an outcome, a
+/// listing, a report, or the failure of a store.
+template <class T>
+concept has_failure_fields = requires(T x) {
+  { x.code } -> std::convertible_to<ec>;
+  { x.also } -> std::convertible_to<ec>;
+  { x.detail } -> std::convertible_to<std::string>;
+};
+
+/// The failure that `x` reports. Its code is `none` if `x` has succeeded.
+template <has_failure_fields T>
+failure to_failure(const T& x) {
+  return {x.code, x.also, x.detail};
 }
 
 } // namespace leasehold::internal

@@ -431,7 +431,7 @@ BOOST_AUTO_TEST_CASE(a_due_time_is_read_as_people_write_it) {
   const fleet::schedule times{"30 0 * * 1-5", "Asia/Tokyo"};
   auto read = [](const char* text, const fleet::schedule* in = nullptr) {
     auto got = internal::parse_due(text, in);
-    return got.index() == 0 ? internal::due_text(std::get<0>(got)) : "refused";
+    return got ? internal::due_text(*got) : "refused";
   };
   for (const auto* text :
        {"2027-03-01T02:00:00Z", " 2027-03-01t02:00z ", "2027-03-01 02:00 UTC",

@@ -31,9 +31,9 @@ struct local_zone {
 
 std::string period_text(const char* zone, const char* every, const char* now) {
   const local_zone here{zone};
-  auto got = internal::period_at(every, std::get<0>(internal::parse_due(now)));
+  auto got = internal::period_at(every, internal::parse_due(now).value());
   if (!got)
-    return got.error();
+    return got.error().detail;
   return internal::due_text(got->due_us) + ' '
          + std::to_string(got->late_after / 1min);
 }
@@ -130,9 +130,8 @@ BOOST_AUTO_TEST_CASE(the_local_zone_is_read_as_date_reads_it) {
        {"/usr/share/zoneinfo/Asia/Tokyo", "2027-03-01T17:00Z",
         "2027-03-02 02:00 JST"},
        {"", "2027-03-01T17:00Z", "2027-03-01 17:00 UTC"}};
-  auto time_of = [](std::string_view text) {
-    return std::get<0>(internal::parse_due(text));
-  };
+  auto time_of
+    = [](std::string_view text) { return internal::parse_due(text).value(); };
   for (auto [zone, now, expected] : cases) {
     BOOST_TEST_INFO_SCOPE("TZ=" << zone);
     const local_zone there{zone};

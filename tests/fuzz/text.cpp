@@ -208,10 +208,10 @@ void standing(std::string_view text) {
 
 void due_time(std::string_view text) {
   static const fleet::schedule times{"0 2 * * 1-5", "Europe/Berlin"};
-  if (auto got = internal::parse_due(text); got.index() == 0)
-    HOLDS(std::get<0>(got) > 0);
-  if (auto got = internal::parse_due(text, &times); got.index() == 0)
-    HOLDS(times.latest(std::get<0>(got)) == std::get<0>(got));
+  if (auto got = internal::parse_due(text))
+    HOLDS(*got > 0);
+  if (auto got = internal::parse_due(text, &times))
+    HOLDS(times.latest(*got) == *got);
 }
 
 void period(std::string_view text) {
@@ -219,7 +219,7 @@ void period(std::string_view text) {
   auto got = internal::period_at(text, now_us);
   HOLDS(got ? got->late_after > duration::zero()
                 && (got->is_date || got->due_us <= now_us)
-            : !got.error().empty());
+            : !got.error().detail.empty());
 }
 
 void error_output(std::string_view text) {

@@ -23,17 +23,6 @@ thread_local const host* running_host = nullptr;
 
 } // namespace
 
-failure to_failure(const caf::error& err) {
-  if (!err)
-    return {};
-  auto detail = detail_of(err);
-  if (detail.empty())
-    detail = leasehold::internal::error_as<ec>(err)
-               ? std::string{explain(code_of(err))}
-               : leasehold::render(err);
-  return {code_of(err), also_of(err), std::move(detail)};
-}
-
 failure cancelled(std::string detail) {
   return {ec::cancelled, ec::none, std::move(detail)};
 }

@@ -9,6 +9,7 @@
 #include "leasehold/blocking/thread_holds.hpp"
 #include "leasehold/caf_extensions/callbacks.hpp"
 #include "leasehold/caf_extensions/lent_thread.hpp"
+#include "leasehold/errors.hpp"
 #include "leasehold/lease_actor.hpp"
 #include "leasehold/messages.hpp"
 #include "leasehold/support/immovable.hpp"
@@ -26,7 +27,7 @@
 
 namespace leasehold::blocking {
 
-failure to_failure(const caf::error& err);
+using leasehold::internal::to_failure;
 
 failure cancelled(std::string detail);
 

@@ -29,9 +29,9 @@ due_time_in(const run_options& options) {
            "places";
   auto got
     = leasehold::internal::parse_past_due(options.due, system_store_clock()());
-  if (auto* why = std::get_if<std::string>(&got))
-    why->insert(0, "due ");
-  return got;
+  if (!got)
+    return "due " + got.error().detail;
+  return *got;
 }
 
 /// The request for the RUNNER, or why that would refuse it. A refusal would

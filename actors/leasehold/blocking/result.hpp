@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/error.hpp"
+#include "leasehold/failure.hpp"
 
 #include <memory>
 #include <optional>
@@ -12,25 +13,6 @@
 #include <utility>
 
 namespace leasehold::blocking {
-
-/// Why a call failed. error.hpp says what to do about each code.
-struct failure {
-  /// `none` if nothing failed.
-  ec code = ec::none;
-
-  /// A second code that says more, or `none`. Examples are lease_expired beside
-  /// lease_window_exhausted, schema_missing beside store_failed.
-  ec also = ec::none;
-
-  /// Human-readable; contains no state and no secrets.
-  std::string detail;
-
-  /// Whether `code` or `also` is `wanted`, or is a special case of a general
-  /// code `wanted`, such as config_invalid.
-  bool matches(ec wanted) const noexcept {
-    return leasehold::matches(code, wanted) || leasehold::matches(also, wanted);
-  }
-};
 
 /// Formats a failure, as in "lease_held: shard-7 is held by node-b for another
 /// 18s".

@@ -53,13 +53,13 @@ veto name_time(const trigger_request& request, const view& all,
   if (who == nullptr) {
     auto last = past_of(record, all.now_us).last;
     auto due = internal::parse_due(request.due);
-    auto is_exact = due.index() == 0 && internal::parse_date(request.due) == 0;
+    auto is_exact = due && internal::parse_date(request.due) == 0;
     return {ec::invalid_argument,
             "no running pool is known to have " + title
               + "; start its pool, or use run"
               + (last && last->note.is_afresh ? " --afresh" : "") + " --due "
               + (is_exact
-                   ? due_text(std::get<0>(due))
+                   ? due_text(*due)
                    : "with an exact time" + known_times(record, all.now_us))};
   }
   if (record.number != 0 && !record.history)
@@ -67,9 +67,9 @@ veto name_time(const trigger_request& request, const view& all,
            "leasehold's own");
   auto got
     = read_named_time(request.due, all, *who, runs_of(record, all.now_us));
-  if (auto* why = std::get_if<std::string>(&got))
-    return {ec::invalid_argument, *why};
-  call.due_us = std::get<std::int64_t>(got);
+  if (!got)
+    return {got.error().code, got.error().detail};
+  call.due_us = *got;
   if (call.due_us > all.now_us)
     return {ec::invalid_argument, lies_ahead(call.due_us, all.now_us)};
   if (record.number == 0)

@@ -53,6 +53,20 @@ caf::error fail(ec code, std::string detail, ec also) {
                                     static_cast<std::uint8_t>(also));
 }
 
+internal::failure internal::to_failure(const caf::error& err) {
+  if (!err)
+    return {};
+  auto detail = detail_of(err);
+  if (detail.empty())
+    detail
+      = error_as<ec>(err) ? std::string{explain(code_of(err))} : render(err);
+  return {code_of(err), also_of(err), std::move(detail)};
+}
+
+caf::error internal::to_error(const failure& why) {
+  return fail(why.code, why.detail, why.also);
+}
+
 caf::error internal::to_error(const backend::outcome& x) {
   if (x.code == ec::not_due && x.also == ec::retire)
     return internal::make_named_error(x.code, x.detail,

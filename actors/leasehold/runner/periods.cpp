@@ -34,7 +34,7 @@ std::expected<periodic_call, std::string> spell_out(run_work call,
   }
   auto present = period_at(call.every, now_us);
   if (!present)
-    return std::unexpected{"every " + present.error()};
+    return std::unexpected{"every " + present.error().detail};
   call.due_us = present->due_us;
   terms.called_us = now_us;
   if (terms.late_after <= duration::zero())

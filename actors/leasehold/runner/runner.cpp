@@ -331,9 +331,9 @@ private:
 
   void take_date(call& x, const fleet::view& all, const backend::row& record) {
     auto got = fleet::read_date(x.request.due_us, all, record);
-    if (auto* why = std::get_if<std::string>(&got))
-      return end_run(x, failed_run(ec::invalid_argument, std::move(*why)));
-    x.request.due_us = std::get<std::int64_t>(got);
+    if (!got)
+      return end_run(x, failed_run(got.error().code, got.error().detail));
+    x.request.due_us = *got;
     x.has_date = false;
     prepare(x, time_left(x));
   }

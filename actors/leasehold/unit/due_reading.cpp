@@ -24,7 +24,7 @@ std::int64_t latest_due_time(const std::vector<run_record>& runs) {
   return result;
 }
 
-using reading = std::variant<std::int64_t, std::string>;
+using reading = internal::fallible<std::int64_t>;
 
 std::string name_one_of(const std::string& date,
                         const std::set<std::int64_t>& times) {
@@ -63,18 +63,19 @@ reading time_on_day(const std::string& date, const schedule& times,
     if (run.note.due_us != 0 && date_of(run.note.due_us) == midnight_us)
       found.insert(run.note.due_us);
   if (found.size() > 1)
-    return name_one_of(date, found);
+    return internal::fail_with(ec::invalid_argument, name_one_of(date, found));
   // A run of the schedule is left to the schedule, which may have several times
   // on that day.
   for (auto due_us : found)
     if (times.latest(due_us) != due_us || is_named_by_date(due_us, times, runs))
       return due_us;
   auto got = internal::parse_due(date, &times);
-  if (auto* due_us = std::get_if<std::int64_t>(&got);
-      due_us != nullptr && date_of(*due_us) != midnight_us)
-    return date + " is due at " + due_text(*due_us)
-           + ", which the history has as the next day's date; name that time "
-             "instead of the date, with run --again if it has succeeded";
+  if (got && date_of(*got) != midnight_us)
+    return internal::fail_with(
+      ec::invalid_argument,
+      date + " is due at " + due_text(*got)
+        + ", which the history has as the next day's date; name that time "
+          "instead of the date, with run --again if it has succeeded");
   return got;
 }
 
@@ -112,8 +113,8 @@ reading time_on_day(const std::string& date, const view& all,
     if (last_us != 0 && schedules.insert(who.schedule).second)
       if (auto times = schedule::from_text(who.schedule);
           times && times->latest(last_us) == last_us)
-        if (auto got = internal::parse_due(date, &*times); got.index() == 0)
-          found.insert(std::get<std::int64_t>(got));
+        if (auto got = internal::parse_due(date, &*times))
+          found.insert(*got);
   // Nothing shows whether midnight in UTC has come from a date or a schedule.
   // It counts as a date, but must not make another night seem done.
   auto is_done = std::ranges::any_of(runs, [midnight_us](auto& run) {
@@ -124,7 +125,7 @@ reading time_on_day(const std::string& date, const view& all,
   else if (internal::is_midnight(last_us) || found.size() != 1)
     found = times_on_day(midnight_us, runs);
   if (found.size() > 1)
-    return name_one_of(date, found);
+    return internal::fail_with(ec::invalid_argument, name_one_of(date, found));
   return found.empty() ? midnight_us : *found.begin();
 }
 
@@ -176,21 +177,21 @@ reading read_named_time(const std::string& text, const view& all,
                         const member& who,
                         const std::vector<run_record>& runs) {
   auto plain = internal::parse_due(text);
-  auto* time_us = std::get_if<std::int64_t>(&plain);
-  if (time_us == nullptr)
+  if (!plain)
     return plain;
   auto is_date = internal::parse_date(text) != 0;
   if (who.schedule.empty())
     return is_date ? time_on_day(text, all, runs) : plain;
   auto times = schedule::from_text(who.schedule);
   if (!times)
-    return "this machine cannot read the schedule "
-           + internal::printable(who.schedule)
-           + "; install its time zone (the package tzdata)";
+    return internal::fail_with(
+      ec::invalid_argument, "this machine cannot read the schedule "
+                              + internal::printable(who.schedule)
+                              + "; install its time zone (the package tzdata)");
   if (is_date)
     return time_on_day(text, *times, runs);
   auto has_run = std::ranges::any_of(
-    runs, [time_us](auto& run) { return run.note.due_us == *time_us; });
+    runs, [&plain](auto& run) { return run.note.due_us == *plain; });
   return has_run ? plain : internal::parse_due(text, &*times);
 }
 
@@ -203,18 +204,20 @@ reading read_date(std::int64_t midnight_us, const view& all,
   if (listed.is_removed && !judge.named().contains(record.work_id)) {
     if (!was_time_of_schedule(midnight_us, runs))
       return midnight_us;
-    return date + " would mean " + due_text(midnight_us) + ", for which "
-           + internal::printable(record.work_id)
-           + " has run in its pool, perhaps on another day; this once, name "
-           + date + "T12:00:00Z instead";
+    return internal::fail_with(
+      ec::invalid_argument,
+      date + " would mean " + due_text(midnight_us) + ", for which "
+        + internal::printable(record.work_id)
+        + " has run in its pool, perhaps on another day; this once, name "
+        + date + "T12:00:00Z instead");
   }
   auto known = past_of(record, all.now_us).standing;
   if (const auto* who = member_for(all, judge, record.work_id, &record);
       who != nullptr && (!who->schedule.empty() || known.owed_us == 0)) {
     auto got = read_named_time(date, all, *who, runs);
-    if (auto* due_us = std::get_if<std::int64_t>(&got);
-        due_us != nullptr && *due_us > all.now_us && !who->schedule.empty())
-      return lies_ahead(*due_us, all.now_us);
+    if (got && *got > all.now_us && !who->schedule.empty())
+      return internal::fail_with(ec::invalid_argument,
+                                 lies_ahead(*got, all.now_us));
     return got;
   }
   // A pool without a schedule has its due times from the job that triggers it.
@@ -223,12 +226,14 @@ reading read_date(std::int64_t midnight_us, const view& all,
         ? is_daily_midnight(known.schedule)
         : last_us == 0 || internal::is_midnight(last_us) || !listed.is_of_pool)
     return midnight_us;
-  return internal::printable(record.work_id)
-         + " has its due times from a pool that is not running, so the time of "
-         + date
-         + " is unknown; start the pool, or name an exact time (if "
-           "the job has left its pool for good, run leasehold remove first)"
-         + known_times(record, all.now_us);
+  return internal::fail_with(
+    ec::invalid_argument,
+    internal::printable(record.work_id)
+      + " has its due times from a pool that is not running, so the time of "
+      + date
+      + " is unknown; start the pool, or name an exact time (if "
+        "the job has left its pool for good, run leasehold remove first)"
+      + known_times(record, all.now_us));
 }
 
 } // namespace leasehold::fleet

@@ -141,14 +141,14 @@ std::vector<std::string> argv_of(const globals& flags, bool shell) {
 
 std::int64_t read_due(const std::string& text) {
   auto got = internal::parse_past_due(text, system_store_clock()());
-  if (auto* why = std::get_if<std::string>(&got))
-    fail(exit_code::usage, "--due " + *why);
-  return std::get<std::int64_t>(got);
+  if (!got)
+    fail(exit_code::usage, "--due " + got.error().detail);
+  return *got;
 }
 
 void require_period(const std::string& text, std::int64_t now_us) {
   if (auto got = internal::period_at(text, now_us); !got)
-    fail(exit_code::usage, "--every " + got.error());
+    fail(exit_code::usage, "--every " + got.error().detail);
 }
 
 /// Keeps the options of `cmd` that were given, for the lines in messages.

@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/backend/store.hpp"
+#include "leasehold/failure.hpp"
 #include "leasehold/identifier.hpp"
 
 #include <cstddef>
@@ -13,6 +14,17 @@
 #include <vector>
 
 namespace leasehold::internal {
+
+/// An outcome, listing or report that has failed for the reason `why`. Its
+/// other fields are those of `rest`. This is the reverse of `to_failure`.
+template <has_failure_fields Result = backend::outcome,
+          has_failure_fields Why = failure>
+Result result_of(const Why& why, Result rest = {}) {
+  rest.code = why.code;
+  rest.also = why.also;
+  rest.detail = why.detail;
+  return rest;
+}
 
 /// An outcome, listing or sweep result that has failed.
 template <class Result>

@@ -83,7 +83,7 @@ public:
     return x;
   }
 
-  failure run(std::vector<task> tasks) {
+  backend::failure run(std::vector<task> tasks) {
     while (!tasks.empty()) {
       try {
         ask_for_turns(tasks);
@@ -106,9 +106,9 @@ public:
   }
 
 private:
-  failure give_up(std::vector<task>& tasks, const call_failed& error) {
+  backend::failure give_up(std::vector<task>& tasks, const call_failed& error) {
     auto is_by_one = error.cure == remedy::smaller_request;
-    auto why = is_by_one ? failure{} : failure_of(error);
+    auto why = is_by_one ? backend::failure{} : failure_of(error);
     for (auto& x : tasks) {
       if (x.is_done)
         continue;
@@ -372,8 +372,10 @@ private:
 
 } // namespace
 
-failure run_batch(table_session& session, std::span<const operation> ops,
-                  const indexes& chosen, std::vector<outcome>& results) {
+backend::failure run_batch(table_session& session,
+                           std::span<const operation> ops,
+                           const indexes& chosen,
+                           std::vector<outcome>& results) {
   batch all{session, inline_state_limit(ops, chosen)};
   std::vector<task> tasks;
   for (auto i : chosen)

@@ -14,7 +14,9 @@ inline constexpr chunk_limits batch_limits{
 /// Runs the `chosen` operations, and sets their results. They must have
 /// different work IDs, and fit into one transaction. Returns a failure if the
 /// caller should not try its remaining operations.
-failure run_batch(table_session& session, std::span<const operation> ops,
-                  const indexes& chosen, std::vector<outcome>& results);
+backend::failure run_batch(table_session& session,
+                           std::span<const operation> ops,
+                           const indexes& chosen,
+                           std::vector<outcome>& results);
 
 } // namespace leasehold::internal::etcd

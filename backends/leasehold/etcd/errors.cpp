@@ -71,7 +71,7 @@ call_failed classify(const std::string& message, const std::string& prefix,
   return {found.code, text, found.cure};
 }
 
-failure failure_of(const std::exception& error) {
+backend::failure failure_of(const std::exception& error) {
   auto text = std::string{"etcd: "} + error.what();
   if (auto* known = dynamic_cast<const call_failed*>(&error))
     return {known->code, known->also, text};

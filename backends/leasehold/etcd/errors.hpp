@@ -38,6 +38,6 @@ call_failed classify(const std::string& message, const std::string& prefix,
 
 /// Converts any exception into a `failure`. For other types than `call_failed`,
 /// the outcome is unknown.
-failure failure_of(const std::exception& error);
+backend::failure failure_of(const std::exception& error);
 
 } // namespace leasehold::internal::etcd

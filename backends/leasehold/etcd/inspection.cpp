@@ -38,7 +38,7 @@ bool has_probe_key(const table& whole, const host& one,
 
 } // namespace
 
-failure inspect(const std::shared_ptr<table>& on) try {
+backend::failure inspect(const std::shared_ptr<table>& on) try {
   std::vector<std::string> warnings;
   table_session session{on};
   session.begin_call();

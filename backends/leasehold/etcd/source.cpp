@@ -44,8 +44,8 @@ void take_parameters(url_reader& in, table& to) {
 /// schema. Connecting checks the login and its permission. It also remembers
 /// the highest token among the first records, so that this process's next grant
 /// raises the token counter if that is lower.
-failure check_cluster(const std::shared_ptr<table>& on,
-                      backend::store& session) {
+backend::failure check_cluster(const std::shared_ptr<table>& on,
+                               backend::store& session) {
   constexpr std::size_t sample_records = 64;
   auto found = session.list({.limit = sample_records});
   for (auto& x : found.rows)

@@ -66,7 +66,7 @@ public:
 
 private:
   template <class Action>
-  static failure attempt(Action action) try {
+  static backend::failure attempt(Action action) try {
     action();
     return {};
 

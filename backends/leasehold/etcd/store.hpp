@@ -12,7 +12,7 @@ std::shared_ptr<table> table_of(const std::string& url,
 
 /// Runs the costly checks of `schema check`: whether all hosts are in one
 /// cluster, and whether etcd is in danger of filling up.
-failure inspect(const std::shared_ptr<table>& on);
+backend::failure inspect(const std::shared_ptr<table>& on);
 
 /// Reads how much of its quota etcd uses. It stops waiting once the descriptor
 /// `stop` is readable.

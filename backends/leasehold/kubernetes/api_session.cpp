@@ -125,7 +125,7 @@ api_session::connect(const cluster& to, const opening& how) {
 }
 
 std::unique_ptr<api_session::connection>
-api_session::take_connection(failure& why) {
+api_session::take_connection(backend::failure& why) {
   std::unique_ptr<connection> result;
   while (!idle_.empty()) {
     result = std::move(idle_.back());
@@ -192,7 +192,7 @@ bool api_session::send_next() {
       = {ec::unavailable, ec::none, "no time left for this operation"};
   std::unique_ptr<connection> on;
   if (stopped_by_.ok()) {
-    failure why;
+    backend::failure why;
     on = take_connection(why);
     // The connections that are there can do the rest.
     if (!on && !in_flight_.empty())

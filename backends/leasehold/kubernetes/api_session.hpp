@@ -24,7 +24,7 @@ struct api_request {
 
 struct api_result {
   /// Not ok unless the API server has done the request, or `is_stale`.
-  failure why{};
+  backend::failure why{};
   /// The account's Role does not allow the request.
   bool lacks_right = false;
   /// The Lease is absent or has changed, or the page of a list has expired.
@@ -67,7 +67,7 @@ private:
     std::unique_ptr<connection> on{};
     limit_clock::time_point sent_at{};
     /// After a 429: its text, and when the request may be sent again.
-    failure refusal{};
+    backend::failure refusal{};
     limit_clock::time_point not_before{};
   };
 
@@ -76,7 +76,7 @@ private:
 
   /// An idle connection, or a new one. Null if there is none, and `why` then
   /// says why.
-  std::unique_ptr<connection> take_connection(failure& why);
+  std::unique_ptr<connection> take_connection(backend::failure& why);
 
   /// Sends the first request that waits. Returns false if it has to wait on.
   bool send_next();
@@ -112,7 +112,7 @@ private:
   bool is_slow_ = false;
   limit_clock::time_point end_;
   /// Why this run sends nothing more; ok while it does.
-  failure stopped_by_;
+  backend::failure stopped_by_;
   std::optional<window_time> last_new_login_;
 };
 

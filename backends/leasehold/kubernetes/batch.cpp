@@ -35,8 +35,8 @@ outcome check_limits(const cluster& on, const operation& op) {
   return check(op, on.options.max_state_bytes);
 }
 
-failure tokens_went_back(const std::string& work_id, std::int64_t last,
-                         std::int64_t next) {
+backend::failure tokens_went_back(const std::string& work_id, std::int64_t last,
+                                  std::int64_t next) {
   return {
     ec::store_failed, ec::config_invalid,
     "the cluster would give " + printable(work_id) + " a token near "
@@ -109,7 +109,7 @@ private:
     begin();
   }
 
-  void fail(failure why) {
+  void fail(backend::failure why) {
     if (is_in_doubt_ && is_outage(why.code))
       why.code = ec::unknown_outcome;
     end(result_of(why));

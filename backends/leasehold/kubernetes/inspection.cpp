@@ -6,7 +6,7 @@
 
 namespace leasehold::internal::kubernetes {
 
-failure check_rights(const std::shared_ptr<cluster>& on) {
+backend::failure check_rights(const std::shared_ptr<cluster>& on) {
   auto table = on->options.table.plain();
   auto name = name_of(table, probe_id);
   lease_object probe{.work_id = probe_id};
@@ -26,7 +26,7 @@ failure check_rights(const std::shared_ptr<cluster>& on) {
   api_session api{on};
   std::vector<std::string> missing;
   std::string example;
-  failure other;
+  backend::failure other;
   for (const auto& x : requests) {
     const auto* right = verb_names.at(static_cast<std::size_t>(x.kind));
     api.add(x, [&, right](const api_result& got) {
@@ -50,7 +50,7 @@ failure check_rights(const std::shared_ptr<cluster>& on) {
             + example};
 }
 
-failure inspect(const std::shared_ptr<cluster>& on) {
+backend::failure inspect(const std::shared_ptr<cluster>& on) {
   auto got = make_store(on)->list({.work_id = probe_id});
   if (got.code != ec::none || on->clock.has_date())
     return {got.code, got.also, got.detail};

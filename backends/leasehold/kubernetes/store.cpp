@@ -57,7 +57,7 @@ struct lister {
 
   struct reading {
     /// If it is ok, its detail is about a Lease that was skipped.
-    failure why;
+    backend::failure why;
     std::map<std::string, seen_lease> leases;
   };
 

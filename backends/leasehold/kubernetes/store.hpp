@@ -11,9 +11,9 @@ inline constexpr auto probe_id = "leasehold:probe";
 backend::store_ptr make_store(const std::shared_ptr<cluster>& on);
 
 /// Tries each right that the store needs, and changes nothing.
-failure check_rights(const std::shared_ptr<cluster>& on);
+backend::failure check_rights(const std::shared_ptr<cluster>& on);
 
 /// Warns if the API server does not tell its time.
-failure inspect(const std::shared_ptr<cluster>& on);
+backend::failure inspect(const std::shared_ptr<cluster>& on);
 
 } // namespace leasehold::internal::kubernetes

@@ -102,7 +102,7 @@ std::string_view statement_of(lock_verb verb) {
 
 source_parts lock_source(const table_options& options,
                          const std::function<backend::store_ptr()>& open,
-                         std::function<failure()> create,
+                         std::function<backend::failure()> create,
                          std::vector<std::string> statements) {
   auto result = checked_by(check_by_listing({.work_id = "-"}),
                            {.display = options.display,
@@ -220,7 +220,8 @@ void lock_store::run_all(lock_verb verb, std::span<const operation> ops,
     }
   }
   // A deletion that an earlier attempt committed may not be replicated yet.
-  if (auto why = repeats.empty() ? failure{} : await_replicas(end_); !why.ok())
+  if (auto why = repeats.empty() ? backend::failure{} : await_replicas(end_);
+      !why.ok())
     for (auto i : repeats)
       results[i] = result_of({ec::unknown_outcome, why.also, why.detail});
 }

@@ -34,7 +34,7 @@ sql_text lock_sql(dialect kind, const table_name& table,
 /// A source of plain locks. `create` runs `statements` if the table is missing.
 source_parts lock_source(const table_options& options,
                          const std::function<backend::store_ptr()>& open,
-                         std::function<failure()> create,
+                         std::function<backend::failure()> create,
                          std::vector<std::string> statements);
 
 struct lock_record {

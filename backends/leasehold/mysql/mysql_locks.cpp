@@ -47,7 +47,7 @@ protected:
                0, end);
   }
 
-  failure await_replicas(limit_clock::time_point end) override {
+  backend::failure await_replicas(limit_clock::time_point end) override {
     auto name = literal(hex_digits(system_random()->next()));
     auto got
       = connection_.run(sql_.render("await_replicas", {{"name", name}}), end);
@@ -93,12 +93,13 @@ private:
   mysql_connection connection_;
 };
 
-failure migrate(mysql_options options, const std::string& create) {
+backend::failure migrate(mysql_options options, const std::string& create) {
   auto& timeout = options.connection.timeout;
   timeout = apply_timeout(timeout);
   mysql_connection connection{options.connection};
   auto got = connection.run(create, limit_clock::now() + timeout);
-  return got.ok() ? failure{} : explain_fault(got, options, got.sent).why;
+  return got.ok() ? backend::failure{}
+                  : explain_fault(got, options, got.sent).why;
 }
 
 } // namespace

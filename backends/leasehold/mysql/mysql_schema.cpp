@@ -131,8 +131,10 @@ bool is_denied(const mysql_reply& res) {
   return res.number == 1044 || res.number == 1142 || res.number == 1370;
 }
 
-failure add_details(mysql_connection& connection, const mysql_options& options,
-                    const schema_report& report, limit_clock::time_point end) {
+backend::failure add_details(mysql_connection& connection,
+                             const mysql_options& options,
+                             const schema_report& report,
+                             limit_clock::time_point end) {
   // While `alter table` waits for its lock, it blocks all later statements on
   // the table, including renewals. So each attempt waits as briefly as the
   // server allows, and a pause follows it.
@@ -157,9 +159,10 @@ failure add_details(mysql_connection& connection, const mysql_options& options,
 
 /// Upgrades usable tables to the current format version, and creates their
 /// routines.
-failure upgrade(mysql_connection& connection, const mysql_options& options,
-                const schema_report& report, bool are_new,
-                limit_clock::time_point end) {
+backend::failure upgrade(mysql_connection& connection,
+                         const mysql_options& options,
+                         const schema_report& report, bool are_new,
+                         limit_clock::time_point end) {
   auto is_old = !report.additions().empty();
   if (is_old)
     if (auto why = add_details(connection, options, report, end); !why.ok())
@@ -222,13 +225,13 @@ mysql_reply check_version(mysql_connection& connection,
   return result;
 }
 
-failure check_mysql_schema(const mysql_options& options,
-                           mysql_connection& connection) {
+backend::failure check_mysql_schema(const mysql_options& options,
+                                    mysql_connection& connection) {
   auto end = limit_clock::now() + options.connection.timeout;
   return schema_check{connection, options, end}.run().result();
 }
 
-failure apply_mysql_schema(mysql_options options) {
+backend::failure apply_mysql_schema(mysql_options options) {
   options.connection.timeout = apply_timeout(options.connection.timeout);
   mysql_connection connection{options.connection};
   auto end = limit_clock::now() + options.connection.timeout;

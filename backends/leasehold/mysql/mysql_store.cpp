@@ -445,8 +445,8 @@ private:
     return res.ok() ? apply("forget", chunk) : fault_of(res);
   }
 
-  failure sweep_page(const sweep_query& query,
-                     sweep_progress& progress) override {
+  backend::failure sweep_page(const sweep_query& query,
+                              sweep_progress& progress) override {
     auto res
       = run("sweep", {{"start", to_hex(progress.cursor)},
                       {"retention", std::to_string(query.retention.count())},
@@ -497,7 +497,7 @@ private:
     return locked;
   }
 
-  failure leave_replica() override {
+  backend::failure leave_replica() override {
     connection_.drop();
     return {ec::unavailable, ec::none,
             "MySQL: the server is a read-only replica, which may be behind; "

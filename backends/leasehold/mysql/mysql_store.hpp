@@ -27,12 +27,12 @@ mysql_reply check_version(mysql_connection& connection,
 
 /// Compares the database with the schema. It also fails if the token counter is
 /// behind the tokens in the rows.
-failure check_mysql_schema(const mysql_options& options,
-                           mysql_connection& connection);
+backend::failure check_mysql_schema(const mysql_options& options,
+                                    mysql_connection& connection);
 
 /// Creates or upgrades the tables, and advances a token counter that is behind
 /// the tokens in the rows.
-failure apply_mysql_schema(mysql_options options);
+backend::failure apply_mysql_schema(mysql_options options);
 
 source_parts mysql_locks(const mysql_options& options,
                          const lock_layout& names);

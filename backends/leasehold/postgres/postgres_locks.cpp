@@ -44,9 +44,10 @@ protected:
                         : ask("read_locks named", which, end, false);
   }
 
-  failure await_replicas(limit_clock::time_point end) override {
+  backend::failure await_replicas(limit_clock::time_point end) override {
     auto got = connection_.run(statements_["flush"], {}, end);
-    return got.ok() ? failure{} : explain_fault(got, options_, true).why;
+    return got.ok() ? backend::failure{}
+                    : explain_fault(got, options_, true).why;
   }
 
 private:
@@ -76,13 +77,13 @@ private:
   statement_cache statements_;
 };
 
-failure migrate(postgres_options options, const sql_text& sql) {
+backend::failure migrate(postgres_options options, const sql_text& sql) {
   auto& timeout = options.connection.timeout;
   timeout = apply_timeout(timeout);
   auto end = limit_clock::now() + timeout;
   postgres_connection connection{options.connection};
   auto got = connection.run_text(sql.render("migrate_locks"), end);
-  return got.ok() ? failure{} : explain_fault(got, options, true).why;
+  return got.ok() ? backend::failure{} : explain_fault(got, options, true).why;
 }
 
 } // namespace

@@ -28,13 +28,13 @@ bool has_other_store(connection_options options, const postgres_host& at,
 
 } // namespace
 
-failure pin_postgres_store(backend::store& session,
-                           const postgres_connection& connection,
-                           const connection_options& options) {
+backend::failure pin_postgres_store(backend::store& session,
+                                    const postgres_connection& connection,
+                                    const connection_options& options) {
   auto found = find_identity(session, true);
   // A store that refuses the record refuses other grants too, and says why.
   if (found.digest == 0)
-    return is_outage(found.why.code) ? found.why : failure{};
+    return is_outage(found.why.code) ? found.why : backend::failure{};
   auto end = limit_clock::now() + options.timeout / 3;
   auto ours = connection.host();
   std::vector<std::pair<std::string, std::future<bool>>> answers;

@@ -12,9 +12,9 @@ namespace leasehold::internal {
 
 /// Sets `options.pin` to the identity of the store behind `session`, which uses
 /// `connection`. Fails if another host answers, and has another store.
-failure pin_postgres_store(backend::store& session,
-                           const postgres_connection& connection,
-                           const connection_options& options);
+backend::failure pin_postgres_store(backend::store& session,
+                                    const postgres_connection& connection,
+                                    const connection_options& options);
 
 /// A `Store` that sets the pin of its URL before its first operation. From then
 /// on, `postgres_connection` uses no server that has another identity.

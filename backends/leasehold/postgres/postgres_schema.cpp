@@ -58,18 +58,18 @@ public:
   /// Runs `sql` if the check finds something missing. Otherwise this takes no
   /// lock and needs no privileges. A table of an earlier format is no error
   /// here, but left to `upgrade`.
-  failure apply(bool with_clock_function, const std::string& sql) {
+  backend::failure apply(bool with_clock_function, const std::string& sql) {
     auto found = check(with_clock_function).result_before_apply();
     if (found.also == ec::schema_missing) {
       if (auto why = change(sql); !why.ok())
         return why;
       found = check(with_clock_function).result_after_apply();
     }
-    return found.also == ec::schema_outdated ? failure{} : found;
+    return found.also == ec::schema_outdated ? backend::failure{} : found;
   }
 
   /// Upgrades a usable table to the current format version.
-  failure upgrade() {
+  backend::failure upgrade() {
     schema_report report{options_};
     check_columns(report);
     if (!report.is_clean())
@@ -91,7 +91,7 @@ private:
   /// Turns on compression for checkpoints that are written from now on, unless
   /// the table's owner has chosen a method. Compression is optional, so this
   /// tries only once, and a failure is only a warning.
-  failure compress() {
+  backend::failure compress() {
     if (run("check_compression").rows().size() == 0)
       return {};
     auto why = change(sql_.render("compress_states"), 1);
@@ -104,7 +104,7 @@ private:
               + why.detail};
   }
 
-  failure create_routines() {
+  backend::failure create_routines() {
     auto all = routine_statements(sql_);
     if (run("check_routines").rows().size() >= all.size())
       return {};
@@ -112,7 +112,7 @@ private:
     return why.ok() ? why : routines_missing(options_.table, why.detail);
   }
 
-  failure change(const std::string& sql, int most_attempts = 0) {
+  backend::failure change(const std::string& sql, int most_attempts = 0) {
     // While a schema change waits for its table lock, all later statements on
     // the table are blocked, including renewals. So attempts are short, with
     // pauses. Every fifth attempt lasts long enough for the server to cancel an
@@ -293,13 +293,14 @@ postgres_schema_statements(const postgres_options& options) {
   return schema_statements(dialect::postgres, options.table, extras);
 }
 
-failure check_postgres_schema(const postgres_options& options,
-                              postgres_connection& connection, bool is_brief) {
+backend::failure check_postgres_schema(const postgres_options& options,
+                                       postgres_connection& connection,
+                                       bool is_brief) {
   schema_session session{options, connection};
   return session.check(true, is_brief).result();
 }
 
-failure apply_postgres_schema(postgres_options options) {
+backend::failure apply_postgres_schema(postgres_options options) {
   options.connection.timeout = apply_timeout(options.connection.timeout);
   postgres_connection connection{options.connection};
   schema_session session{options, connection};

@@ -5,7 +5,7 @@
 
 namespace leasehold::internal {
 
-failure postgres_sequence::prepare() {
+backend::failure postgres_sequence::prepare() {
   auto res = sql_.connect();
   if (!res.ok())
     return sql_.fault_of(res).why;
@@ -24,10 +24,10 @@ failure postgres_sequence::prepare() {
     if (is_known_ && row.integer("is_behind") != 0)
       owed_ = std::max({owed_, issued_before_, std::int64_t{1}});
   }
-  return owed_ == 0 ? failure{} : catch_up(owed_);
+  return owed_ == 0 ? backend::failure{} : catch_up(owed_);
 }
 
-failure postgres_sequence::catch_up(std::int64_t number) {
+backend::failure postgres_sequence::catch_up(std::int64_t number) {
   if (!is_known_)
     return {};
   owed_ = std::max(owed_, number);
@@ -64,11 +64,11 @@ void postgres_sequence::note_grant(std::int64_t number, bool is_ahead) {
     = std::max(owed_, is_repeated ? issued_before_ + beyond_a_batch : number);
 }
 
-failure postgres_sequence::redraw_if_low(const std::string& work_id,
-                                         std::int64_t& number) {
+backend::failure postgres_sequence::redraw_if_low(const std::string& work_id,
+                                                  std::int64_t& number) {
   if (!low_tokens_.contains(number))
     return {};
-  if (auto why = owed_ == 0 ? failure{} : catch_up(owed_); !why.ok())
+  if (auto why = owed_ == 0 ? backend::failure{} : catch_up(owed_); !why.ok())
     return why;
   auto token = binary_bigint(number);
   auto res = sql_.run("redraw", {work_id, token});

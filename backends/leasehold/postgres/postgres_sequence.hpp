@@ -22,11 +22,11 @@ public:
   /// Call this before acquires. It finds and checks the sequence once per
   /// session, because a new session may reach another server whose sequence is
   /// behind.
-  failure prepare();
+  backend::failure prepare();
 
   /// Advances the sequence if it is behind `number` or the token of any row.
   /// Fails if it stays behind.
-  failure catch_up(std::int64_t number);
+  backend::failure catch_up(std::int64_t number);
 
   /// Records the token of a grant. If the token shows that the sequence was set
   /// back, it is kept for `redraw_if_low`. That is so if it is not above the
@@ -37,7 +37,8 @@ public:
   /// Replaces a grant's token, `number`, with a new one if `note_grant` saw
   /// from it that the sequence was set back. No holder may get such a token,
   /// because it may have been issued before.
-  failure redraw_if_low(const std::string& work_id, std::int64_t& number);
+  backend::failure redraw_if_low(const std::string& work_id,
+                                 std::int64_t& number);
 
 private:
   postgres_statements& sql_;

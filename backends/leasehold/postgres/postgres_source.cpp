@@ -173,8 +173,8 @@ source_parts configure_postgres(const std::string& text,
       auto op = operation::read(token_access::make("-", "-", 1, 0));
       auto got = open()->execute({&op, 1}).front();
       return got.also == ec::config_invalid
-               ? failure{got.code, got.also, got.detail}
-               : failure{};
+               ? backend::failure{got.code, got.also, got.detail}
+               : backend::failure{};
     };
   return result;
 }

@@ -83,11 +83,11 @@ public:
   }
 
 private:
-  failure without_past_runs() const override {
-    return sql_.is_shared() ? shared_table(options_) : failure{};
+  backend::failure without_past_runs() const override {
+    return sql_.is_shared() ? shared_table(options_) : backend::failure{};
   }
 
-  failure prepare_counter() override {
+  backend::failure prepare_counter() override {
     return sequence_.prepare();
   }
 
@@ -441,7 +441,7 @@ private:
     }
   }
 
-  failure set_back_again() const {
+  backend::failure set_back_again() const {
     return {ec::store_failed, ec::none,
             "PostgreSQL: the sequence of table " + options_.table.plain()
               + " stays behind its rows, so deleting them would let tokens go "
@@ -485,9 +485,10 @@ private:
   void finish() override {
     if (unflushed_.empty())
       return;
-    failure why{ec::none, ec::none,
-                "PostgreSQL: the connection was lost before the release was "
-                "known to be on disk"};
+    backend::failure why{
+      ec::none, ec::none,
+      "PostgreSQL: the connection was lost before the release was "
+      "known to be on disk"};
     if (auto res = sql_.run("flush", {}); res.ok())
       note_flush();
     else
@@ -496,8 +497,8 @@ private:
     fail(std::exchange(unflushed_, {}), why);
   }
 
-  failure sweep_page(const sweep_query& query,
-                     sweep_progress& progress) override {
+  backend::failure sweep_page(const sweep_query& query,
+                              sweep_progress& progress) override {
     auto retention = binary_bigint(query.retention.count());
     auto include_expired = binary_bigint(query.include_expired ? 1 : 0);
     auto limit = binary_bigint(sweep_page_rows);
@@ -556,7 +557,7 @@ private:
     return locked;
   }
 
-  failure leave_replica() override {
+  backend::failure leave_replica() override {
     sql_.connection().drop();
     return {
       ec::unavailable, ec::none,

@@ -40,10 +40,11 @@ postgres_schema_statements(const postgres_options& options);
 
 /// Compares the database with the schema. With `is_brief`, it reads only a
 /// sample of a large table.
-failure check_postgres_schema(const postgres_options& options,
-                              postgres_connection& connection, bool is_brief);
+backend::failure check_postgres_schema(const postgres_options& options,
+                                       postgres_connection& connection,
+                                       bool is_brief);
 
-failure apply_postgres_schema(postgres_options options);
+backend::failure apply_postgres_schema(postgres_options options);
 
 source_parts postgres_locks(const postgres_options& options,
                             const lock_layout& names);

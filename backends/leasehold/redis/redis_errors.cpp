@@ -71,7 +71,7 @@ redis_connect_error redis_connect_error::of(const redis_answer& got) {
   return result;
 }
 
-failure explain(const redis_answer& got, bool is_write) {
+backend::failure explain(const redis_answer& got, bool is_write) {
   if (got.is_lost())
     return {got.sent && is_write ? ec::unknown_outcome : ec::unavailable,
             ec::none, "Redis: " + got.message};
@@ -82,7 +82,7 @@ failure explain(const redis_answer& got, bool is_write) {
           "Redis: " + with_advice(got)};
 }
 
-failure explain_error(std::string_view error) {
+backend::failure explain_error(std::string_view error) {
   if (error == "SEALED")
     return {ec::store_failed, ec::none, sealed_text};
   return explain(redis_refusal(error), false);

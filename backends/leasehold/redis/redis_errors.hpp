@@ -53,10 +53,10 @@ struct redis_connect_error : std::runtime_error {
   bool is_cluster_down = false;
 };
 
-failure explain(const redis_answer& got, bool is_write);
+backend::failure explain(const redis_answer& got, bool is_write);
 
 /// As `explain`, for an error that a script has caught and returned as text.
-failure explain_error(std::string_view error);
+backend::failure explain_error(std::string_view error);
 
 /// Whether the error says that the keys are being migrated to another node of a
 /// cluster.

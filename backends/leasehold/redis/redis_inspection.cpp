@@ -12,11 +12,12 @@ namespace {
 /// Checks that enough replicas confirm a write, by deleting a lease that does
 /// not exist. The store answers `fenced`, but only after the replicas have
 /// confirmed the call, so that answer counts as success.
-failure check_confirmation(backend::store& session) {
+backend::failure check_confirmation(backend::store& session) {
   auto op = operation::forget(token_access::make("-", "-", 1, 0));
   auto got = session.execute({&op, 1}).front();
-  return got.code == ec::fenced ? failure{}
-                                : failure{got.code, got.also, got.detail};
+  return got.code == ec::fenced
+           ? backend::failure{}
+           : backend::failure{got.code, got.also, got.detail};
 }
 
 /// Checks a server that may become the primary. Returns a description of its
@@ -44,8 +45,9 @@ std::string risk_at(const redis_group_ptr& group,
 
 } // namespace
 
-failure inspect_redis(const redis_group_ptr& group,
-                      const std::function<backend::store_ptr()>& open) try {
+backend::failure
+inspect_redis(const redis_group_ptr& group,
+              const std::function<backend::store_ptr()>& open) try {
   if (group->settings.replicas > 0)
     if (auto why = check_confirmation(*open()); !why.ok())
       return why;

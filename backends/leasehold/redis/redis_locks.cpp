@@ -165,7 +165,7 @@ source_parts redis_locks(const redis_options& options,
     return std::make_unique<redis_lock_store>(group, prefix);
   };
   // There is nothing to create.
-  return lock_source(options, open, [] { return failure{}; }, {});
+  return lock_source(options, open, [] { return backend::failure{}; }, {});
 }
 
 } // namespace leasehold::internal

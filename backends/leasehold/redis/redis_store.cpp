@@ -25,9 +25,9 @@ constexpr chunk_limits limits{256, std::size_t{1024} * 1024,
                               std::size_t{64} * 1024};
 
 /// Why a record cannot be used; `found` is the type of its key, or "damaged".
-failure explain_record(const redis_keys& keys, std::string_view key,
-                       std::string_view found) {
-  failure result{ec::store_failed, ec::not_a_store, "Redis: "};
+backend::failure explain_record(const redis_keys& keys, std::string_view key,
+                                std::string_view found) {
+  backend::failure result{ec::store_failed, ec::not_a_store, "Redis: "};
   if (found != "damaged")
     result.detail += "key " + printable(key) + " holds a " + std::string{found}
                      + " of another program; rename or delete it";
@@ -84,7 +84,7 @@ public:
       if (results[i].ok())
         all.push_back(i);
     }
-    if (auto why = all.empty() ? failure{} : begin(); !why.ok()) {
+    if (auto why = all.empty() ? backend::failure{} : begin(); !why.ok()) {
       for (auto i : all)
         results[i] = result_of(why);
       return results;
@@ -150,7 +150,7 @@ private:
 
   /// Starts the time limit of a call. The first call also connects, because the
   /// names of the keys depend on whether the server is a cluster.
-  failure begin() {
+  backend::failure begin() {
     deadline_ = call_deadline{limit_clock::now() + timeout()};
     if (knows_keys_)
       return {};

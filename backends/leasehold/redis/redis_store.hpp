@@ -89,8 +89,8 @@ std::unique_ptr<backend::listener>
 make_redis_listener(const redis_options& options, backend::on_freed tell);
 
 /// See `store_source::inspect`.
-failure inspect_redis(const redis_group_ptr& group,
-                      const std::function<backend::store_ptr()>& open);
+backend::failure inspect_redis(const redis_group_ptr& group,
+                               const std::function<backend::store_ptr()>& open);
 
 source_parts redis_locks(const redis_options& options,
                          const lock_layout& names);

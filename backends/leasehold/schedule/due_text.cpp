@@ -49,20 +49,22 @@ cctz::time_zone zone_of(const fleet::schedule& times) {
     .value_or(cctz::utc_time_zone());
 }
 
-std::variant<std::int64_t, std::string>
-due_on_day(const std::string& text, std::int64_t midnight_us,
-           const fleet::schedule& times) {
+fallible<std::int64_t> due_on_day(const std::string& text,
+                                  std::int64_t midnight_us,
+                                  const fleet::schedule& times) {
   auto zone = zone_of(times);
   cctz::civil_day day{cctz::civil_second{} + midnight_us / 1'000'000};
   auto first_us = times.next(epoch_us_of(cctz::convert(day, zone)) - 1);
   auto end_us = epoch_us_of(cctz::convert(day + 1, zone));
   auto title = "the schedule " + printable(times.text()) + " has ";
   if (first_us >= end_us)
-    return title + "no due time on " + text
-           + name_neighbours(times, end_us - 1);
+    return fail_with(ec::invalid_argument,
+                     title + "no due time on " + text
+                       + name_neighbours(times, end_us - 1));
   if (times.next(first_us) < end_us)
-    return title + "several due times on " + text + "; name one, such as "
-           + due_text(first_us);
+    return fail_with(ec::invalid_argument, title + "several due times on "
+                                             + text + "; name one, such as "
+                                             + due_text(first_us));
   return first_us;
 }
 
@@ -85,8 +87,8 @@ std::int64_t parse_date(std::string_view text) {
   return read_time("%Y-%m-%d", std::string{text});
 }
 
-std::variant<std::int64_t, std::string>
-parse_due(std::string_view text, const fleet::schedule* times) {
+fallible<std::int64_t> parse_due(std::string_view text,
+                                 const fleet::schedule* times) {
   auto words = to_upper(text);
   words.erase(0, words.find_first_not_of(" \t"));
   if (auto day_us = parse_date(words)) {
@@ -96,21 +98,25 @@ parse_due(std::string_view text, const fleet::schedule* times) {
   }
   auto time_us = read_time_of_day(words);
   if (time_us == 0)
-    return printable(text)
-           + " is not a time; write 2027-03-01, or 2027-03-01T02:00:00Z";
+    return fail_with(
+      ec::invalid_argument,
+      printable(text)
+        + " is not a time; write 2027-03-01, or 2027-03-01T02:00:00Z");
   if (times != nullptr && times->latest(time_us) != time_us)
-    return due_text(time_us) + " is no due time of the schedule "
-           + printable(times->text()) + name_neighbours(*times, time_us);
+    return fail_with(ec::invalid_argument,
+                     due_text(time_us) + " is no due time of the schedule "
+                       + printable(times->text())
+                       + name_neighbours(*times, time_us));
   return time_us;
 }
 
-std::variant<std::int64_t, std::string> parse_past_due(std::string_view text,
-                                                       std::int64_t now_us) {
+fallible<std::int64_t> parse_past_due(std::string_view text,
+                                      std::int64_t now_us) {
   auto got = parse_due(text);
   // Today's date is up to 14 hours ahead of UTC.
-  if (auto* due_us = std::get_if<std::int64_t>(&got);
-      due_us != nullptr && duration{*due_us - now_us} > std::chrono::hours{14})
-    return due_text(*due_us) + " lies ahead; name a time that has come";
+  if (got && duration{*got - now_us} > std::chrono::hours{14})
+    return fail_with(ec::invalid_argument,
+                     due_text(*got) + " lies ahead; name a time that has come");
   return got;
 }
 

@@ -3,12 +3,12 @@
 // Formats and parses due times, the times at which a schedule calls for a run.
 #pragma once
 
+#include "leasehold/failure.hpp"
 #include "leasehold/schedule.hpp"
 
 #include <cstdint>
 #include <string>
 #include <string_view>
-#include <variant>
 
 namespace leasehold::internal {
 
@@ -30,14 +30,14 @@ std::int64_t parse_date(std::string_view text);
 /// seconds or minutes may be left out. Without an offset, the time is in this
 /// machine's zone. With `times`, it must be a due time of that schedule, and a
 /// date alone means the due time on that day. Without `times`, a date means
-/// midnight in UTC. Returns the time, or an error message.
-std::variant<std::int64_t, std::string>
-parse_due(std::string_view text, const fleet::schedule* times = nullptr);
+/// midnight in UTC.
+fallible<std::int64_t> parse_due(std::string_view text,
+                                 const fleet::schedule* times = nullptr);
 
 /// As `parse_due` without a schedule, for the time that a run is for. It also
 /// refuses a time that has not come anywhere on earth at `now_us`.
-std::variant<std::int64_t, std::string> parse_past_due(std::string_view text,
-                                                       std::int64_t now_us);
+fallible<std::int64_t> parse_past_due(std::string_view text,
+                                      std::int64_t now_us);
 
 /// The date of a time in the zone of a schedule, as midnight in UTC.
 std::int64_t date_in(const fleet::schedule& times, std::int64_t time_us);

@@ -23,16 +23,16 @@ bool names_zone(std::string_view cron) {
          || cron.starts_with("TZ=");
 }
 
-std::expected<period, std::string> period_of_cron(std::string_view cron,
-                                                  std::int64_t now_us) {
+fallible<period> period_of_cron(std::string_view cron, std::int64_t now_us) {
   auto parsed = fleet::schedule::parse(cron);
   if (auto* why = std::get_if<std::string>(&parsed))
-    return std::unexpected{"cannot be used: " + *why};
+    return fail_with(ec::invalid_argument, "cannot be used: " + *why);
   if (!std::ranges::all_of(split_list(cron, ';'), names_zone))
-    return std::unexpected{
+    return fail_with(
+      ec::invalid_argument,
       printable(cron)
-      + " has no time zone; begin each expression with the zone of whatever "
-        "starts the job, as in CRON_TZ=UTC or CRON_TZ=Europe/Berlin"};
+        + " has no time zone; begin each expression with the zone of whatever "
+          "starts the job, as in CRON_TZ=UTC or CRON_TZ=Europe/Berlin");
   const auto& times = std::get<fleet::schedule>(parsed);
   const duration begin{times.latest(now_us)};
   return period_from(begin, duration{times.next(now_us)} - begin);
@@ -40,8 +40,7 @@ std::expected<period, std::string> period_of_cron(std::string_view cron,
 
 } // namespace
 
-std::expected<period, std::string> period_at(std::string_view every,
-                                             std::int64_t now_us) {
+fallible<period> period_at(std::string_view every, std::int64_t now_us) {
   using std::chrono::days;
   using std::chrono::floor;
   using std::chrono::hours;
@@ -56,10 +55,11 @@ std::expected<period, std::string> period_at(std::string_view every,
   if (every.find_first_of("@*=") != every.npos
       || std::ranges::count(every, ' ') >= 4)
     return period_of_cron(every, now_us);
-  return std::unexpected{
+  return fail_with(
+    ec::invalid_argument,
     printable(every)
-    + " is no period; write hour, day, or a cron expression with its zone, "
-      "such as \"CRON_TZ=UTC */15 * * * *\" or \"CRON_TZ=UTC @weekly\""};
+      + " is no period; write hour, day, or a cron expression with its zone, "
+        "such as \"CRON_TZ=UTC */15 * * * *\" or \"CRON_TZ=UTC @weekly\"");
 }
 
 } // namespace leasehold::internal

@@ -4,10 +4,9 @@
 #pragma once
 
 #include "leasehold/duration.hpp"
+#include "leasehold/failure.hpp"
 
 #include <cstdint>
-#include <expected>
-#include <string>
 #include <string_view>
 
 namespace leasehold::internal {
@@ -25,9 +24,8 @@ struct period {
 };
 
 /// The period in which `now_us` lies. `every` is "hour" or "day", both in this
-/// machine's zone, or a cron expression that names its zone. An error continues
-/// a sentence that begins with the name of the option.
-std::expected<period, std::string> period_at(std::string_view every,
-                                             std::int64_t now_us);
+/// machine's zone, or a cron expression that names its zone. A failure
+/// continues a sentence that begins with the name of the option.
+fallible<period> period_at(std::string_view every, std::int64_t now_us);
 
 } // namespace leasehold::internal

@@ -8,7 +8,8 @@
 namespace leasehold::internal {
 
 /// Compares a session's database with the schema. A brief check may be cheaper.
-using session_check = std::function<failure(backend::store&, bool is_brief)>;
+using session_check
+  = std::function<backend::failure(backend::store&, bool is_brief)>;
 
 /// Returns `parts` with checks that call `check` on a session from
 /// `parts.open`. That session is kept after a timeout, so that a slow login

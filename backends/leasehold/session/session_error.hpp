@@ -15,7 +15,7 @@ struct session_error : std::runtime_error {
     // nop
   }
 
-  explicit session_error(const failure& why)
+  explicit session_error(const backend::failure& why)
     : session_error(why.code, why.also, why.detail) {
     // nop
   }

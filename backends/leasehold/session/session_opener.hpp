@@ -72,8 +72,8 @@ public:
   /// for use. Returns why there is none: the `session_error` of `open`, or
   /// else `unavailable`. Ends at once in a pause.
   template <class Start>
-  failure connect(std::unique_ptr<Session>& to, limit_clock::time_point end,
-                  Start start) {
+  backend::failure connect(std::unique_ptr<Session>& to,
+                           limit_clock::time_point end, Start start) {
     auto is_old = is_under_way();
     auto problem = connect_once(to, end, start);
     // A session that an earlier call asked for may have ended since.
@@ -122,16 +122,16 @@ private:
     std::unique_ptr<Session> session;
     /// The newest attempt has failed, or an older one for a lasting reason.
     bool is_refused = false;
-    failure problem;
+    backend::failure problem;
   };
 
-  static failure outage(std::string why) {
+  static backend::failure outage(std::string why) {
     return {ec::unavailable, ec::none, std::move(why)};
   }
 
   /// Such a refusal counts however old its attempt is. A pooler may queue each
   /// login for longer than a call lasts, before it refuses it.
-  static bool is_mistake(const failure& problem) {
+  static bool is_mistake(const backend::failure& problem) {
     return problem.also == ec::config_invalid;
   }
 
@@ -146,9 +146,9 @@ private:
   }
 
   template <class Start>
-  failure connect_once(std::unique_ptr<Session>& to,
-                       limit_clock::time_point end, Start& start) {
-    failure problem;
+  backend::failure connect_once(std::unique_ptr<Session>& to,
+                                limit_clock::time_point end, Start& start) {
+    backend::failure problem;
     to = open(end, problem);
     if (!to)
       return problem;
@@ -164,7 +164,8 @@ private:
   }
 
   /// Returns a session, or nothing and why.
-  std::unique_ptr<Session> open(limit_clock::time_point end, failure& problem) {
+  std::unique_ptr<Session> open(limit_clock::time_point end,
+                                backend::failure& problem) {
     std::unique_lock guard{state_->mtx};
     // Of an attempt that an earlier call began: the server may be back.
     state_->is_refused = state_->is_refused && is_mistake(state_->problem);
@@ -237,7 +238,7 @@ private:
     return std::min(last + delay, begun_ + longest_login_silence);
   }
 
-  void rest(failure problem) {
+  void rest(backend::failure problem) {
     pause_ = std::clamp(pause_ * 2, first_pause, longest_pause);
     next_ = limit_clock::now() + pause_;
     last_problem_ = std::move(problem);
@@ -265,7 +266,7 @@ private:
                       int number, int turn,
                       typename std::list<login>::iterator own) {
     std::unique_ptr<Session> made;
-    failure problem;
+    backend::failure problem;
     try {
       made = open({turn, own->stop.get_token(), own->progress});
     } catch (const login_put_off&) {
@@ -312,7 +313,7 @@ private:
   duration pause_{0};
 
   /// Empty unless the last attempt was refused.
-  failure last_problem_;
+  backend::failure last_problem_;
 };
 
 /// Stands at the begin of each call of a connection. An exception, of missing

@@ -29,14 +29,14 @@ struct source_parts {
   std::string display;
   std::string table;
   std::function<backend::store_ptr()> open;
-  std::function<failure()> check_schema = {};
-  std::function<failure()> apply_schema = {};
+  std::function<backend::failure()> check_schema = {};
+  std::function<backend::failure()> apply_schema = {};
   std::vector<std::string> statements = {};
   std::shared_ptr<login_source> login = {};
-  std::function<failure()> inspect = {};
+  std::function<backend::failure()> inspect = {};
   /// A cheaper check. If set, a process uses it at its start instead of
   /// `check_schema`. On success it gives its session to the taker, if any.
-  std::function<failure(const session_taker&)> check_briefly = {};
+  std::function<backend::failure(const session_taker&)> check_briefly = {};
   /// Opens a session for export and import. Null for a URL with layout=locks,
   /// for the memory store, and for a store that is reached through a node
   /// (another leasehold process).

@@ -17,7 +17,6 @@
 
 namespace leasehold::internal {
 
-using backend::failure;
 using backend::list_query;
 using backend::listing;
 using backend::op_kind;
@@ -62,16 +61,6 @@ inline bool has_large_pages(const list_query& query) noexcept {
   return query.with_history && (!query.with_state || query.only_small_states);
 }
 
-/// An outcome, listing or sweep result that reports `why`.
-template <class Result = outcome>
-Result result_of(const failure& why) {
-  Result result;
-  result.code = why.code;
-  result.also = why.also;
-  result.detail = why.detail;
-  return result;
-}
-
 /// Merges `read`, the separate read that fetched a large state, into the
 /// `result` of the acquire or read that had left the state out.
 inline void add_state(op_kind kind, outcome& result, outcome read) {
@@ -110,7 +99,7 @@ inline std::string end_of(const list_query& query) {
 
 /// Why a SQL statement failed, and how to recover.
 struct statement_fault {
-  failure why;
+  backend::failure why;
 
   /// The server asks for the same statement again.
   bool retry = false;

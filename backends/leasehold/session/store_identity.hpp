@@ -21,7 +21,7 @@ struct found_identity {
   std::uint64_t digest = 0;
 
   /// Why there is none. It is ok if the search was not allowed to make one.
-  failure why = {};
+  backend::failure why = {};
 
   /// The store has answered, and is known to have no identity.
   bool is_missing = false;

@@ -76,7 +76,7 @@ private:
 
   /// A lasting refusal of a login that was given up, for the next attempt. A
   /// pooler may queue each login for longer than its limit, and then refuse it.
-  using late_refusal = std::atomic<std::shared_ptr<failure>>;
+  using late_refusal = std::atomic<std::shared_ptr<backend::failure>>;
 
   struct session {
     session(soci_options options, const opening& how,
@@ -94,7 +94,8 @@ private:
           *to = std::make_unique<soci_table>(options);
         } catch (const session_error& e) {
           if (e.also == ec::config_invalid && limit_clock::now() >= end)
-            *late = std::make_shared<failure>(e.code, e.also, e.what());
+            *late
+              = std::make_shared<backend::failure>(e.code, e.also, e.what());
           throw;
         }
       };

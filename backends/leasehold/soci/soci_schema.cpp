@@ -113,7 +113,7 @@ bool create_table(soci_table& x) {
   return x.run(soci_schema(x.dialect, x.options.table).front());
 }
 
-failure change_schema(soci_link& link, bool (*step)(soci_table&)) try {
+backend::failure change_schema(soci_link& link, bool (*step)(soci_table&)) try {
   link.begin_call().run(true, step);
   return {};
 
@@ -153,7 +153,7 @@ void add_missing_promises(const soci_table& x, std::vector<std::string>& to) {
                    "{lock_ms} or {lock_s} in its `setup`");
 }
 
-failure inspect_server(soci_table& x) {
+backend::failure inspect_server(soci_table& x) {
   auto is_whole = true;
   auto why = rehearse(x, [&] { is_whole = x.keeps_full_rows(); }).why;
   auto is_refused = !why.ok() && !is_outage(why.code);
@@ -178,11 +178,12 @@ failure inspect_server(soci_table& x) {
 
 } // namespace
 
-failure check_soci_schema(soci_link& link, const soci_options& options) {
+backend::failure check_soci_schema(soci_link& link,
+                                   const soci_options& options) {
   return report_on(link, options).result();
 }
 
-failure apply_soci_schema(soci_options options) {
+backend::failure apply_soci_schema(soci_options options) {
   options.creates_file = true;
   options.timeout = apply_timeout(options.timeout);
   soci_link link{options};
@@ -202,7 +203,7 @@ failure apply_soci_schema(soci_options options) {
   return why.ok() ? report_on(link, options).result_after_apply() : why;
 }
 
-failure inspect_soci(const soci_options& options) try {
+backend::failure inspect_soci(const soci_options& options) try {
   return soci_link{options}.begin_call().run(false, inspect_server);
 
 } catch (const soci_failure& e) {

@@ -115,7 +115,7 @@ public:
     });
   }
 
-  failure check_schema() {
+  backend::failure check_schema() {
     return check_soci_schema(link_, options_);
   }
 

@@ -210,7 +210,7 @@ outcome batch_store::to_outcome(match&& row, std::int64_t now_us) const {
           .previous = std::move(row.previous)};
 }
 
-void batch_store::fail(const indexes& chunk, const failure& why) {
+void batch_store::fail(const indexes& chunk, const backend::failure& why) {
   for (auto i : chunk)
     results_[i] = result_of(why);
 }

@@ -80,13 +80,13 @@ protected:
   // -- hooks, which a subclass overrides --------------------------------------
 
   /// Runs before tokens are issued or records deleted.
-  virtual failure prepare_counter() {
+  virtual backend::failure prepare_counter() {
     return {};
   }
 
   /// The error for an acquire that is to be granted only if the work is due, if
   /// the table is known to keep no times of past runs.
-  virtual failure without_past_runs() const {
+  virtual backend::failure without_past_runs() const {
     return {};
   }
 
@@ -133,7 +133,7 @@ protected:
 
   /// Drops the connection to a replica, so that the next one may reach the
   /// primary. Returns the error to report.
-  virtual failure leave_replica() = 0;
+  virtual backend::failure leave_replica() = 0;
 
   /// Runs after the last chunk of a call.
   virtual void finish() {
@@ -150,7 +150,8 @@ protected:
   virtual changes list_changes(const change_query& query) = 0;
 
   /// Deletes up to `sweep_page_rows` records after the cursor.
-  virtual failure sweep_page(const sweep_query& query, sweep_progress& progress)
+  virtual backend::failure sweep_page(const sweep_query& query,
+                                      sweep_progress& progress)
     = 0;
 
   // -- helpers that the hooks may call ----------------------------------------
@@ -158,7 +159,7 @@ protected:
   /// Starts the time limit of a call.
   void start_call();
 
-  void fail(const indexes& chunk, const failure& why);
+  void fail(const indexes& chunk, const backend::failure& why);
 
   /// Sets each result to `ec::fenced`, which remains the answer if the
   /// operation matches no record.

@@ -50,7 +50,7 @@ void hide_stale_contact(backend::row& row, std::int64_t now_us) {
     row.details.contact.clear();
 }
 
-failure outdated_table(const table_options& options) {
+backend::failure outdated_table(const table_options& options) {
   return {ec::store_failed, ec::schema_outdated,
           "table " + options.table.plain()
             + " has the format of an earlier version; as its owner, run "
@@ -68,7 +68,7 @@ bool names_later_column(std::string_view message) {
   });
 }
 
-failure shared_table(const table_options& options) {
+backend::failure shared_table(const table_options& options) {
   return {ec::store_failed, ec::schema_outdated,
           "table " + options.table.plain()
             + " has format version 1, so it keeps no due times, contacts, "

@@ -45,14 +45,14 @@ release_reason reason_from_store(std::string_view name);
 void hide_stale_contact(backend::row& row, std::int64_t now_us);
 
 /// The error for a table of an earlier format version, with the remedy.
-failure outdated_table(const table_options& options);
+backend::failure outdated_table(const table_options& options);
 
 /// Whether a server's error `message` about a missing column shows such a
 /// table.
 bool names_later_column(std::string_view message);
 
 /// The error for a call that worklease's table cannot serve, with the remedy.
-failure shared_table(const table_options& options);
+backend::failure shared_table(const table_options& options);
 
 /// The statements of a lease store.
 sql_text lease_sql(dialect kind, const table_options& options);

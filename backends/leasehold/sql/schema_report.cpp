@@ -53,7 +53,8 @@ void schema_report::compare_details(dialect kind, const found_columns& found,
     outdated_.code = ec::none;
 }
 
-failure schema_report::not_upgraded(const failure& why) const {
+backend::failure
+schema_report::not_upgraded(const backend::failure& why) const {
   return {why.code, is_outage(why.code) ? why.also : ec::schema_outdated,
           "table " + options_.table.plain()
             + " keeps the format of an earlier version: " + why.detail};
@@ -88,12 +89,12 @@ void schema_report::add_implausible_token(std::string_view number) {
     + ", which is close to the maximum; correct it if it was set by accident");
 }
 
-void schema_report::abort(failure why) {
+void schema_report::abort(backend::failure why) {
   if (aborted_.ok())
     aborted_ = std::move(why);
 }
 
-failure schema_report::summary() const {
+backend::failure schema_report::summary() const {
   if (!aborted_.ok())
     return aborted_;
   if (lines_.empty())
@@ -102,7 +103,7 @@ failure schema_report::summary() const {
           join(lines_, "\n"), heals_ && outdated_.ok()};
 }
 
-failure schema_report::result() const {
+backend::failure schema_report::result() const {
   auto why = summary();
   if (differs_ && aborted_.ok())
     why.detail += (lines_.size() == 1 ? "; run " : "\nrun ")
@@ -110,14 +111,14 @@ failure schema_report::result() const {
   return why;
 }
 
-failure schema_report::result_before_apply() const {
+backend::failure schema_report::result_before_apply() const {
   auto why = result();
   if (why.heals)
     log_token_jump();
   return why;
 }
 
-failure schema_report::result_after_apply() const {
+backend::failure schema_report::result_after_apply() const {
   auto why = summary();
   if (differs_ && aborted_.ok()) {
     why.also = ec::not_a_store;

@@ -54,7 +54,7 @@ public:
   }
 
   /// The error when the `additions` could not be made.
-  failure not_upgraded(const failure& why) const;
+  backend::failure not_upgraded(const backend::failure& why) const;
 
   /// Adds a problem. `heals` says that the store works anyway, and repairs the
   /// problem by itself.
@@ -73,29 +73,29 @@ public:
 
   /// Notes that the check itself failed. The first such failure is the whole
   /// result.
-  void abort(failure why);
+  void abort(backend::failure why);
 
   bool is_clean() const noexcept {
     return lines_.empty() && aborted_.ok();
   }
 
   /// One line per problem, and the advice to apply the schema if that may help.
-  failure result() const;
+  backend::failure result() const;
 
   /// As `result`, and logs the jump that a counter which is behind will make.
-  failure result_before_apply() const;
+  backend::failure result_before_apply() const;
 
   /// As `result`, for a check just after the schema was applied. It advises
   /// altering the table or choosing another, instead of applying the schema.
-  failure result_after_apply() const;
+  backend::failure result_after_apply() const;
 
 private:
-  failure summary() const;
+  backend::failure summary() const;
 
   const table_options& options_;
   std::vector<std::string> lines_;
-  failure aborted_;
-  failure outdated_;
+  backend::failure aborted_;
+  backend::failure outdated_;
   std::vector<std::string> additions_;
   bool differs_ = false;
   bool heals_ = true;

@@ -28,9 +28,9 @@ std::string_view last_part(std::string_view text) {
   return text.substr(0, text.find('\n'));
 }
 
-failure classify(int code, std::string_view message, bool in_commit,
-                 const sqlite_options& options) {
-  failure result{ec::store_failed, ec::none, {}};
+backend::failure classify(int code, std::string_view message, bool in_commit,
+                          const sqlite_options& options) {
+  backend::failure result{ec::store_failed, ec::none, {}};
   result.detail = "SQLite: " + std::string{last_part(message)} + " (code "
                   + std::to_string(code) + ", " + options.path + ")";
   switch (code & 0xFF) {
@@ -116,8 +116,8 @@ void first_lines_in_sql(sqlite_api::sqlite3_context* call, int,
 
 } // namespace
 
-failure explain_fault(const std::exception& e, const sqlite_options& options,
-                      bool in_commit) {
+backend::failure explain_fault(const std::exception& e,
+                               const sqlite_options& options, bool in_commit) {
   if (auto* ours = dynamic_cast<const session_error*>(&e);
       ours != nullptr && ours->code == ec::store_failed)
     return {ours->code, ours->also, std::string{"SQLite: "} + ours->what()};

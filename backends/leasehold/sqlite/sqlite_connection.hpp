@@ -16,8 +16,9 @@ namespace leasehold::internal {
 
 /// Converts an exception into a `failure` with an error code and advice.
 /// `in_commit` says that a commit threw it, so the write may have succeeded.
-failure explain_fault(const std::exception& e, const sqlite_options& options,
-                      bool in_commit = false);
+backend::failure explain_fault(const std::exception& e,
+                               const sqlite_options& options,
+                               bool in_commit = false);
 
 /// Whether the error says that the disk is full or a value too large, so that a
 /// smaller write might have succeeded.

@@ -20,8 +20,8 @@ public:
 
   /// Runs `body`, which may throw, in a transaction.
   template <class Body>
-  failure run(bool writes, limit_clock::time_point end, Body body,
-              bool create = false) {
+  backend::failure run(bool writes, limit_clock::time_point end, Body body,
+                       bool create = false) {
     auto in_commit = false;
     try {
       if (!connection_ || !connection_->is_current())

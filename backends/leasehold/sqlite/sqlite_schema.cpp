@@ -77,7 +77,8 @@ bool has_routines(soci::session& sql, const table_name& table) {
 /// Creates the views and triggers through which users checkpoint in their own
 /// transactions. A failure is only a warning, because a table of the user may
 /// have one of their names.
-failure create_routines(soci::session& sql, const sqlite_options& options) {
+backend::failure create_routines(soci::session& sql,
+                                 const sqlite_options& options) {
   try {
     auto text = schema_sql(dialect::sqlite, options.table);
     for (auto& stmt : text.render_all("drop_routines"))
@@ -92,7 +93,7 @@ failure create_routines(soci::session& sql, const sqlite_options& options) {
 
 } // namespace
 
-failure check_sqlite_schema(const sqlite_options& options) {
+backend::failure check_sqlite_schema(const sqlite_options& options) {
   try {
     auto connection = std::make_unique<sqlite_connection>(
       options, false, limit_clock::now() + options.timeout);
@@ -105,8 +106,8 @@ failure check_sqlite_schema(const sqlite_options& options) {
   }
 }
 
-failure apply_sqlite_schema(const sqlite_options& options) {
-  failure found;
+backend::failure apply_sqlite_schema(const sqlite_options& options) {
+  backend::failure found;
   std::optional<schema_report> before;
   try {
     sqlite_connection connection{

@@ -82,7 +82,7 @@ private:
   /// Runs `body` on an open connection. An exception becomes a failure, and the
   /// next call reopens the file.
   template <class Body>
-  failure guarded(Body body) {
+  backend::failure guarded(Body body) {
     in_commit_ = false;
     is_out_of_space_ = false;
     if (limit_clock::now() >= end_)

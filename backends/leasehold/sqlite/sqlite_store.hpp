@@ -41,9 +41,9 @@ backend::store_ptr make_sqlite_store(const sqlite_options& options);
 std::unique_ptr<table_transfer>
 make_sqlite_transfer(const sqlite_options& options);
 
-failure check_sqlite_schema(const sqlite_options& options);
+backend::failure check_sqlite_schema(const sqlite_options& options);
 
-failure apply_sqlite_schema(const sqlite_options& options);
+backend::failure apply_sqlite_schema(const sqlite_options& options);
 
 source_parts sqlite_locks(const sqlite_options& options,
                           const lock_layout& names);

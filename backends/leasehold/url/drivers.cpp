@@ -19,7 +19,7 @@ source_parts configure_memory(const std::string& text,
     in.refuse("takes nothing after the colon");
   auto root = std::make_shared<backend::memory_store>(options.clock,
                                                       options.max_state_bytes);
-  auto no_schema = [] { return failure{}; };
+  auto no_schema = [] { return backend::failure{}; };
   return {"memory:", "", [root] { return root->share(); }, no_schema,
           no_schema};
 }
