@@ -83,15 +83,15 @@ bool is_failure(run_ending x) noexcept {
 
 std::vector<run_record> runs_of(const backend::row& record,
                                 std::int64_t now_us) {
-  auto result = internal::lines_of(record, now_us);
+  auto result = internal::entries_of(record, now_us);
   std::erase_if(result, [](const run_record& x) {
     return x.ending == run_ending::scheduled && x.note.detail.empty();
   });
   return result;
 }
 
-std::vector<run_record> internal::lines_of(const backend::row& record,
-                                           std::int64_t now_us) {
+std::vector<run_record> internal::entries_of(const backend::row& record,
+                                             std::int64_t now_us) {
   auto is_held = record.exit == exit_mode::none && record.expires_us >= now_us;
   if (!record.history) {
     if (record.details.reason == release_reason::unused)

@@ -64,8 +64,8 @@ namespace internal {
 /// As `runs_of`, but also returns the history entries that it hides: those with
 /// the ending `scheduled` and no detail text. No work ran for them. An example
 /// is the entry that sets the first scheduled time of a new unit.
-std::vector<run_record> lines_of(const backend::row& record,
-                                 std::int64_t now_us);
+std::vector<run_record> entries_of(const backend::row& record,
+                                   std::int64_t now_us);
 
 } // namespace internal
 

@@ -162,18 +162,19 @@ BOOST_AUTO_TEST_CASE(
 
 // contract 397
 BOOST_AUTO_TEST_CASE(a_service_that_fails_once_a_week_is_never_given_up) {
-  unit_standing x;
-  run_record week{.ending = run_ending::failed,
-                  .seen_us = duration{7 * 24h}.count(),
-                  .note = {.rerun = 1s, .attempt = 1}};
+  internal::standing x;
+  internal::history_entry week{.ending = run_ending::failed,
+                               .seen = internal::store_time{7 * 24h},
+                               .rerun = 1s,
+                               .note = {.attempt = 1}};
   for (int i = 0; i < 3; ++i) {
-    BOOST_TEST(fleet::count_run(x, week));
-    BOOST_TEST(!fleet::judge_failure(x, week.note,
-                                     {.attempts = 2, .quarantine_after = 2}));
+    BOOST_TEST(internal::count_run(x, week));
+    BOOST_TEST(!internal::judge_failure(
+      x, week, {.attempts = 2, .quarantine_after = 2}));
   }
   week.note.is_overdue = true;
-  fleet::count_run(x, week);
-  BOOST_TEST(x.attempts == 2u);
+  internal::count_run(x, week);
+  BOOST_TEST(x.counts.attempts == 2u);
 }
 
 // contract 373

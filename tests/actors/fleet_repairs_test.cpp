@@ -40,7 +40,7 @@ struct night_world : test::failure_world {
   }
 
   backend::row record() {
-    auto query = fleet::past_query("w");
+    auto query = internal::past_query("w");
     query.with_state = true;
     return data.list(query).rows.at(0);
   }

@@ -9,12 +9,10 @@
 namespace ledger_test {
 
 using namespace leasehold;
-using namespace leasehold::fleet;
+using namespace leasehold::internal;
 
-constexpr std::int64_t day_us = 86'400'000'000;
-
-std::int64_t night(std::int64_t number) {
-  return (20'000 + number) * day_us;
+store_time night(std::int64_t number) {
+  return store_time{std::chrono::days{20'000 + number}};
 }
 
 BOOST_AUTO_TEST_SUITE(ledger_suite)
@@ -34,16 +32,16 @@ BOOST_AUTO_TEST_CASE(
   for (unsigned seed = 1; seed <= 20; ++seed) {
     std::mt19937 random{seed};
     auto nights = 10 * seed * seed / 2;
-    std::set<std::int64_t> done;
+    std::set<store_time> done;
     unit_ledger x;
     for (unsigned i = 0; i < nights; ++i) {
-      auto due_us = night(
+      auto due = night(
         random() % 4 == 0 ? static_cast<std::int64_t>(random() % (i + 1)) : i);
-      x.begin(i + 1, {due_us, due_us});
-      done.erase(due_us);
+      x.begin(i + 1, {due, due});
+      done.erase(due);
       if (random() % 4 != 0) {
-        x.succeed(due_us, false);
-        done.insert(due_us);
+        x.succeed(due, false);
+        done.insert(due);
       }
       auto text = encode_ledger(x);
       BOOST_TEST_REQUIRE(text.size() <= backend::max_standing_bytes);
@@ -68,15 +66,15 @@ BOOST_AUTO_TEST_CASE(
 }
 
 // contract 527
-BOOST_AUTO_TEST_CASE(a_full_history_without_a_standing_knows_no_earlier_night) {
-  std::vector<run_record> lines;
+BOOST_AUTO_TEST_CASE(a_full_history_without_a_ledger_knows_no_earlier_night) {
+  std::vector<history_entry> entries;
   for (int i = 1; i <= 10; ++i) {
-    lines.push_back(
+    entries.push_back(
       {.number = i,
        .ending = i == 5 ? run_ending::failed : run_ending::succeeded,
-       .note = {.due_us = night(i)}});
+       .due = night(i)});
     unit_ledger x;
-    add_history(x, lines);
+    add_history(x, entries);
     BOOST_TEST(x.done.contains(night(i)) == (i != 5));
     BOOST_TEST(x.has_forgotten(night(0)) == (i >= 9));
     BOOST_TEST(!x.has_forgotten(night(5)));

@@ -234,8 +234,8 @@ BOOST_AUTO_TEST_CASE(a_lock_that_was_killed_raises_no_alarm) {
   put("crashed", exit_mode::none);
   advance(5min);
   BOOST_TEST(report_of("once").is_lock);
-  BOOST_TEST(!is_trouble(report_of("once").condition));
-  BOOST_TEST(is_trouble(report_of("crashed").condition));
+  BOOST_TEST(!internal::is_trouble(report_of("once").condition));
+  BOOST_TEST(internal::is_trouble(report_of("crashed").condition));
 }
 
 BOOST_AUTO_TEST_CASE(in_a_year_of_sweeps_rows_and_series_level_off) {
@@ -256,7 +256,7 @@ BOOST_AUTO_TEST_CASE(in_a_year_of_sweeps_rows_and_series_level_off) {
     store_skew += 24h;
     sweep({"once-"});
     sizes.emplace_back(data.list({}).rows.size(),
-                       count_by_pool(overview()).size());
+                       internal::count_by_pool(overview()).size());
   }
   BOOST_TEST(done.size() == 365u);
   BOOST_TEST(sizes.back().first == sizes.at(40).first);

@@ -61,7 +61,7 @@ struct fixture : test::fleet_world {
 
   void expect_lost(const std::string& work_id) {
     advance(3min);
-    BOOST_TEST(is_trouble(report_of(work_id).condition));
+    BOOST_TEST(internal::is_trouble(report_of(work_id).condition));
   }
 
   backend::row row_of(const std::string& work_id) {

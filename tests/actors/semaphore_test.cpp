@@ -227,7 +227,7 @@ BOOST_AUTO_TEST_CASE(a_fleet_runs_as_many_units_as_it_has_places) {
   for (std::size_t left = 7; left > 0; --left) {
     advance(12s);
     for (auto& id : next.work_ids)
-      BOOST_TEST(!is_trouble(report_of(id).condition));
+      BOOST_TEST(!internal::is_trouble(report_of(id).condition));
     auto units = at_work();
     BOOST_TEST_REQUIRE(units.size() == std::min<std::size_t>(left, 2));
     BOOST_TEST(jobs.at(units[0]).info.place.work_id().starts_with("db#"));
@@ -278,7 +278,7 @@ BOOST_AUTO_TEST_CASE(a_place_that_has_lapsed_is_no_trouble) {
   caf::anon_send_exit(a, caf::exit_reason::kill);
   advance(1min);
   BOOST_TEST(report_of("db#1").runs.empty());
-  BOOST_TEST(!is_trouble(report_of("db#1").condition));
+  BOOST_TEST(!internal::is_trouble(report_of("db#1").condition));
 }
 
 BOOST_AUTO_TEST_SUITE_END()

@@ -74,7 +74,7 @@ struct fixture {
     if (got.rows.empty())
       return {};
     const fleet::view nobody{};
-    return fleet::unit_judge{nobody}.judge(got.rows.front(), got.now_us);
+    return internal::unit_judge{nobody}.judge(got.rows.front(), got.now_us);
   }
 
   test_kit<> kit;

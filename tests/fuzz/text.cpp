@@ -176,17 +176,18 @@ void stored_runs(std::string_view text) {
   record.state = record.history = record.standing = text;
   fleet::view all{1};
   all.members.push_back({.roster = std::string{text}});
-  for (auto& x : fleet::unit_judge{all}.judge(record, 1).runs)
+  for (auto& x : internal::unit_judge{all}.judge(record, 1).runs)
     HOLDS(internal::encode_note(x.note).size() <= internal::max_note_bytes);
   static const fleet::options pool{.schedule = fleet::schedule{"0 2 * * *"}};
   constexpr std::int64_t now_us = 1'800'000'000'000'000;
-  auto plan = fleet::plan_run(
+  constexpr auto now = internal::to_time(now_us);
+  auto plan = internal::plan_run(
     {pool, "a", {}, duration{1}, {internal::max_duration, 2, 3}, {}},
     {.work_id = "w",
-     .now_us = now_us,
-     .past = fleet::past_of(record, now_us),
+     .now = now,
+     .past = internal::past_of(record, now),
      .state = 1});
-  HOLDS(plan.until_us > now_us
+  HOLDS((!plan.until || plan.until > now)
         && internal::encode_note(plan.note).size() <= internal::max_note_bytes);
   auto alarm = fleet::decode_alarm(record.state);
   HOLDS(fleet::decode_alarm(encode(alarm)) == alarm);
@@ -199,11 +200,11 @@ void stored_runs(std::string_view text) {
 }
 
 void standing(std::string_view text) {
-  auto x = fleet::decode_ledger(text);
-  x.succeed(x.origin.due_us, true);
-  auto stored = fleet::encode_ledger(x);
+  auto x = internal::decode_ledger(text);
+  x.succeed(x.origin.due, true);
+  auto stored = internal::encode_ledger(x);
   HOLDS(stored.size() <= backend::max_standing_bytes);
-  HOLDS(fleet::encode_ledger(fleet::decode_ledger(stored)) == stored);
+  HOLDS(internal::encode_ledger(internal::decode_ledger(stored)) == stored);
 }
 
 void due_time(std::string_view text) {

@@ -172,7 +172,7 @@ private:
     for (auto& x : fleet::to_overview(got, fleet::to_view(got)).units) {
       auto is_missing = x.work_id == "cron" ? now() - cron_ran_ > cron_limit
                                             : covered_ < night_;
-      if (is_missing != is_trouble(x.condition))
+      if (is_missing != internal::is_trouble(x.condition))
         world_.complain("check", x.work_id,
                         "it is " + to_string(x.condition) + " at "
                           + internal::rfc3339(got.now_us) + ", and its night "

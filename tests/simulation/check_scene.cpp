@@ -283,7 +283,7 @@ private:
   /// `id` is empty. The result is empty if it would say OK.
   std::string alarm(const fleet::overview& all, const std::string& id = {}) {
     for (const auto& x : all.units)
-      if (is_trouble(x.condition) && (id.empty() || id == x.work_id))
+      if (internal::is_trouble(x.condition) && (id.empty() || id == x.work_id))
         return internal::printable(x.work_id) + " is " + to_string(x.condition);
     for (const auto& x : all.problems)
       if (id.empty() || id == x.work_id)

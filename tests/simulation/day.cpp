@@ -231,7 +231,7 @@ private:
       auto is_unclaimed = (x.condition == fleet::unit_condition::uncovered
                            || x.condition == fleet::unit_condition::late)
                           && was_away_within(event_cost);
-      if (is_trouble(x.condition))
+      if (internal::is_trouble(x.condition))
         stage_->complain(is_unclaimed ? "unclaimed" : "alert", x.work_id,
                          "it is " + to_string(x.condition));
     }

@@ -226,7 +226,8 @@ private:
     auto id = wanted_.work_ids.at(luck_.below(2));
     // The operator prefers a moment at which the unit is failing or triggered.
     for (auto tries = luck_.between(0, 40); tries > 0; --tries)
-      if (auto x = past_of(id).standing; x.attempts == 0 && !x.is_triggered)
+      if (auto x = past_of(id).standing;
+          x.counts.attempts == 0 && !x.is_triggered)
         pass(500ms);
     mortal_command command{*stage_, members,
                            luck_.chance(0.4) ? luck_.between(1, 14) : 100'000};
@@ -267,14 +268,15 @@ private:
   }
 
   backend::row record_of(const std::string& id) {
-    auto query = fleet::past_query(id);
+    auto query = internal::past_query(id);
     query.with_state = true;
     auto rows = outside().list_now(query).rows;
     return rows.empty() ? backend::row{} : rows.front();
   }
 
-  fleet::unit_past past_of(const std::string& id) {
-    return fleet::past_of(record_of(id), outside().store_time());
+  internal::unit_past past_of(const std::string& id) {
+    return internal::past_of(record_of(id),
+                             internal::to_time(outside().store_time()));
   }
 
   /// Makes the checkpoint say that one more step is done.
@@ -284,24 +286,28 @@ private:
     if (!before.state || before.state->front() == '0' + steps)
       return;
     auto state = *before.state;
-    steps_[{id, past.standing.tried_us}].insert(++state.front() - '0');
+    steps_[{id, internal::to_us(past.standing.due.tried)}].insert(
+      ++state.front() - '0');
     std::ignore
       = fleet::correct_checkpoint(command, {id, before.number, state});
     // If the command was killed, members read its entry once its lease lapses.
     auto now = record_of(id);
-    auto after = fleet::past_of(
-      now, std::max(outside().store_time(), now.expires_us + 1));
+    auto after = internal::past_of(
+      now,
+      internal::to_time(std::max(outside().store_time(), now.expires_us + 1)));
     // The checks below apply only if no member has acquired the unit meanwhile.
     if (internal::operator_in(now.holder_id)
         && now.previous_holder_id == before.holder_id && past.last && after.last
         && after.last->number == past.last->number
         && after.last->ending == past.last->ending
         && before.exit != exit_mode::none) {
-      fleet::note_progress(past.standing, fleet::state_digest(before.state));
-      fleet::note_progress(after.standing, fleet::state_digest(now.state));
+      internal::note_progress(past.standing,
+                              internal::state_digest(before.state));
+      internal::note_progress(after.standing,
+                              internal::state_digest(now.state));
       // Compare the counts as they are stored, where durations are rounded.
-      auto was = internal::encode_note({.standing = past.standing});
-      auto is = internal::encode_note({.standing = after.standing});
+      auto was = internal::encode_note({.standing = to_public(past.standing)});
+      auto is = internal::encode_note({.standing = to_public(after.standing)});
       if (is != was
           || now.details.success_ended_us != before.details.success_ended_us)
         stage_->complain("correction", id,
@@ -315,7 +321,7 @@ private:
       outside().store_time() - luck_.between(0, 3) * day_us);
     auto discards = luck_.chance(0.3);
     triggered_[id] |= discards;
-    auto before = past_of(id).standing;
+    auto before = to_public(past_of(id).standing);
     auto got = fleet::trigger(command,
                               {.work_id = id,
                                .wait = luck_.chance(0.5),
@@ -333,8 +339,8 @@ private:
         before.has_given_up && before.missed_us > due_us
         && now.number == got->number && now.previous_exit != exit_mode::finished
         && !done_.contains({id, before.missed_us})
-        && past_of(id).standing.missed_us != 0
-        && !past_of(id).standing.has_given_up)
+        && past_of(id).standing.due.missed
+        && !past_of(id).standing.counts.has_given_up)
       stage_->complain("success", id,
                        "another night hides the failure of "
                          + internal::rfc3339(before.missed_us));
@@ -520,7 +526,8 @@ private:
     auto note = internal::decode_note(op.note);
     if (internal::operator_in(op.holder_id))
       return audit_operator(op, note);
-    if (fleet::is_for_named_time(note) && !internal::is_mark(note.ending))
+    if (note.due_us != 0 && note.next_us == 0
+        && !internal::is_mark(note.ending))
       after_named_run_.insert(op.work_id);
     if (op.kind == backend::op_kind::checkpoint && !op.state)
       clearers_.insert(op.number);
@@ -571,7 +578,9 @@ private:
       cancelled_.emplace(op.work_id, note.due_us);
       settled_.emplace(op.work_id, note.due_us / day_us);
     } else if (op.kind == backend::op_kind::checkpoint && op.state) {
-      failed_[{op.work_id, past_of(op.work_id).standing.tried_us}].stored
+      failed_[{op.work_id,
+               internal::to_us(past_of(op.work_id).standing.due.tried)}]
+        .stored
         = op.state->front() - '0';
     }
   }

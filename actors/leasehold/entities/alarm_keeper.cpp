@@ -279,7 +279,7 @@ void alarm_keeper::on_read(const backend::outcome& got) {
     // have deleted that record.
     if (checked_.expired()
         && fleet::marker_in(marker_.work_id()).at_us
-             < now_us - fleet::alarm_lateness.count())
+             < now_us - alarm_lateness.count())
       retire_marker();
   }
   auto& x = plan_.exact();

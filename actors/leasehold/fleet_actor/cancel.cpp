@@ -10,42 +10,13 @@
 #include "leasehold/fleet/view_reading.hpp"
 #include "leasehold/fleet_actor/session.hpp"
 #include "leasehold/unit/judge.hpp"
-#include "leasehold/unit/past.hpp"
+#include "leasehold/unit/repairs.hpp"
 
 namespace leasehold::fleet {
 
 namespace {
 
 constexpr duration cancel_wish_life = std::chrono::seconds{10};
-
-/// Whether a run is under way, or is to be continued or retried.
-bool has_open_run(const unit_past& past) {
-  auto& x = past.standing;
-  return past.last
-         && (past.last->ended_us == 0 || awaits_attempt(x)
-             || owes_tried_time(x));
-}
-
-unit_standing without_open_run(const unit_past& past) {
-  auto x = past.standing;
-  if (owes_tried_time(x)) {
-    auto& last = past.last->note;
-    if (last.due_us == x.tried_us && last.next_us != 0)
-      settle_missed(x, last.due_us, last.next_us);
-    else
-      // To move the schedule past the cancelled time, the next scheduled time
-      // is needed, which only a pool knows. So just record this time as missed,
-      // and let the pool move on.
-      x.covered_us = x.missed_us = x.tried_us;
-  }
-  if (!x.is_quarantined)
-    clear_failures(x);
-  clear_attempts(x);
-  x.is_triggered = false;
-  x.state = 0;
-  x.pause = {};
-  return x;
-}
 
 class cancel_call {
 public:
@@ -79,17 +50,18 @@ private:
   void check_unit() {
     auto all = to_view(steps_.list(view_query()));
     auto record = read();
-    auto past = past_of(record, steps_.now_us());
-    const auto* who = member_for(all, unit_judge{all}, record.work_id, &record);
+    auto past = internal::past_of(record, steps_.now());
+    const auto* who
+      = internal::unit_judge{all}.member_for(record.work_id, &record);
     // `rests` says whether the unit would stay idle after the cancellation,
     // because it has a schedule or runs only when triggered. If its pool is not
     // running, the history tells: pools store a `rerun` delay with each run of
     // all other units.
     auto rests = who != nullptr
                    ? who->next_us != 0 || who->only_triggered
-                   : past.standing.owed_us != 0
+                   : past.standing.due.owed
                        || (past.last && past.last->note.attempt != 0
-                           && past.last->note.rerun.count() == 0);
+                           && !past.last->rerun);
     if (!rests)
       reject(title_
              + " has no schedule, so nothing would keep it from starting "
@@ -98,22 +70,24 @@ private:
   }
 
   cancel_report give_up() {
-    std::optional<std::int64_t> tried_us;
+    // Whether an open run was found, and its due time.
+    auto was_open = false;
+    std::optional<internal::store_time> tried;
     cancel_report report;
     for (auto end_us = steps_.now_us() + request_.timeout.count();;
          steps_.rest()) {
       auto record = read();
-      auto past = past_of(record, steps_.now_us());
+      auto past = internal::past_of(record, steps_.now());
       auto is_taken = is_held(record, steps_.now_us());
       auto is_open = has_open_run(past);
       // Cancel nothing if no run is open any more, or if the open run is for
       // another due time than the one that was found first.
-      if (is_open ? past.standing.tried_us
-                      != tried_us.value_or(past.standing.tried_us)
-                  : !is_taken || tried_us)
+      if (was_open && (!is_open || past.standing.due.tried != tried))
         return {};
-      if (is_open)
-        tried_us = past.standing.tried_us;
+      if (!is_open && !is_taken)
+        return {};
+      was_open = is_open;
+      tried = past.standing.due.tried;
       if (!is_taken && write_history_mark(record, past, report))
         return report;
       if (steps_.now_us() >= end_us)
@@ -123,7 +97,7 @@ private:
             + " within " + internal::format_duration(request_.timeout)
             + ", so nothing is cancelled; cancel it again with a longer wait"};
       if (is_taken && is_open) {
-        if (past.last->ended_us == 0)
+        if (!past.last->ended)
           report.holder_id = past.last->holder_id;
         ask_to_stop(record);
       }
@@ -139,20 +113,23 @@ private:
                    "the run may be stopped all the same, and then resumes");
   }
 
-  bool write_history_mark(const backend::row& record, const unit_past& past,
+  bool write_history_mark(const backend::row& record,
+                          const internal::unit_past& past,
                           cancel_report& report) {
     auto lease = steps_.borrow(record, by_);
     if (!lease)
       return false;
     report.is_changed = true;
-    report.due_us = owes_tried_time(past.standing) ? past.standing.tried_us
-                                                   : past.last->note.due_us;
+    const auto& known = past.standing.due;
+    report.due_us
+      = internal::to_us(owes_tried_time(known) ? known.tried : past.last->due);
     steps_.warn_on_failure("it may be cancelled all the same: see its history");
-    steps_.write_history_mark(*lease, {.ending = run_ending::cancelled,
-                                       .by = by_,
-                                       .reason = request_.reason,
-                                       .due_us = report.due_us,
-                                       .standing = without_open_run(past)});
+    steps_.write_history_mark(
+      *lease, {.ending = run_ending::cancelled,
+               .by = by_,
+               .reason = request_.reason,
+               .due_us = report.due_us,
+               .standing = to_public(standing_after_cancel(past))});
     return true;
   }
 

@@ -92,7 +92,7 @@ blocking::result<std::vector<run_record>>
 read_history(backend::store& store, std::string_view work_id) {
   return attempt([&] {
     check_work_id(work_id);
-    auto got = session{store, {}}.list(past_query(work_id));
+    auto got = session{store, {}}.list(internal::past_query(work_id));
     return got.rows.empty() ? std::vector<run_record>{}
                             : runs_of(got.rows.front(), got.now_us);
   });

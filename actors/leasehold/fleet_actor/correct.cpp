@@ -24,7 +24,7 @@ correction_report replace_state(session steps,
   if (!record || record->number != request.number
       || record->exit == exit_mode::none)
     refuse_as_changed(request);
-  auto now_us = steps.now_us();
+  auto now = steps.now();
   run_note note{.ending = run_ending::corrected,
                 .by = name_or_operator(request.by),
                 .reason = request.reason};
@@ -32,13 +32,13 @@ correction_report replace_state(session steps,
   if (!lease)
     refuse_as_changed(request);
   record->state_bytes = request.state.size();
-  auto past = past_of(*record, now_us);
+  auto past = internal::past_of(*record, now);
   // Compare with the old checkpoint now, or the new one would count as progress
   // that the last run has made.
-  note_progress(past.standing, state_digest(lease->found.state));
-  if (past.standing != unit_standing{})
-    note.standing = past.standing;
-  note.due_us = past.due_of_state();
+  note_progress(past.standing, internal::state_digest(lease->found.state));
+  if (past.standing != internal::standing{})
+    note.standing = to_public(past.standing);
+  note.due_us = internal::to_us(past.due_of_state());
   auto got = steps.apply(
     backend::operation::checkpoint(lease->tok, writer_ttl, request.state));
   if (!got.ok() && got.code != ec::unknown_outcome)
@@ -48,7 +48,7 @@ correction_report replace_state(session steps,
   steps.or_throw(got);
   steps.write_history_mark(*lease, note);
   return {lease->tok.number(), note.due_us,
-          past.last && past.last->note.is_afresh && past.unfinished_us == 0};
+          past.last && past.last->note.is_afresh && !past.unfinished_since};
 }
 
 } // namespace

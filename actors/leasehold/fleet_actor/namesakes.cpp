@@ -13,7 +13,7 @@ blocking::result<namesakes> read_namesakes(backend::store& store,
   return attempt([&] {
     session steps{store, {}};
     auto all = to_view(steps.list(view_query()));
-    const unit_judge judge{all};
+    const internal::unit_judge judge{all};
     namesakes result;
     auto add = [&](const std::string& id) {
       if (id == name)

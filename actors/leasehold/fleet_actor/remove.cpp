@@ -25,7 +25,7 @@ public:
   std::vector<removed_unit> run() {
     check_request();
     auto all = to_view(steps_.list(view_query()));
-    unit_judge judge{all};
+    internal::unit_judge judge{all};
     std::set named(request_.work_ids.begin(), request_.work_ids.end());
     auto ids = named;
     if (!request_.prefix.empty() || !request_.pool.empty())
@@ -34,10 +34,9 @@ public:
     std::vector<removed_unit> result;
     std::size_t listed = 0;
     steps_.each_past({ids.begin(), ids.end()}, [&](auto& id, auto* record) {
-      auto found
-        = record != nullptr
-            ? list_status_of(internal::lines_of(*record, steps_.now_us()))
-            : list_status{};
+      auto found = record != nullptr
+                     ? internal::list_status_of(*record, steps_.now())
+                     : internal::list_status{};
       if (!named.contains(id) && !is_selected(record, found))
         return;
       const auto* lister = lister_of(id, record, found, all, judge);
@@ -74,8 +73,8 @@ private:
   }
 
   const member* lister_of(const std::string& id, const backend::row* record,
-                          const list_status& found, const view& all,
-                          const unit_judge& judge) const {
+                          const internal::list_status& found, const view& all,
+                          const internal::unit_judge& judge) const {
     if (auto pos = judge.named().find(id); pos != judge.named().end())
       return pos->second;
     if (record == nullptr || !judge.may_be_run(id))
@@ -91,17 +90,20 @@ private:
     if (pos == all.members.end() || found.is_removed || !found.is_of_pool)
       return nullptr;
     auto unit = judge.judge(*record, steps_.now_us());
-    return is_trouble(unit.condition) || unit.is_unlisted ? nullptr : &*pos;
+    return internal::is_trouble(unit.condition) || unit.is_unlisted ? nullptr
+                                                                    : &*pos;
   }
 
-  bool is_selected(const backend::row* record, const list_status& found) const {
+  bool is_selected(const backend::row* record,
+                   const internal::list_status& found) const {
     if (record == nullptr || kind_of(*record) == record_kind::place)
       return false;
     return request_.pool.empty() || found.pool == request_.pool;
   }
 
   removed_unit remove(const std::string& id, const backend::row* record,
-                      const list_status& found, const unit_judge& judge) {
+                      const internal::list_status& found,
+                      const internal::unit_judge& judge) {
     if (record == nullptr)
       return {id, ec::invalid_argument,
               "there is no record of " + internal::printable(id)
@@ -110,10 +112,12 @@ private:
       reject("this store keeps no history, and so no removals; forget "
              + internal::printable(id) + " instead");
     auto now_us = steps_.now_us();
-    if (!list_status_needs_update(*record, now_us, true))
+    if (!internal::list_status_needs_update(*record, internal::to_time(now_us),
+                                            true))
       return {id};
     auto holder = internal::operator_holder(by_, record->exit);
-    auto got = steps_.apply(acquire_listed(*record, holder, writer_ttl));
+    auto got
+      = steps_.apply(internal::acquire_listed(*record, holder, writer_ttl));
     if (got.also == ec::retire)
       return {id};
     removed_unit busy{id, ec::lease_held,
@@ -123,13 +127,15 @@ private:
     if (got.code == ec::lease_held)
       return busy;
     std::optional<run_note> mark;
-    if (is_unchanged(*record, steps_.or_throw(got)))
+    if (internal::is_unchanged(*record, steps_.or_throw(got)))
       mark = {.by = by_,
               .reason = request_.reason,
               .pool = found.pool,
               .is_removed = true};
-    steps_.or_throw(steps_.apply(end_grant(*record, holder, got, mark)));
-    if (mark && judge.may_be_run(id) && past_of(*record, now_us).last)
+    steps_.or_throw(
+      steps_.apply(internal::end_grant(*record, holder, got, mark)));
+    if (mark && judge.may_be_run(id)
+        && internal::past_of(*record, internal::to_time(now_us)).last)
       hint_.units[id] = {};
     return mark ? removed_unit{.work_id = id, .is_changed = true} : busy;
   }

@@ -4,46 +4,11 @@
 #include "leasehold/backend/operator_grant.hpp"
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet_actor/session.hpp"
-#include "leasehold/unit/past.hpp"
+#include "leasehold/unit/repairs.hpp"
 
 namespace leasehold::fleet {
 
 namespace {
-
-/// The unit's failure counts and due times after a reset; nothing if a reset
-/// would change nothing.
-std::optional<unit_standing> cleared(const backend::row& record,
-                                     std::int64_t now_us, reset_unit& report) {
-  auto past = past_of(record, now_us);
-  auto& x = past.standing;
-  report.failures = x.failures;
-  auto is_ahead = !x.settled.empty() && x.settled.back().second > now_us;
-  if (x.failures == 0 && !x.has_given_up && past.failed_us == 0 && !is_ahead)
-    return std::nullopt;
-  clear_failure_record(x);
-  if (is_ahead)
-    x.settled.clear();
-  return x;
-}
-
-/// Whether the unit is retired. If a dry run of an earlier version has crashed
-/// since, only its history says so.
-bool shows_retirement(const backend::row& record, std::int64_t now_us) {
-  if (record.exit != exit_mode::none
-      && record.details.reason != release_reason::unused)
-    return record.exit == exit_mode::retired;
-  auto runs = runs_of(record, now_us);
-  return record.exit == exit_mode::retired
-         || (record.details.reason == release_reason::unused
-             && record.previous_exit == exit_mode::retired)
-         || (!runs.empty() && runs.front().ending == run_ending::retired);
-}
-
-/// Whether due times were done while the store's clock was ahead.
-bool has_settled_future(const backend::row& record, std::int64_t now_us) {
-  auto settled = past_of(record, now_us).standing.settled;
-  return !settled.empty() && settled.back().second > now_us;
-}
 
 /// Records the reset in the unit's history, unless the unit is running, or is
 /// retired and stays so.
@@ -65,13 +30,16 @@ void write_reset(session& steps, run_note note, exit_mode found,
   }
   auto tok = internal::token_access::make(id, op.holder_id,
                                           steps.or_throw(got).number, 0);
-  unit_ledger ledger;
-  for (auto& record : steps.list(past_query(id)).rows) {
-    note.standing = cleared(record, steps.now_us(), report);
-    ledger = ledger_of(record, got.previous, steps.now_us());
-    if (has_settled_future(record, steps.now_us()))
-      ledger.done.erase(steps.now_us(), INT64_MAX);
-    if (ends_retirement && shows_retirement(record, steps.now_us())) {
+  internal::unit_ledger ledger;
+  for (auto& record : steps.list(internal::past_query(id)).rows) {
+    auto past = internal::past_of(record, steps.now());
+    report.failures = past.standing.counts.failures;
+    note.standing
+      = standing_after_reset(past, steps.now()).transform(internal::to_public);
+    ledger = internal::ledger_of(record, got.previous, steps.now());
+    if (has_settled_future(past.standing.due, steps.now()))
+      ledger.done.erase({steps.now(), internal::store_time::max()});
+    if (ends_retirement && internal::shows_retirement(record, steps.now())) {
       got.previous.exit = exit_mode::finished;
       note.detail = "it is no longer retired";
     }
@@ -102,15 +70,20 @@ std::vector<reset_unit> reset_each(session steps,
                                "there is no record of "
                                  + internal::printable(id)
                                  + "; check its name"});
-    auto revives = request.retired && shows_retirement(*record, steps.now_us());
+    auto revives
+      = request.retired && internal::shows_retirement(*record, steps.now());
     if (!record->history && !revives)
       reject("this store keeps no count of failures; trigger "
              + internal::printable(id) + " instead");
     auto& report = result.emplace_back(reset_unit{id});
-    if (cleared(*record, steps.now_us(), report) || revives)
+    auto past = internal::past_of(*record, steps.now());
+    report.failures = past.standing.counts.failures;
+    if (standing_after_reset(past, steps.now()) || revives)
       write_reset(steps, note, record->exit, revives, report);
     if (report.is_changed
-        && (revives || past_of(*record, steps.now_us()).standing.has_given_up))
+        && (revives
+            || internal::past_of(*record, steps.now())
+                 .standing.counts.has_given_up))
       hint.units[id] = {};
   });
   hint.subject = trigger_subject(hint);

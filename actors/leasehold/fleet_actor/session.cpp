@@ -10,7 +10,6 @@
 #include "leasehold/protocol/run_end.hpp"
 #include "leasehold/support/digest.hpp"
 #include "leasehold/support/text.hpp"
-#include "leasehold/unit/judge.hpp"
 #include "leasehold/unit/past.hpp"
 #include "leasehold/unit/removal.hpp"
 
@@ -59,7 +58,7 @@ backend::listing session::list(const backend::list_query& query) {
 }
 
 std::optional<backend::row> session::read_past(const std::string& work_id) {
-  auto rows = list(past_query(work_id)).rows;
+  auto rows = list(internal::past_query(work_id)).rows;
   return rows.empty() ? std::nullopt : std::optional{std::move(rows.front())};
 }
 
@@ -140,17 +139,18 @@ std::optional<borrowed_lease> session::borrow(const backend::row& record,
     return std::nullopt;
   auto tok = internal::token_access::make(op.work_id, op.holder_id,
                                           or_throw(got).number, 0);
-  if (is_unchanged(record, got))
-    return borrowed_lease{tok, got.previous,
-                          ledger_of(record, got.previous, got.now_us)};
+  if (internal::is_unchanged(record, got))
+    return borrowed_lease{
+      tok, got.previous,
+      internal::ledger_of(record, got.previous, internal::to_time(got.now_us))};
   or_throw(apply(internal::undo(tok, got.previous.exit)));
   return std::nullopt;
 }
 
 void session::write_history_mark(const borrowed_lease& lease,
                                  const run_note& note) {
-  or_throw(apply(release_with_history_mark(lease.tok, lease.found.exit, note,
-                                           lease.ledger)));
+  or_throw(apply(internal::release_with_history_mark(
+    lease.tok, lease.found.exit, note, lease.ledger)));
 }
 
 void session::withdraw_after(const wish& x,
@@ -237,18 +237,6 @@ std::string trigger_subject(const wish& x) {
            internal::utf8_prefix(x.units.begin()->first,
                                  internal::max_identifier_bytes - rest.size())}
          + rest;
-}
-
-const member* member_for(const view& all, const unit_judge& judge,
-                         const std::string& work_id,
-                         const backend::row* record) {
-  if (auto pos = judge.named().find(work_id); pos != judge.named().end())
-    return pos->second;
-  if (record == nullptr)
-    return nullptr;
-  auto listed = list_status_of(internal::lines_of(*record, all.now_us));
-  auto pos = std::ranges::find(all.members, listed.pool, &member::pool);
-  return listed.is_of_pool && pos != all.members.end() ? &*pos : nullptr;
 }
 
 bool is_member(const view& all, std::string_view holder_id) {

@@ -26,7 +26,7 @@ inline constexpr std::size_t most_triggered = 10'000;
 struct borrowed_lease {
   token tok;
   prior found;
-  unit_ledger ledger;
+  internal::unit_ledger ledger;
 };
 
 /// The store operations that the operators' calls in control.hpp have in
@@ -41,6 +41,10 @@ public:
   /// The store's time, as of the last call of `list`.
   std::int64_t now_us() const {
     return now_us_;
+  }
+
+  internal::store_time now() const {
+    return internal::to_time(now_us_);
   }
 
   backend::listing list(const backend::list_query& query);
@@ -159,12 +163,6 @@ void check_period(const char* what, duration x);
 void check_work_id(std::string_view id);
 
 bool is_member(const view& all, std::string_view holder_id);
-
-/// A member that lists the unit, or else one of the pool that had it last; null
-/// if none is running. `record` may be null.
-const member* member_for(const view& all, const unit_judge& judge,
-                         const std::string& work_id,
-                         const backend::row* record);
 
 /// Whether a trigger or a reset is for several units.
 template <class Request>

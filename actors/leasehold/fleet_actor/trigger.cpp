@@ -33,7 +33,7 @@ public:
       steps_.wait_out_outages(request_.timeout);
     auto all = to_view(steps_.list(view_query()));
     auto named = checked_names(request_);
-    std::optional<unit_judge> judge{std::in_place, all};
+    std::optional<internal::unit_judge> judge{std::in_place, all};
     auto alarms = find_alarms(steps_, *judge, named, request_.prefix);
     // If the request names a time to run for (`due`), a unit may be busy with a
     // run for another time. The loop then waits and checks the units again,
@@ -86,7 +86,7 @@ private:
     }
   };
 
-  void choose_units(const view& all, const unit_judge& judge,
+  void choose_units(const view& all, const internal::unit_judge& judge,
                     const std::set<std::string>& named, bool has_entities) {
     auto ids = named;
     if (auto& prefix = request_.prefix; !prefix.empty()) {
@@ -118,8 +118,8 @@ private:
         = is_held(record, steps_.now_us()) && is_member(all, record.holder_id);
       transfer call{.number = record.number - (is_running ? 1 : 0)};
       if (x.awaits_start() && !request_.due.empty()) {
-        auto why = name_time(request_, all, member_for(all, judge, id, found),
-                             id, record, call);
+        auto why = name_time(request_, all, judge.member_for(id, found), id,
+                             record, call);
         x.report = {id, why.code, std::move(why.detail)};
       }
       if (x.awaits_start())
@@ -127,7 +127,8 @@ private:
     });
   }
 
-  static triggered_unit check(const view& all, const unit_judge& judge,
+  static triggered_unit check(const view& all,
+                              const internal::unit_judge& judge,
                               const std::string& id,
                               const backend::row& record) {
     auto title = internal::printable(id);

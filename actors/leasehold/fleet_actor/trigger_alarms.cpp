@@ -162,7 +162,7 @@ private:
 } // namespace
 
 std::optional<entity_alarms> find_alarms(session& steps,
-                                         const unit_judge& judge,
+                                         const internal::unit_judge& judge,
                                          std::set<std::string>& names,
                                          const std::string& prefix) {
   // A type of entities is recognised by the record of its shard 0, which exists

@@ -18,7 +18,7 @@ using entity_alarms = std::map<std::string, alarm_record>;
 /// failing alarms under `prefix`. Returns nothing if the request concerns no
 /// entities.
 std::optional<entity_alarms> find_alarms(session& steps,
-                                         const unit_judge& judge,
+                                         const internal::unit_judge& judge,
                                          std::set<std::string>& names,
                                          const std::string& prefix);
 

@@ -118,9 +118,8 @@ caf::result<confirmation> lease::checkpoint(checkpoint_request& request) {
   auto size = request.state ? request.state->size() : 0;
   auto ttl = entry != nullptr ? entry->terms->ttl : options_.ttl;
   auto* last = last_checkpoint_of(entry);
-  auto digest = last != nullptr && last->is_watched
-                  ? fleet::state_digest(request.state)
-                  : 0;
+  auto digest
+    = last != nullptr && last->is_watched ? state_digest(request.state) : 0;
   if (entry != nullptr)
     token_access::trail_of(entry->tok).note_checkpoint(request.state);
   auto op = backend::operation::checkpoint(request.tok, ttl,

@@ -363,7 +363,7 @@ void agent::on_read(const view_poller::news& what) {
   // Tell the planner also about failed writes of the member record. Reads alone
   // may miss an outage, since a store may answer them while writes fail.
   planner_.note_outage(membership_.outage_at());
-  planner_.note_time(view_poller_.store_now());
+  planner_.note_time(internal::to_time(view_poller_.store_now()));
   if (what.former != nullptr) {
     announce(*what.former);
     for (auto& x : permits_.units)
@@ -618,7 +618,7 @@ void agent::follow_timetable() {
   if (!how_.pool.current_timetable)
     return;
   auto times = how_.pool.current_timetable();
-  times.rerun = rerun_in_force(times.rerun);
+  times.rerun = internal::rerun_in_force(times.rerun);
   if (!apply_timetable(times, how_.pool, how_.rerun, how_.backoff))
     return;
   self_.rerun = {};

@@ -33,16 +33,18 @@ void planner::probe_history() {
     // nothing about the history.
     auto has_past
       = code == ec::none && outcomes.back().previous.exit != exit_mode::none;
-    io_.list(
-      past_query(id), [this, tok, code, has_past](const backend::listing& got) {
-        has_probed_ = !is_outage(code) && !is_outage(got.code);
-        // The scratch record has a member's work ID. A node hides the history
-        // of such a record and returns "", which proves nothing.
-        for (auto& x : got.rows)
-          if (has_past && x.history != "")
-            drops_history_ = past_of(x, got.now_us).lines == 0;
-        io_.execute({operation::forget(tok)}, [this](auto&) { end_probe(); });
-      });
+    io_.list(internal::past_query(id), [this, tok, code,
+                                        has_past](const backend::listing& got) {
+      has_probed_ = !is_outage(code) && !is_outage(got.code);
+      // The scratch record has a member's work ID. A node hides the history
+      // of such a record and returns "", which proves nothing.
+      for (auto& x : got.rows)
+        if (has_past && x.history != "")
+          drops_history_
+            = internal::past_of(x, internal::to_time(got.now_us)).ended_entries
+              == 0;
+      io_.execute({operation::forget(tok)}, [this](auto&) { end_probe(); });
+    });
   };
   io_.execute({operation::acquire(id, how_.holder_id, -1s),
                operation::acquire(id, how_.holder_id, writer_ttl)},
@@ -99,8 +101,8 @@ void planner::acquire_for_history_marks() {
     auto& work_id = awaiting_history_mark_.back();
     // The history of a retired unit must stay as it is.
     backend::acquire_details details{.skips_retired = true, .is_run = false};
-    if (auto pos = entries_.find(work_id);
-        pos != entries_.end() && pos->second.asked_us != 0)
+    if (auto pos = tracked_.find(work_id);
+        pos != tracked_.end() && pos->second.asked)
       details.due = pos->second.rule;
     ops.push_back(backend::operation::acquire(
       work_id, how_.holder_id, how_.ttl, internal::new_request_id(*how_.random),
@@ -118,12 +120,12 @@ void planner::acquire_for_history_marks() {
           continue;
         }
         --writing_;
-        if (!entries_.contains(id))
+        if (!tracked_.contains(id))
           continue;
         auto is_over
           = outcomes[i].code == ec::not_due && outcomes[i].expires_us == 0;
         if (is_over && outcomes[i].also != ec::retire)
-          entries_[id].refused_us = ops[i].due.at_us;
+          tracked_[id].refused = internal::time_if_set(ops[i].due.at_us);
         end_history_mark(id, is_over);
       }
       read_next();
@@ -133,20 +135,21 @@ void planner::acquire_for_history_marks() {
 
 void planner::write_history_mark(const token& tok, const prior& found) {
   internal::slot_asks grant{.number = tok.number(),
-                            .state = state_digest(found.state),
+                            .state = internal::state_digest(found.state),
                             .is_new = found.exit == exit_mode::none};
   checks_.emplace(
     tok.work_id(), [this, tok, grant, exit = found.exit,
                     reason = found.reason](auto* record, auto& got) {
-      next_run plan;
+      internal::next_run plan;
       if (auto* x = permits_.find(tok.work_id()); x && record != nullptr)
-        plan = plan_run(rules(), facts_of(*x, record, &grant));
+        plan = internal::plan_run(rules(), facts_of(*x, record, &grant));
       plan.note.list = list_();
-      auto is_needed = plan.act == next_run::action::mark;
+      auto is_needed = plan.act == internal::next_run::action::mark;
       execute_with_retries(
-        {is_needed ? release_with_history_mark(
+        {is_needed ? internal::release_with_history_mark(
            tok, exit, plan.note,
-           ledger_of(*record, {{}, exit, {}, reason}, got.now_us))
+           internal::ledger_of(*record, {{}, exit, {}, reason},
+                               internal::to_time(got.now_us)))
                    : internal::undo(tok, exit)},
         io_.now() + std::min(how_.ttl, internal::longest_release_wait),
         [this, tok, note = plan.note](auto& outcomes) mutable {
@@ -171,8 +174,9 @@ void planner::write_history_mark(const token& tok, const prior& found) {
 }
 
 void planner::end_history_mark(const std::string& id, bool at_once) {
+  constexpr store_time long_past{};
   if (is_at(id, plan_stage::marking))
-    wait(id, at_once ? 0 : never_us, true);
+    wait(id, at_once ? std::optional{long_past} : std::nullopt, true);
 }
 
 void planner::repeat_calls() {

@@ -33,18 +33,18 @@ std::vector<std::string>
 list_audit::take(const backend::listing& page,
                  const std::function<bool(const std::string&)>& is_listed) {
   std::vector<std::string> marked;
+  auto now = internal::to_time(page.now_us);
   for (const auto& x : page.rows) {
     if (is_listed(x.work_id)) {
       take_own(x, page.now_us);
-      if (list_status_needs_update(x, page.now_us, false))
+      if (internal::list_status_needs_update(x, now, false))
         marked.push_back(x.work_id);
     } else if (x.exit != exit_mode::retired) {
-      auto lines = internal::lines_of(x, page.now_us);
-      auto found = list_status_of(lines);
+      auto found = internal::list_status_of(x, now);
       if (found.pool != self_.pool || found.list == 0 || found.is_removed)
         continue;
-      for (auto& line : lines)
-        note_use(line);
+      for (auto& entry : internal::entries_of(x, page.now_us))
+        note_use(entry);
       dropped_units_.push_back({x.work_id, found.list, found.holder_id});
     }
   }
@@ -63,7 +63,7 @@ void list_audit::note_use(const run_record& x) {
 }
 
 void list_audit::take_own(const backend::row& record, std::int64_t now_us) {
-  for (auto& x : internal::lines_of(record, now_us)) {
+  for (auto& x : internal::entries_of(record, now_us)) {
     // A history has its times in milliseconds.
     if (x.note.list == 0 || x.note.pool != self_.pool
         || x.began_us / 1000 >= self_.started_us / 1000)

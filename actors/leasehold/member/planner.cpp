@@ -26,40 +26,6 @@ constexpr duration least_clock_step = 10s;
 constexpr duration least_report_time = 5s;
 constexpr duration most_report_time = 30s;
 
-/// Whether the unit's quarantine (its suspension after repeated failures) is
-/// stored only with the record's latest grant, and not yet in its history. A
-/// grant to a process that keeps no history would then erase it. So this
-/// process acquires the lease once without a run, which moves it into the
-/// history.
-bool has_unsaved_quarantine(const backend::row& record, std::int64_t now_us) {
-  auto lines = internal::lines_of(record, now_us);
-  return !lines.empty() && lines[0].number == record.number
-         && record.exit != exit_mode::none
-         && (lines[0].ending == run_ending::quarantined
-             || lines[0].ending == run_ending::gave_up);
-}
-
-/// Adds to `facts` the operators' triggers that no run up to the token `last`
-/// has answered.
-void add_triggers(const view& all, std::int64_t last, unit_facts& facts) {
-  for (auto& each : all.wishes) {
-    auto pos = each.kind == wish_kind::trigger ? each.units.find(facts.work_id)
-                                               : each.units.end();
-    if (pos == each.units.end() || last > pos->second.number)
-      continue;
-    auto& call = pos->second;
-    // Ignore a trigger that asks for the run of a particular scheduled time if
-    // there is no history. Only that could tell a successor to resume the run.
-    if (call.due_us != 0 && !facts.has_history)
-      continue;
-    facts.has_trigger = true;
-    if (call.due_us != 0) {
-      facts.named_us = call.due_us;
-      facts.discards = call.discards;
-    }
-  }
-}
-
 } // namespace
 
 planner::planner(port& io, dispatcher& permits, const member_settings& how,
@@ -70,7 +36,7 @@ planner::planner(port& io, dispatcher& permits, const member_settings& how,
   // nop
 }
 
-bool planner::needs_entries() const {
+bool planner::tracks_all_units() const {
   return how_.pool.schedule || how_.pool.only_triggered
          || track_.takes_work_last();
 }
@@ -78,33 +44,33 @@ bool planner::needs_entries() const {
 // -- calls from the agent -----------------------------------------------------
 
 bool planner::allows(const unit& x) {
-  if (!needs_entries() && !entries_.contains(*x.id))
+  if (!tracks_all_units() && !tracked_.contains(*x.id))
     return true;
-  auto stage = entries_[*x.id].state.stage;
+  auto stage = tracked_[*x.id].state.stage;
   if (stage == plan_stage::unknown)
     queue_read(*x.id);
   return stage == plan_stage::allowed;
 }
 
 bool planner::is_urgent(const unit& x) const {
-  auto pos = entries_.find(*x.id);
-  return pos != entries_.end() && pos->second.state.is_urgent;
+  auto pos = tracked_.find(*x.id);
+  return pos != tracked_.end() && pos->second.state.is_urgent;
 }
 
 backend::due_rule planner::rule_for(const unit& x) const {
-  auto pos = entries_.find(*x.id);
-  return pos != entries_.end() ? pos->second.rule
+  auto pos = tracked_.find(*x.id);
+  return pos != tracked_.end() ? pos->second.rule
                                : backend::due_rule{.since_end = how_.rerun};
 }
 
 bool planner::has_offers() const {
-  return std::ranges::any_of(entries_, [now_us = store_now()](auto& x) {
-    return x.second.offered_us <= now_us;
+  return std::ranges::any_of(tracked_, [now = store_now()](auto& x) {
+    return x.second.offered && x.second.offered <= now;
   });
 }
 
 void planner::check(const unit& x, const internal::slot_asks& grant) {
-  if (grant.state == 0 && !needs_entries() && !entries_.contains(*x.id))
+  if (grant.state == 0 && !tracks_all_units() && !tracked_.contains(*x.id))
     return found_.checked.push_back({grant.index, {}, {grant.number}});
   checks_.emplace(*x.id, [this, id = *x.id, grant](auto* record, auto& got) {
     auto* own = permits_.find(id);
@@ -112,21 +78,21 @@ void planner::check(const unit& x, const internal::slot_asks& grant) {
       return found_.checked.push_back(
         {grant.index, {ec::unavailable, got.detail}, {grant.number}});
     auto facts = facts_of(*own, record, &grant);
-    auto plan = plan_run(rules(), facts);
-    auto start = internal::start_after(std::move(facts.past), grant.number,
-                                       facts.now_us);
+    auto plan = internal::plan_run(rules(), facts);
+    auto start
+      = internal::start_after(std::move(facts.past), grant.number, facts.now);
     start.note = std::move(plan.note);
     start.discards_state = plan.discards_state;
     found_.checked.push_back(
       {grant.index,
-       {plan.act == next_run::action::run ? ec::none : ec::handover},
+       {plan.act == internal::next_run::action::run ? ec::none : ec::handover},
        std::move(start)});
   });
   read_next();
 }
 
 void planner::on_start(const unit& x) {
-  if (auto pos = entries_.find(*x.id); pos != entries_.end()) {
+  if (auto pos = tracked_.find(*x.id); pos != tracked_.end()) {
     pos->second.started = x.number;
     pos->second.rests_until = long_ago;
   }
@@ -134,9 +100,9 @@ void planner::on_start(const unit& x) {
 
 bool planner::on_sleep(const unit& x, const internal::slot_sleeps& what) {
   auto has_failed = what.cause == ec::work_failed;
-  if (!has_failed && !entries_.contains(*x.id))
+  if (!has_failed && !tracked_.contains(*x.id))
     return false;
-  auto& known = entries_[*x.id];
+  auto& known = tracked_[*x.id];
   if (what.cause == ec::lease_held) {
     step(*x.id, plan_event::refuse);
     return false;
@@ -145,8 +111,8 @@ bool planner::on_sleep(const unit& x, const internal::slot_sleeps& what) {
     known.rests_until = io_.now() + what.pause;
     known.failed = x.number;
   }
-  if (what.cause == ec::not_due && known.asked_us != 0)
-    known.refused_us = known.asked_us;
+  if (what.cause == ec::not_due && known.asked)
+    known.refused = known.asked;
   step(*x.id, plan_event::rest);
   // Start a read of the record, which shows whether the unit has succeeded on
   // another member after it failed here.
@@ -156,17 +122,17 @@ bool planner::on_sleep(const unit& x, const internal::slot_sleeps& what) {
 }
 
 void planner::on_blocked(const unit& x) {
-  if (entries_.contains(*x.id))
+  if (tracked_.contains(*x.id))
     step(*x.id, plan_event::block);
   else
     allows(x);
   if (how_.pool.schedule && pause_of(poller_.seen(), *x.id) != nullptr)
-    entries_[*x.id].paused_us = store_now();
+    tracked_[*x.id].paused = store_now();
 }
 
 void planner::invalidate(const unit& x) {
   auto rule = rule_for(x);
-  auto& known = entries_[*x.id];
+  auto& known = tracked_[*x.id];
   known.rule = rule;
   known.rests_until = long_ago;
   step(*x.id, plan_event::call);
@@ -174,18 +140,18 @@ void planner::invalidate(const unit& x) {
 
 void planner::forget(const unit& x) {
   step(*x.id, plan_event::rest);
-  entries_.erase(*x.id);
+  tracked_.erase(*x.id);
 }
 
 // -- time ---------------------------------------------------------------------
 
-std::int64_t planner::store_now() const {
-  return io_.now().count() + skew_us_.value_or(0);
+internal::store_time planner::store_now() const {
+  return store_time{io_.now() + skew_.value_or(0s)};
 }
 
-void planner::note_time(std::int64_t now_us) {
-  auto went_back = skew_us_ && now_us < store_now() - least_clock_step.count();
-  skew_us_ = now_us - io_.now().count();
+void planner::note_time(store_time now) {
+  auto went_back = skew_ && now < store_now() - least_clock_step;
+  skew_ = now.time_since_epoch() - io_.now();
   while (went_back && !alarms_.empty())
     queue_read(std::string{alarms_.begin()->second});
 }
@@ -202,16 +168,16 @@ void planner::tick() {
       queue_read(id);
   }
   if (!alarms_.empty())
-    io_.wake_at(io_.now()
-                + std::min(duration{alarms_.begin()->first - store_now()},
-                           internal::max_duration));
+    io_.wake_at(
+      io_.now()
+      + std::min(alarms_.begin()->first - store_now(), internal::max_duration));
   if (!is_reading_ && !watched_.empty())
     io_.wake_at(watch_at_);
 }
 
 // -- decisions ----------------------------------------------------------------
 
-run_rules planner::rules() const {
+internal::run_rules planner::rules() const {
   return {how_.pool,
           how_.holder_id,
           how_.rerun,
@@ -221,31 +187,32 @@ run_rules planner::rules() const {
           std::clamp(how_.ttl, least_report_time, most_report_time)};
 }
 
-unit_facts planner::facts_of(unit& x, const backend::row* record,
-                             const internal::slot_asks* grant) {
-  auto& known = entries_[*x.id];
-  unit_facts facts{*x.id, store_now()};
+internal::unit_facts planner::facts_of(unit& x, const backend::row* record,
+                                       const internal::slot_asks* grant) {
+  auto& known = tracked_[*x.id];
+  internal::unit_facts facts{*x.id, store_now()};
   auto is_retired = false;
   if (record != nullptr) {
-    facts.past = past_of(*record, facts.now_us);
+    facts.past = internal::past_of(*record, facts.now);
     track_.on_read(*x.id, facts.past, how_.holder_id);
     is_retired = (grant != nullptr ? record->previous_exit : record->exit)
                  == exit_mode::retired;
     if (!is_retired)
-      facts.details = record->details;
-    facts.expires_us = record->expires_us;
+      facts.success = internal::last_success_of(*record);
+    facts.expires = internal::time_if_set(record->expires_us);
     lacks_history_ = !record->history;
     // A record keeps its old entries after the store's history is turned off.
     // So the store also counts as dropping history if the unit's last failure
     // on this member has left no entry.
     if (grant != nullptr && !grant->is_new)
-      drops_history_
-        = record->history
-          && (facts.past.lines == 0 || facts.past.newest < known.failed);
+      drops_history_ = record->history
+                       && (facts.past.ended_entries == 0
+                           || facts.past.newest < known.failed);
     if (!drops_history_ && grant != nullptr)
-      known.failed = 0;
+      known.failed.reset();
   }
-  auto last = facts.past.last ? facts.past.last->number : 0;
+  auto last
+    = facts.past.last.transform([](const auto& run) { return run.number; });
   if (lacks_history()) {
     if (how_.pool.schedule || how_.pool.only_triggered
         || known.rests_until != long_ago)
@@ -259,27 +226,27 @@ unit_facts planner::facts_of(unit& x, const backend::row* record,
   // retirement.
   facts.has_history = !lacks_history() && !is_retired;
   if (!facts.has_history)
-    facts.past = {.unfinished_us = facts.past.unfinished_us,
+    facts.past = {.unfinished_since = facts.past.unfinished_since,
                   .ledger = std::move(facts.past.ledger),
                   .is_ledger_outdated = facts.past.is_ledger_outdated};
   if (grant != nullptr) {
     known.digest = std::max(grant->state, 1u);
     known.digest_of = last;
   }
-  facts.state = known.digest_of == last ? known.digest : 0;
+  facts.state = known.digest_of == last ? known.digest : std::nullopt;
   facts.owes_retry = !facts.has_history && known.rests_until != long_ago;
-  facts.refused_us = known.refused_us;
-  add_triggers(poller_.seen(), std::max(last, known.started), facts);
+  facts.refused = known.refused;
+  internal::add_triggers(poller_.seen(), std::max(last, known.started), facts);
   add_pool_facts(x, known, facts);
   return facts;
 }
 
-void planner::add_pool_facts(const unit& x, const entry& known,
-                             unit_facts& facts) {
-  auto store_time
-    = [&](moment when) { return facts.now_us - (io_.now() - when).count(); };
-  facts.known_us = store_time(x.added);
-  facts.reachable_since_us = store_time(std::max(x.added, outage_at_));
+void planner::add_pool_facts(const unit& x, const tracked_unit& known,
+                             internal::unit_facts& facts) {
+  auto on_store_clock
+    = [&](moment when) { return facts.now - (io_.now() - when); };
+  facts.known_since = on_store_clock(x.added);
+  facts.reachable_since = on_store_clock(std::max(x.added, outage_at_));
   facts.has_other_member = track_.has_other_member(*x.id);
   facts.has_sounder_peer
     = facts.past.has_failed_twice_on(how_.holder_id)
@@ -288,24 +255,27 @@ void planner::add_pool_facts(const unit& x, const entry& known,
                   && !facts.past.has_failed_twice_on(who.holder_id);
          });
   if (track_.takes_work_last())
-    facts.own_failure_us = store_time(track_.failed_at());
+    facts.own_failure = on_store_clock(track_.failed_at());
   if (how_.max_held == 0)
     return;
   if (auto& last = facts.past.last;
-      last && last->note.standing && !last->note.standing->is_triggered)
-    batch_us_
-      = std::max(batch_us_ > facts.now_us ? 0 : batch_us_, last->note.due_us);
+      last && last->standing && !last->standing->is_triggered) {
+    // A batch in the future is from a clock that was ahead.
+    if (batch_ > facts.now)
+      batch_.reset();
+    batch_ = internal::later_of(batch_, last->due);
+  }
   facts.is_queued = known.state.is_queued;
-  facts.batch_us = known.paused_us < batch_us_ ? batch_us_ : 0;
+  facts.batch = known.paused < batch_ ? batch_ : std::nullopt;
 }
 
 bool planner::is_at(const std::string& id, plan_stage stage) const {
-  auto pos = entries_.find(id);
-  return pos != entries_.end() && pos->second.state.stage == stage;
+  auto pos = tracked_.find(id);
+  return pos != tracked_.end() && pos->second.state.stage == stage;
 }
 
 void planner::step(const std::string& id, plan_event event) {
-  auto& known = entries_[id];
+  auto& known = tracked_[id];
   auto after = next_plan_state(known.state, event);
   // After an illegal step, the unit's record is read again. No work starts
   // without a check under the lease in any case.
@@ -316,20 +286,22 @@ void planner::step(const std::string& id, plan_event event) {
   known.state = after.value_or(plan_state{plan_stage::waiting});
   if (known.state.stage == plan_stage::waiting)
     return;
-  alarms_.erase({std::exchange(known.until_us, never_us), id});
+  if (auto until = std::exchange(known.until, std::nullopt))
+    alarms_.erase({*until, id});
   watched_.erase(id);
 }
 
-void planner::read_again_at(const std::string& id, std::int64_t time_us) {
-  entries_[id].until_us = time_us;
-  if (time_us != never_us)
-    alarms_.emplace(time_us, id);
+void planner::read_again_at(const std::string& id,
+                            std::optional<store_time> time) {
+  tracked_[id].until = time;
+  if (time)
+    alarms_.emplace(*time, id);
 }
 
-void planner::wait(const std::string& id, std::int64_t until_us,
+void planner::wait(const std::string& id, std::optional<store_time> until,
                    bool is_watched) {
   step(id, plan_event::wait);
-  read_again_at(id, until_us);
+  read_again_at(id, until);
   if (is_watched && watched_.empty())
     watch_at_ = std::max(watch_at_, io_.now() + how_.pool.poll);
   if (is_watched)
@@ -345,7 +317,7 @@ void planner::queue_read(const std::string& id) {
     // If the store refuses list requests, a pool without a schedule goes on as
     // if the unit had no record.
     if (got.code != ec::none && (how_.pool.schedule || is_outage(got.code)))
-      wait(id, never_us, true);
+      wait(id, std::nullopt, true);
     else
       take(*x, record);
   });
@@ -353,11 +325,11 @@ void planner::queue_read(const std::string& id) {
 }
 
 void planner::take(unit& x, const backend::row* record) {
-  using action = next_run::action;
+  using action = internal::next_run::action;
   auto& id = *x.id;
   auto facts = facts_of(x, record, nullptr);
-  auto plan = plan_run(rules(), facts);
-  auto& known = entries_[id];
+  auto plan = internal::plan_run(rules(), facts);
+  auto& known = tracked_[id];
   // An attempt on a retired unit only ends its slot, so it need not wait for
   // its scheduled time or a trigger.
   if (how_.skips_retired && record != nullptr
@@ -365,23 +337,27 @@ void planner::take(unit& x, const backend::row* record) {
     plan = {.act = action::run, .is_urgent = true};
   else if (auto left = known.rests_until - io_.now();
            !facts.has_history && !facts.has_trigger && left > 0s)
-    plan = {.until_us = facts.now_us + left.count(),
+    plan = {.until = facts.now + left,
             .is_watched = true,
             .is_quarantined = left > internal::max_duration / 2};
-  known.offered_us = plan.offered_us;
-  auto is_taken = record != nullptr && is_held(*record, facts.now_us);
+  known.offered = plan.offered;
+  auto is_taken
+    = record != nullptr && is_held(*record, internal::to_us(facts.now));
   if (plan.act == action::wait) {
-    if (std::exchange(known.told_us, plan.until_us) != plan.until_us)
+    auto is_news = !known.has_told_wait || known.told_until != plan.until;
+    known.has_told_wait = true;
+    known.told_until = plan.until;
+    if (is_news)
       how_.pool.observer->on_event({.kind = event_kind::fleet_waiting,
                                     .work_id = id,
                                     .in_force = plan.is_quarantined});
     if (!plan.is_quarantined || !facts.has_history || record == nullptr
-        || !has_unsaved_quarantine(*record, facts.now_us))
-      return wait(id, plan.until_us, plan.is_watched);
+        || !internal::has_unsaved_quarantine(*record, facts.now))
+      return wait(id, plan.until, plan.is_watched);
     plan.act = action::mark;
   }
   known.rule = plan.rule;
-  known.asked_us = plan.asks_store ? plan.rule.at_us : 0;
+  known.asked = plan.asked;
   if (plan.act == action::mark && !(is_taken && facts.past.last)) {
     step(id, plan_event::mark);
     return awaiting_history_mark_.push_back(id);
@@ -389,11 +365,11 @@ void planner::take(unit& x, const backend::row* record) {
   step(id, is_taken         ? plan_event::stand_by
            : plan.is_urgent ? plan_event::urge
                             : plan_event::allow);
-  read_again_at(id, plan.until_us);
-  known.told_us = 0;
-  if (!needs_entries() && facts.has_history && !plan.is_urgent
+  read_again_at(id, plan.until);
+  known.has_told_wait = false;
+  if (!tracks_all_units() && facts.has_history && !plan.is_urgent
       && plan.note.standing == unit_standing{})
-    entries_.erase(id);
+    tracked_.erase(id);
   found_.allowed.push_back(x.index);
 }
 
@@ -420,7 +396,7 @@ void planner::read_page(const std::shared_ptr<read_queue>& batch,
   auto query = finder->query({.with_details = true, .with_history = true});
   io_.list(std::move(query), [this, batch, finder](backend::listing& page) {
     if (page.code == ec::none)
-      note_time(page.now_us);
+      note_time(internal::to_time(page.now_us));
     else if (is_outage(page.code))
       note_outage(io_.now());
     else

@@ -93,7 +93,7 @@ public:
   void forget(const unit& x);
 
   /// Takes the store's time from an answer of the store.
-  void note_time(std::int64_t now_us);
+  void note_time(internal::store_time now);
 
   void note_outage(moment when) {
     outage_at_ = std::max(outage_at_, when);
@@ -135,30 +135,34 @@ public:
   }
 
 private:
-  struct entry {
+  using store_time = internal::store_time;
+
+  /// What the planner remembers of a unit.
+  struct tracked_unit {
     plan_state state;
     backend::due_rule rule = {};
-    /// The scheduled time for which `rule` asks the store whether the unit
-    /// still has to run; 0 if there is none.
-    std::int64_t asked_us = 0;
+    /// See next_run::asked and unit_facts::refused.
+    std::optional<store_time> asked = {};
+    std::optional<store_time> refused = {};
     /// When an operator's pause last held the unit back.
-    std::int64_t paused_us = 0;
-    std::int64_t until_us = never_us;
-    /// The `until_us` of the last wait that was reported to the observer.
-    std::int64_t told_us = 0;
-    std::int64_t refused_us = 0;
+    std::optional<store_time> paused = {};
+    /// When the record is read again.
+    std::optional<store_time> until = {};
+    /// Whether the observer was told of a wait, and when that wait ends.
+    bool has_told_wait = false;
+    std::optional<store_time> told_until = {};
     /// The digest of the unit's checkpoint, and the token of the run that has
     /// left that checkpoint.
-    std::uint32_t digest = 0;
-    std::int64_t digest_of = 0;
+    std::optional<std::uint32_t> digest = {};
+    std::optional<std::int64_t> digest_of = {};
     /// For a store without history: the token of the last run on this member,
     /// and the end of the backoff after it.
-    std::int64_t started = 0;
+    std::optional<std::int64_t> started = {};
     moment rests_until = long_ago;
     /// The token of the last run that has failed here.
-    std::int64_t failed = 0;
-    /// See next_run::offered_us.
-    std::int64_t offered_us = never_us;
+    std::optional<std::int64_t> failed = {};
+    /// See next_run::offered.
+    std::optional<store_time> offered = {};
   };
 
   /// Receives a unit's row. The row is null if there is no record, or if the
@@ -167,27 +171,29 @@ private:
     = std::function<void(const backend::row*, const backend::listing&)>;
   using read_queue = std::multimap<std::string, on_row>;
 
-  std::int64_t store_now() const;
+  store_time store_now() const;
 
   /// `grant` is null unless we hold the lease.
-  unit_facts facts_of(unit& x, const backend::row* record,
-                      const internal::slot_asks* grant);
+  internal::unit_facts facts_of(unit& x, const backend::row* record,
+                                const internal::slot_asks* grant);
 
-  void add_pool_facts(const unit& x, const entry& known, unit_facts& facts);
+  void add_pool_facts(const unit& x, const tracked_unit& known,
+                      internal::unit_facts& facts);
 
-  run_rules rules() const;
+  internal::run_rules rules() const;
 
   /// Whether the planner decides about all units, and not only about those that
   /// have failed.
-  bool needs_entries() const;
+  bool tracks_all_units() const;
 
   /// Whether the unit is still known and in this stage. An answer of the store
   /// may arrive after the unit's SLOT has ended.
   bool is_at(const std::string& id, plan_stage stage) const;
 
   void step(const std::string& id, plan_event event);
-  void read_again_at(const std::string& id, std::int64_t time_us);
-  void wait(const std::string& id, std::int64_t until_us, bool is_watched);
+  void read_again_at(const std::string& id, std::optional<store_time> time);
+  void wait(const std::string& id, std::optional<store_time> until,
+            bool is_watched);
   void queue_read(const std::string& id);
   void take(unit& x, const backend::row* record);
 
@@ -221,13 +227,13 @@ private:
   moment outage_at_ = long_ago;
   /// The latest scheduled time for which some unit is known to have begun a
   /// run.
-  std::int64_t batch_us_ = 0;
+  std::optional<store_time> batch_;
   std::vector<std::function<void()>> repeats_;
   moment repeat_at_ = not_planned;
-  std::map<std::string, entry> entries_;
-  /// The waiting units, ordered by `until_us`; and the units whose records are
+  std::map<std::string, tracked_unit> tracked_;
+  /// The waiting units, ordered by `until`; and the units whose records are
   /// polled while they wait.
-  std::set<std::pair<std::int64_t, std::string>> alarms_;
+  std::set<std::pair<store_time, std::string>> alarms_;
   std::set<std::string> watched_;
   moment watch_at_ = long_ago;
   std::size_t rows_read_ = 0;
@@ -239,7 +245,7 @@ private:
   std::vector<std::string> awaiting_history_mark_;
   std::size_t writing_ = 0;
   /// The store's clock minus ours; absent before the store's first answer.
-  std::optional<std::int64_t> skew_us_;
+  std::optional<duration> skew_;
   bool has_probed_ = false;
   bool lacks_history_ = false;
   /// The store drops each run from the history when the next run begins.

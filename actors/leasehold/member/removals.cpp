@@ -296,12 +296,13 @@ bool removals::needs_list_update(const std::string& work_id,
     postpone(work_id, page.code);
     return false;
   }
-  auto is_needed
-    = record != nullptr && (is_removed || is_listed(work_id))
-      && list_status_needs_update(*record, page.now_us, is_removed);
+  auto is_needed = record != nullptr && (is_removed || is_listed(work_id))
+                   && internal::list_status_needs_update(
+                     *record, internal::to_time(page.now_us), is_removed);
   if (is_needed && is_removed) {
     // Record no removal if another pool has taken the unit over.
-    auto found = list_status_of(internal::lines_of(*record, page.now_us));
+    auto found
+      = internal::list_status_of(*record, internal::to_time(page.now_us));
     is_needed = !found.is_of_pool || found.pool == self_.pool;
   }
   if (!is_needed) {
@@ -337,7 +338,7 @@ void removals::acquire(rows found) {
   is_writing_ = true;
   std::vector<backend::operation> ops;
   for (auto& x : found) {
-    ops.push_back(acquire_listed(x, self_.holder_id, how_.ttl));
+    ops.push_back(internal::acquire_listed(x, self_.holder_id, how_.ttl));
     ops.back().request = internal::new_request_id(*how_.random);
   }
   planner_.execute_with_retries(
@@ -351,7 +352,7 @@ void removals::write(const rows& found,
   for (std::size_t i = 0; i < found.size(); ++i) {
     const auto& id = found[i].work_id;
     std::optional<run_note> mark;
-    if (grants[i].ok() && is_unchanged(found[i], grants[i])) {
+    if (grants[i].ok() && internal::is_unchanged(found[i], grants[i])) {
       mark = {.pool = self_.pool, .list = list(), .is_removed = !is_listed(id)};
       if (!mark->is_removed)
         mark->detail = "it is on a list again";
@@ -361,7 +362,8 @@ void removals::write(const rows& found,
       postpone(id, grants[i].ok() ? ec::lease_held : grants[i].code);
     }
     if (grants[i].ok())
-      ops.push_back(end_grant(found[i], self_.holder_id, grants[i], mark));
+      ops.push_back(
+        internal::end_grant(found[i], self_.holder_id, grants[i], mark));
   }
   auto end = [this] {
     is_working_ = is_writing_ = false;

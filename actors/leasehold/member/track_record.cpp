@@ -43,14 +43,14 @@ void track_record::on_running(moment began, moment now) {
     on_success(now);
 }
 
-void track_record::on_read(const std::string& work_id, const unit_past& past,
+void track_record::on_read(const std::string& work_id,
+                           const internal::unit_past& past,
                            const std::string& holder_id) {
   auto pos = streak_.tokens.find(work_id);
   if (pos == streak_.tokens.end() || !past.last
       || past.last->number <= pos->second)
     return;
-  auto has_failed_elsewhere
-    = past.failed_us != 0 && past.last->holder_id != holder_id;
+  auto has_failed_elsewhere = past.failed && past.last->holder_id != holder_id;
   if (past.succeeded_elsewhere == pos->second)
     ++streak_.succeeded_elsewhere;
   if (has_failed_elsewhere && past.last->note.is_unstarted)

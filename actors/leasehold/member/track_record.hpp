@@ -32,7 +32,7 @@ public:
 
   /// Learns from a unit's history whether it has since failed or succeeded on
   /// other members.
-  void on_read(const std::string& work_id, const unit_past& past,
+  void on_read(const std::string& work_id, const internal::unit_past& past,
                const std::string& holder_id);
 
   /// Whether the unit has failed on this member, and no later success is known.

@@ -19,13 +19,9 @@
 #include <utility>
 #include <vector>
 
-namespace leasehold::fleet {
+namespace leasehold::internal {
 
 struct unit_ledger;
-
-} // namespace leasehold::fleet
-
-namespace leasehold::internal {
 
 /// Occupies a type ID that no message has. The IDs after it, which include
 /// those of the application, thus stay the same while a fleet is being
@@ -91,8 +87,8 @@ struct slot_start {
   /// latest leases in the history were not used for work, and describes the
   /// last run before them. Its `state` is not set.
   std::optional<prior> found{};
-  /// Null if the record was not read, or the store keeps no standing.
-  std::shared_ptr<const fleet::unit_ledger> ledger{};
+  /// Null if the record was not read, or the store keeps no ledger.
+  std::shared_ptr<const unit_ledger> ledger{};
   /// See unit_past::is_ledger_outdated.
   bool is_ledger_outdated = false;
   /// See state_case.

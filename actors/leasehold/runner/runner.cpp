@@ -320,7 +320,7 @@ private:
   void read_date(call& first) {
     enter(first, call_stage::reading);
     list_for(first, fleet::view_query(), [this](call& x, auto& members) {
-      list_for(x, fleet::past_query(x.request.work_id),
+      list_for(x, internal::past_query(x.request.work_id),
                [this, all = fleet::to_view(members)](call& y, auto& own) {
                  if (own.rows.empty())
                    own.rows.emplace_back().work_id = y.request.work_id;
@@ -330,10 +330,10 @@ private:
   }
 
   void take_date(call& x, const fleet::view& all, const backend::row& record) {
-    auto got = fleet::read_date(x.request.due_us, all, record);
+    auto got = internal::read_date(to_time(x.request.due_us), all, record);
     if (!got)
       return end_run(x, failed_run(got.error().code, got.error().detail));
-    x.request.due_us = *got;
+    x.request.due_us = to_us(*got);
     x.has_date = false;
     prepare(x, time_left(x));
   }
@@ -504,7 +504,7 @@ private:
     if ((what.state == 0 && (what.is_new || !policy_.keeps_schedule))
         || x.request.places != 0 || options_->terms.is_lock)
       return admit(x, {{what.number}});
-    io_->list(fleet::past_query(x.request.work_id),
+    io_->list(internal::past_query(x.request.work_id),
               [this, what, asker = x.actor.id()](const backend::listing& got) {
                 auto own = calls_.find(what.index);
                 if (own == calls_.end() || !own->second.actor

@@ -3,6 +3,7 @@
 
 #include "leasehold/schedule/due_text.hpp"
 #include "leasehold/schedule/period.hpp"
+#include "leasehold/unit/done.hpp"
 #include "leasehold/unit/lateness.hpp"
 #include "leasehold/unit/old_state.hpp"
 #include "leasehold/unit/past.hpp"
@@ -41,55 +42,54 @@ start_plan plan_start(const run_work& call, const slot_asks& grant,
   backend::row none;
   none.work_id = call.work_id;
   const auto& record = got.rows.empty() ? none : got.rows.front();
-  auto past = got.rows.empty() ? fleet::unit_past{}
-                               : fleet::past_of(record, got.now_us);
+  auto now = to_time(got.now_us);
+  auto due = time_if_set(call.due_us);
+  auto past = got.rows.empty() ? unit_past{} : past_of(record, now);
   // The call is in the past, even if the clock has been set back since.
   const duration lag{got.now_us - std::max(own_us, terms.called_us)};
-  if (call.due_us != 0 && (!policy.runs_again || !past.ledger))
-    if (auto why = fleet::refuse_if_done(record, past, call.due_us, got.now_us);
-        why.code != ec::none)
+  if (due && (!policy.runs_again || !past.ledger))
+    if (auto open = refuse_if_done(record, past, *due, now); !open)
       return {{grant.number},
-              unless_clock_is_slow(std::move(why), call, terms.called_us, lag)};
+              unless_clock_is_slow({open.error().code, open.error().detail},
+                                   call, terms.called_us, lag)};
   if (got.rows.empty())
     return {{grant.number}};
   run_note note;
   auto& standing = past.standing;
   // The schedule of a removed unit must not outlast the mark of its removal.
-  if (fleet::list_status_of(lines_of(record, got.now_us)).is_removed)
-    fleet::clear_schedule(standing);
-  fleet::note_progress(standing, grant.state);
-  if (call.due_us != 0) {
-    fleet::set_named_time(standing, note.due_us = call.due_us,
-                          past.is_left_undone());
+  if (list_status_of(record, now).is_removed)
+    clear_schedule(standing.due);
+  note_progress(standing, if_set(grant.state));
+  if (due) {
+    note.due_us = call.due_us;
+    set_named_time(standing, *due, is_left_undone(past));
     // `is_named` says that the caller chose this due time. It stays false if a
-    // pool has to run that time anyway (`owed_us`), so that the count of
+    // pool has to run that time anyway (`owed`), so that the count of
     // attempts for that time is kept.
-    standing.is_named = call.due_us != standing.owed_us;
+    standing.due.is_named = due != standing.due.owed;
     // Make-ups must not push a cron job's limit out of its history.
     if (auto& last = past.last;
         last && last->note.attempt == 0
-        && fleet::is_old_night(call.due_us, got.now_us, last->note.late_after))
+        && is_old_night(*due, now, last->note.late_after))
       note.late_after = last->note.late_after;
-  } else if (terms.afresh != false
-             && fleet::catch_up_due_time(past, got.now_us)) {
-    past.round_us = std::max(past.round_us, standing.tried_us);
+  } else if (terms.afresh != false && catch_up_due_time(past, now)) {
+    past.round_ended = later_of(past.round_ended, standing.due.tried);
   }
-  const state_case old{
-    past.ledger ? past.ledger->origin : fleet::state_origin{}, call.due_us,
-    past.round_us, call.at_most_every, got.now_us};
+  const state_case old{past.ledger ? past.ledger->origin : state_origin{}, due,
+                       past.round_ended, call.at_most_every, now};
   auto use = use_of(kind_of(old), terms);
   // A run without a due time that resumes the checkpoint of a named time is a
   // run for that time.
   if (call.due_us == 0 && terms.afresh != false && use == state_use::resume
-      && (standing.is_named || standing.owed_us == 0))
-    note.due_us = past.due_of_state();
+      && (standing.due.is_named || !standing.due.owed))
+    note.due_us = to_us(past.due_of_state());
   start_plan result;
-  if (past.unfinished_us != 0 && use == state_use::clear)
+  if (past.unfinished_since && use == state_use::clear)
     result.warning = printable(call.work_id)
                      + " discards the unfinished checkpoint of "
-                     + due_text(time_of(old.origin));
-  note.standing = std::move(standing);
-  result.start = start_after(std::move(past), grant.number, got.now_us);
+                     + due_text(to_us(time_of(old.origin)));
+  note.standing = to_public(standing);
+  result.start = start_after(std::move(past), grant.number, now);
   result.start.note = std::move(note);
   return result;
 }

@@ -61,10 +61,10 @@ void slot::begin_attempt(slot_start start) {
   if (options_->failures)
     x.policy = options_->failures();
   auto due_us = start.note.due_us;
-  state_case old{start.ledger ? start.ledger->origin : fleet::state_origin{},
-                 due_us, start.round_us,
+  state_case old{start.ledger ? start.ledger->origin : state_origin{},
+                 time_if_set(due_us), time_if_set(start.round_us),
                  single_ ? single_->call.at_most_every : duration::zero(),
-                 start.now_us};
+                 time_if_set(start.now_us)};
   old.origin.is_finished |= is_success(found.exit, found.reason);
   auto use = !found.state || start.discards_state ? state_use::clear
                                                   : use_of(kind_of(old), terms);
@@ -75,9 +75,9 @@ void slot::begin_attempt(slot_start start) {
   // A pool's run that resumes the checkpoint of a named time is for that time.
   if (!single_ && due_us == 0 && use == state_use::resume
       && terms.afresh != false && !options_->pace().has_schedule)
-    due_us = start.note.due_us = old.origin.due_us;
+    due_us = start.note.due_us = to_us(old.origin.due);
   auto clears = use == state_use::clear && found.state;
-  start.note.discarded_us = clears ? time_of(old.origin) : 0;
+  start.note.discarded_us = clears ? to_us(time_of(old.origin)) : 0;
   if (terms.is_dry_run || terms.is_lock) {
     // A dry run gets the due time and the state that a real run would get.
     x.start.due_us = due_us;
@@ -95,18 +95,19 @@ void slot::begin_attempt(slot_start start) {
   if (start.ledger && (!is_plain || start.is_ledger_outdated)) {
     auto ledger = *start.ledger;
     auto is_own = use == state_use::resume && kind_of(old) == state_kind::own;
-    auto from = is_own ? old.origin : fleet::state_origin{};
-    from.due_us = due_us != 0 ? due_us : from.due_us;
-    from.since_us = from.since_us != 0 ? from.since_us : start.now_us;
+    auto from = is_own ? old.origin : state_origin{};
+    auto due = time_if_set(due_us);
+    from.due = due ? due : from.due;
+    from.since = from.since ? from.since : old.now;
     // The ledger leaves a plain run to the history, by not covering its token.
     if (is_plain)
       ledger.begin(x.held.tok.number() - 1, {});
     else
       ledger.begin(x.held.tok.number(), from);
-    standing = fleet::encode_ledger(ledger);
-    ledger.succeed(due_us != 0 || terms.afresh == false ? due_us : from.due_us,
+    standing = encode_ledger(ledger);
+    ledger.succeed(due || terms.afresh == false ? due : from.due,
                    !terms.is_afresh());
-    x.standing = is_plain ? "" : fleet::encode_ledger(std::move(ledger));
+    x.standing = is_plain ? "" : encode_ledger(std::move(ledger));
   }
   if (!clears)
     return note_start(std::move(start.note), std::move(standing));
@@ -127,8 +128,9 @@ void slot::note_start(run_note start, std::string ledger) {
   auto pace = options_->pace();
   auto own = std::exchange(failed_, nullptr);
   if (!note.standing && own && !follows_success(found)) {
-    fleet::set_tried_time(*own, note.due_us);
-    note.standing = std::move(*own);
+    auto known = to_standing(*own);
+    set_tried_time(known, time_if_set(note.due_us));
+    note.standing = to_public(known);
   }
   if (!single_) {
     note.pool = options_->pool;
@@ -144,7 +146,7 @@ void slot::note_start(run_note start, std::string ledger) {
       || x.policy.attempts != 0 || x.policy.quarantine_after != 0) {
     note.attempt = single_ ? 0 : standing.attempts + 1;
     standing.is_open = true;
-    standing.state = fleet::state_digest(found.state);
+    standing.state = state_digest(found.state);
     note.standing = std::move(standing);
   } else if (ledger.empty()) {
     return on_start();
@@ -219,7 +221,7 @@ void slot::end_attempt() {
   if (!has_failed || single_ || !options_->failures)
     return conclude();
   if (verdict.stores_state) {
-    x.count = count_failure(fleet::state_digest(result.state));
+    x.count = count_failure(state_digest(result.state));
     x.count_without_state = count_failure(0);
     return conclude();
   }
@@ -234,7 +236,7 @@ void slot::end_attempt() {
       [this, is_awaited](const prior& now) {
         if (!is_awaited())
           return;
-        run_->count = count_failure(fleet::state_digest(now.state));
+        run_->count = count_failure(state_digest(now.state));
         conclude();
       },
       [this, is_awaited](const caf::error&) {
@@ -252,53 +254,55 @@ void slot::limit_count_wait() {
 slot::failure_count slot::count_failure(std::uint32_t state) const {
   auto& x = *run_;
   auto& result = *x.result;
-  auto standing = x.start.standing.value_or(unit_standing{});
+  auto standing = to_standing(x.start.standing.value_or(unit_standing{}));
   standing.is_open = true;
-  standing.state = fleet::state_digest(x.held.found.state);
+  standing.state = state_digest(x.held.found.state);
   if (x.start.due_us != 0)
-    standing.tried_us = x.start.due_us;
-  failure_count out{with_start(result.note, x.start)};
-  auto& note = out.note;
-  note.attempt = standing.attempts + 1;
+    standing.due.tried = to_time(x.start.due_us);
   auto length = std::chrono::floor<duration>(clock().now() - x.began);
-  fleet::count_run(standing, {.holder_id = x.held.tok.holder_id(),
-                              .ending = run_ending::failed,
-                              .seen_us = length.count(),
-                              .note = note});
+  auto failed = to_entry({.holder_id = x.held.tok.holder_id(),
+                          .ending = run_ending::failed,
+                          .seen_us = length.count(),
+                          .note = with_start(result.note, x.start)});
+  auto& note = failed.note;
+  note.attempt = standing.counts.attempts + 1;
+  count_run(standing, failed);
   // If the stored state is unknown, the next grant shows whether this run has
   // made progress.
   if (state != 0)
-    fleet::note_progress(standing, state);
+    note_progress(standing, state);
   // If a singleton threw after it had served a request, reset its failure
   // count. Otherwise bad requests would lengthen its backoff for all callers.
   if (result.code == ec::work_threw && has_singleton_ended()
       && x.control->link->has_served)
-    fleet::clear_failures(standing);
+    clear_failures(standing.counts);
   auto pace = options_->pace();
-  standing.pause
-    = fleet::backoff_after(standing.failures, pace.backoff, x.policy);
+  standing.counts.pause
+    = backoff_after(standing.counts.failures, pace.backoff, x.policy);
   if (note.detail.empty())
     note.detail = result.detail.empty() ? std::string{explain(result.code)}
                                         : result.detail;
   add_child_failures(*x.control, note.detail);
+  failure_count out;
   auto policy = x.policy;
   auto is_permanent = verdict_on(x.facts).is_permanent;
   if (is_permanent && !pace.has_schedule) {
     // After a permanent failure, each pool of the fleet tries the unit once and
     // then ends its SLOT. Only the first pool reports that it gives up.
-    out.gives_up = !standing.has_given_up;
-    standing.has_given_up = true;
+    out.gives_up = !standing.counts.has_given_up;
+    standing.counts.has_given_up = true;
   } else if (is_permanent) {
     policy.attempts = 1;
-    standing.crashed_attempts.clear();
-    out.gives_up = fleet::judge_failure(standing, note, policy);
-  } else if (state != 0 && !fleet::includes_crashes(standing)) {
+    standing.counts.crashed_attempts.clear();
+    out.gives_up = judge_failure(standing, failed, policy);
+  } else if (state != 0 && !includes_crashes(standing.counts)) {
     // Decide here whether to give the unit up. If the state is unknown or the
     // count includes crashes, the pool's planner decides instead. It reads the
     // state, and the history, which tells lost leases from crashes.
-    out.gives_up = fleet::judge_failure(standing, note, policy);
+    out.gives_up = judge_failure(standing, failed, policy);
   }
-  note.standing = std::move(standing);
+  note.standing = to_public(standing);
+  out.note = std::move(note);
   return out;
 }
 

@@ -17,7 +17,7 @@ void slot::set_limits() {
     if (auto* last = shared_by<last_checkpoint>(x.held.hold))
       last->is_watched = true;
     x.progress_at = x.began;
-    x.progress_digest = fleet::state_digest(x.held.found.state);
+    x.progress_digest = state_digest(x.held.found.state);
     check_progress();
   }
 }
@@ -42,8 +42,8 @@ void slot::check_progress(bool has_read) {
   auto go_on = [this, repeats, number = x.held.tok.number()](const prior* now) {
     if (!is_current(number))
       return;
-    auto digest = now != nullptr ? fleet::state_digest(now->state)
-                                 : run_->progress_digest;
+    auto digest
+      = now != nullptr ? state_digest(now->state) : run_->progress_digest;
     // A changed state counts as progress. So does an outage during the read,
     // since the work could not have stored anything meanwhile.
     if (run_->progress_digest != digest

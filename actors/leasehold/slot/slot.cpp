@@ -30,7 +30,7 @@ std::shared_ptr<const slot_options> share(slot_options options) {
   };
   fill(timing.idle, 1s);
   options.terms.has_rerun = timing.rerun > 0s;
-  timing.rerun = fleet::rerun_in_force(timing.rerun);
+  timing.rerun = rerun_in_force(timing.rerun);
   fill(timing.backoff, 1s);
   fill(timing.cleanup, 5s);
   timing.grace = std::clamp(timing.grace, duration::zero(), max_duration);
@@ -441,7 +441,7 @@ void slot::check_wishes() {
                   || (terms.afresh != false
                       && single_->call.at_most_every > 0s))));
   post(this, slot_asks{index_, run_->held.tok.number(), run_->held.due_ignored,
-                       needs_past ? fleet::state_digest(found.state) : 0,
+                       needs_past ? state_digest(found.state) : 0,
                        found.exit == exit_mode::none})
     .send(admission_);
 }

@@ -62,8 +62,8 @@ struct slot_options {
       return {terms.has_schedule, timing.rerun, timing.backoff,
               terms.late_after, terms.has_rerun};
     auto x = current_timetable();
-    return {x.schedule || x.only_triggered, fleet::rerun_in_force(x.rerun),
-            x.backoff, x.late_after, x.rerun > duration::zero()};
+    return {x.schedule || x.only_triggered, rerun_in_force(x.rerun), x.backoff,
+            x.late_after, x.rerun > duration::zero()};
   }
 };
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-namespace leasehold::fleet {
+namespace leasehold::internal {
 
 /// Finds the units that have no record in the store, although a running pool
 /// names them in its roster (its published list of work IDs). Pass it the
@@ -42,7 +42,7 @@ public:
   }
 
 private:
-  using position = std::map<std::string, const member*>::const_iterator;
+  using position = std::map<std::string, const fleet::member*>::const_iterator;
 
   bool has_more() const {
     return next_ != end_ && next_->first.starts_with(prefix_);
@@ -53,4 +53,4 @@ private:
   position end_;
 };
 
-} // namespace leasehold::fleet
+} // namespace leasehold::internal

@@ -1,101 +1,131 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/unit/due_reading.hpp"
 
-#include "leasehold/fleet/records.hpp"
-#include "leasehold/fleet_actor/session.hpp"
 #include "leasehold/schedule/due_text.hpp"
+#include "leasehold/unit/done.hpp"
 #include "leasehold/unit/judge.hpp"
-#include "leasehold/unit/past.hpp"
 #include "leasehold/unit/removal.hpp"
 
 #include <array>
+#include <map>
+#include <set>
 
-namespace leasehold::fleet {
+namespace leasehold::internal {
 
 namespace {
 
-using internal::due_text;
+using run_span = std::span<const history_entry>;
 
-/// The latest due time in a history; 0 if it has none.
-std::int64_t latest_due_time(const std::vector<run_record>& runs) {
-  std::int64_t result = 0;
-  for (auto& run : runs)
-    result = std::max(result, run.note.due_us);
+/// A date as it was written, and its start in UTC.
+struct named_date {
+  std::string text;
+  store_time midnight;
+};
+
+std::unexpected<failure> names_no_time(std::string why) {
+  return fail_with(ec::invalid_argument, std::move(why));
+}
+
+fallible<store_time> time_in_text(std::string_view text,
+                                  const fleet::schedule* times = nullptr) {
+  return parse_due(text, times).transform(to_time);
+}
+
+std::optional<store_time> latest_due_time(run_span runs) {
+  std::optional<store_time> result;
+  for (const auto& run : runs)
+    result = later_of(result, run.due);
   return result;
 }
 
-using reading = internal::fallible<std::int64_t>;
-
-std::string name_one_of(const std::string& date,
-                        const std::set<std::int64_t>& times) {
-  auto text = date + " can mean";
-  for (auto time_us : times)
-    text += (time_us == *times.begin() ? " " : " or ") + due_text(time_us);
-  return text + "; name one of these times instead of the date";
+std::unexpected<failure> name_one_of(const named_date& date,
+                                     const std::set<store_time>& times) {
+  auto text = date.text + " can mean";
+  for (auto time : times)
+    text += (time == *times.begin() ? " " : " or ") + due_text(time);
+  return names_no_time(text + "; name one of these times instead of the date");
 }
 
-/// Whether a run in the history has got `due_us` from a date and not from a
+/// Whether a run in the history has got `due` from a date and not from a
 /// schedule. Both can be midnight in UTC, and then mean different days.
-bool is_named_by_date(std::int64_t due_us, const schedule& times,
-                      const std::vector<run_record>& runs) {
-  return internal::is_midnight(due_us)
-         && std::ranges::any_of(runs, [&](const run_record& run) {
-              auto& x = run.note.standing;
-              return run.note.due_us == due_us && is_for_named_time(run.note)
-                     && (!x || x->owed_us == 0
-                         || (x->schedule == times.id()
-                             && times.latest(due_us) != due_us));
-            });
+bool is_named_by_date(store_time due, const fleet::schedule& times,
+                      run_span runs) {
+  auto is_by_date = [&](const history_entry& run) {
+    if (run.due != due || !run.is_for_named_time())
+      return false;
+    if (!run.standing || !run.standing->due.owed)
+      return true;
+    return run.standing->due.schedule == times.id()
+           && latest_due(times, due) != due;
+  };
+  return is_midnight(due) && std::ranges::any_of(runs, is_by_date);
 }
 
 /// Reads a date as the run in the history that was named by it, or was due on
 /// that day in the zone of the schedule. Without one, the schedule decides.
-reading time_on_day(const std::string& date, const schedule& times,
-                    const std::vector<run_record>& runs) {
-  auto midnight_us = internal::parse_date(date);
-  auto date_of = [&](std::int64_t due_us) {
-    return is_named_by_date(due_us, times, runs)
-             ? due_us
-             : internal::date_in(times, due_us);
+fallible<store_time> time_on_day(const named_date& date,
+                                 const fleet::schedule& times, run_span runs) {
+  auto date_of = [&](store_time due) {
+    return is_named_by_date(due, times, runs)
+             ? due
+             : to_time(date_in(times, to_us(due)));
   };
-  std::set<std::int64_t> found;
-  for (auto& run : runs)
-    if (run.note.due_us != 0 && date_of(run.note.due_us) == midnight_us)
-      found.insert(run.note.due_us);
+  std::set<store_time> found;
+  for (const auto& run : runs)
+    if (run.due && date_of(*run.due) == date.midnight)
+      found.insert(*run.due);
   if (found.size() > 1)
-    return internal::fail_with(ec::invalid_argument, name_one_of(date, found));
+    return name_one_of(date, found);
   // A run of the schedule is left to the schedule, which may have several times
   // on that day.
-  for (auto due_us : found)
-    if (times.latest(due_us) != due_us || is_named_by_date(due_us, times, runs))
-      return due_us;
-  auto got = internal::parse_due(date, &times);
-  if (got && date_of(*got) != midnight_us)
-    return internal::fail_with(
-      ec::invalid_argument,
-      date + " is due at " + due_text(*got)
-        + ", which the history has as the next day's date; name that time "
-          "instead of the date, with run --again if it has succeeded");
-  return got;
+  for (auto due : found)
+    if (latest_due(times, due) != due || is_named_by_date(due, times, runs))
+      return due;
+  auto due = time_in_text(date.text, &times);
+  if (due && date_of(*due) != date.midnight)
+    return names_no_time(
+      date.text + " is due at " + due_text(*due)
+      + ", which the history has as the next day's date; name that time "
+        "instead of the date, with run --again if it has succeeded");
+  return due;
 }
 
 /// The due times that the history has for a date, if no schedule gives a zone.
 /// If a run is on that day only in UTC or only in this machine's zone, the date
 /// may also mean a time of its own, so midnight is added.
-std::set<std::int64_t> times_on_day(std::int64_t midnight_us,
-                                    const std::vector<run_record>& runs) {
-  auto is_on_day = [midnight_us](const std::string& time) {
-    return internal::parse_date(time.substr(0, 10)) == midnight_us;
+std::set<store_time> times_on_day(store_time midnight, run_span runs) {
+  auto is_on_day = [midnight](const std::string& time) {
+    return time_if_set(parse_date(time.substr(0, 10))) == midnight;
   };
-  std::set<std::int64_t> found;
-  for (auto& run : runs) {
-    auto due_us = run.note.due_us;
-    auto is_in_utc = is_on_day(due_text(due_us));
-    if (due_us != 0 && !internal::is_midnight(due_us)
-        && is_on_day(internal::local_due_text(due_us)) != is_in_utc)
-      found.insert({due_us, midnight_us});
+  std::set<store_time> found;
+  for (const auto& run : runs) {
+    if (!run.due)
+      continue;
+    auto due = *run.due;
+    auto is_in_utc = is_on_day(due_text(due));
+    if (!is_midnight(due) && is_on_day(local_due_text(due)) != is_in_utc)
+      found.insert({due, midnight});
     else if (is_in_utc)
-      found.insert(due_us);
+      found.insert(due);
+  }
+  return found;
+}
+
+/// The due times of a date on those published schedules that have the time
+/// `last`.
+std::set<store_time> times_on_schedules(const named_date& date,
+                                        const fleet::view& all,
+                                        store_time last) {
+  std::set<std::string_view> schedules{""};
+  std::set<store_time> found;
+  for (const auto& who : all.members) {
+    if (!schedules.insert(who.schedule).second)
+      continue;
+    auto times = fleet::schedule::from_text(who.schedule);
+    if (!times || latest_due(*times, last) != last)
+      continue;
+    if (auto due = time_in_text(date.text, &*times))
+      found.insert(*due);
   }
   return found;
 }
@@ -103,137 +133,135 @@ std::set<std::int64_t> times_on_day(std::int64_t midnight_us,
 /// Reads a date for a unit without a schedule, which may have its due times
 /// from the scheduled job that triggers it. The published schedules that have
 /// its latest due time decide, and else its run on that day.
-reading time_on_day(const std::string& date, const view& all,
-                    const std::vector<run_record>& runs) {
-  auto last_us = latest_due_time(runs);
-  auto midnight_us = internal::parse_date(date);
-  std::set<std::string_view> schedules{""};
-  std::set<std::int64_t> found;
-  for (auto& who : all.members)
-    if (last_us != 0 && schedules.insert(who.schedule).second)
-      if (auto times = schedule::from_text(who.schedule);
-          times && times->latest(last_us) == last_us)
-        if (auto got = internal::parse_due(date, &*times))
-          found.insert(*got);
+fallible<store_time> time_on_day(const named_date& date, const fleet::view& all,
+                                 run_span runs) {
+  auto last = latest_due_time(runs);
+  if (!last)
+    return date.midnight;
+  auto found = times_on_schedules(date, all, *last);
   // Nothing shows whether midnight in UTC has come from a date or a schedule.
   // It counts as a date, but must not make another night seem done.
-  auto is_done = std::ranges::any_of(runs, [midnight_us](auto& run) {
-    return is_success(run.ending) && run.note.due_us == midnight_us;
-  });
-  if (internal::is_midnight(last_us) && is_done)
-    found.insert(midnight_us);
-  else if (internal::is_midnight(last_us) || found.size() != 1)
-    found = times_on_day(midnight_us, runs);
+  if (is_midnight(*last) && success_for(runs, date.midnight) != nullptr)
+    found.insert(date.midnight);
+  else if (is_midnight(*last) || found.size() != 1)
+    found = times_on_day(date.midnight, runs);
   if (found.size() > 1)
-    return internal::fail_with(ec::invalid_argument, name_one_of(date, found));
-  return found.empty() ? midnight_us : *found.begin();
+    return name_one_of(date, found);
+  return found.empty() ? date.midnight : *found.begin();
 }
 
-/// Whether `id` is that of the schedule on which each date is its own due time.
-bool is_daily_midnight(std::int64_t id) {
-  return std::ranges::any_of(std::array{"UTC", "Etc/UTC"}, [id](auto* zone) {
-    auto times = schedule::parse("@daily", zone);
-    return times.index() == 0 && std::get<schedule>(times).id() == id;
+/// Whether the unit has the schedule on which each date is its own due time.
+bool is_daily_midnight(const due_times& known) {
+  return std::ranges::any_of(std::array{"UTC", "Etc/UTC"}, [&](auto* zone) {
+    auto got = fleet::schedule::parse("@daily", zone);
+    const auto* times = std::get_if<fleet::schedule>(&got);
+    return times != nullptr && times->id() == known.schedule;
   });
 }
 
-/// Whether a run has got this midnight in UTC from a schedule, on which it may
-/// belong to the day before.
-bool was_time_of_schedule(std::int64_t midnight_us,
-                          const std::vector<run_record>& runs) {
-  return std::ranges::any_of(runs, [midnight_us](const run_record& run) {
-    auto& x = run.note.standing;
-    return run.note.due_us == midnight_us && x && x->owed_us != 0
-           && !is_daily_midnight(x->schedule);
+/// Reads a date for a unit that has left its pool. A run may have got that
+/// midnight in UTC from a schedule, on which it may belong to the day before.
+fallible<store_time> date_after_removal(const named_date& date,
+                                        const std::string& work_id,
+                                        run_span runs) {
+  auto was_scheduled = std::ranges::any_of(runs, [&](const history_entry& run) {
+    return run.due == date.midnight && run.standing && run.standing->due.owed
+           && !is_daily_midnight(run.standing->due);
   });
+  if (!was_scheduled)
+    return date.midnight;
+  return names_no_time(
+    date.text + " would mean " + due_text(date.midnight) + ", for which "
+    + printable(work_id)
+    + " has run in its pool, perhaps on another day; this once, name "
+    + date.text + "T12:00:00Z instead");
+}
+
+/// Whether a date means its midnight in UTC for a unit whose pool is not
+/// running.
+bool takes_plain_dates(const due_times& known, const list_status& listed,
+                       run_span runs) {
+  if (known.owed)
+    return is_daily_midnight(known);
+  // A pool without a schedule has its due times from the job that triggers it.
+  auto last = latest_due_time(runs);
+  return !last || is_midnight(*last) || !listed.is_of_pool;
 }
 
 } // namespace
 
-std::string known_times(const backend::row& record, std::int64_t now_us) {
-  std::map<std::int64_t, std::string> times;
-  for (auto& run : runs_of(record, now_us))
-    if (run.note.due_us != 0 && !internal::is_mark(run.ending)
-        && times.size() < 10)
-      times.emplace(run.note.due_us, to_string(run.ending));
-  if (auto x = past_of(record, now_us).standing; x.owed_us != 0)
-    times.emplace(x.owed_us, x.owed_us > now_us  ? "not due yet"
-                             : x.covered_us == 0 ? "not run"
-                                                 : "covered by a later run");
+std::string known_times(const backend::row& record, store_time now) {
+  std::map<store_time, std::string> times;
+  for (const auto& run : shown_history_of(record, now))
+    if (run.due && !run.is_mark() && times.size() < 10)
+      times.emplace(*run.due, to_string(run.ending));
+  if (auto x = past_of(record, now).standing.due; x.owed)
+    times.emplace(*x.owed, x.owed > now ? "not due yet"
+                           : x.covered  ? "covered by a later run"
+                                        : "not run");
   std::string text;
-  for (auto& [time_us, ending] : times)
+  for (const auto& [time, ending] : times)
     text.append(text.empty() ? "; its history knows " : ", ")
-      .append(due_text(time_us) + " (" + ending + "; here "
-              + internal::local_due_text(time_us) + ")");
+      .append(due_text(time) + " (" + ending + "; here " + local_due_text(time)
+              + ")");
   return text;
 }
 
-std::string lies_ahead(std::int64_t due_us, std::int64_t now_us) {
-  return due_text(due_us) + " lies ahead of the store's time, "
-         + due_text(now_us) + "; name a time that has passed";
+fallible<store_time> refuse_if_ahead(store_time due, store_time now) {
+  if (due <= now)
+    return due;
+  return names_no_time(due_text(due) + " lies ahead of the store's time, "
+                       + due_text(now) + "; name a time that has passed");
 }
 
-reading read_named_time(const std::string& text, const view& all,
-                        const member& who,
-                        const std::vector<run_record>& runs) {
-  auto plain = internal::parse_due(text);
+fallible<store_time> read_named_time(const std::string& text,
+                                     const fleet::view& all,
+                                     const fleet::member& who,
+                                     const backend::row& record) {
+  auto plain = time_in_text(text);
   if (!plain)
     return plain;
-  auto is_date = internal::parse_date(text) != 0;
+  auto runs = shown_history_of(record, to_time(all.now_us));
+  auto midnight = time_if_set(parse_date(text));
   if (who.schedule.empty())
-    return is_date ? time_on_day(text, all, runs) : plain;
-  auto times = schedule::from_text(who.schedule);
+    return midnight ? time_on_day({text, *midnight}, all, runs) : plain;
+  auto times = fleet::schedule::from_text(who.schedule);
   if (!times)
-    return internal::fail_with(
-      ec::invalid_argument, "this machine cannot read the schedule "
-                              + internal::printable(who.schedule)
-                              + "; install its time zone (the package tzdata)");
-  if (is_date)
-    return time_on_day(text, *times, runs);
+    return names_no_time("this machine cannot read the schedule "
+                         + printable(who.schedule)
+                         + "; install its time zone (the package tzdata)");
+  if (midnight)
+    return time_on_day({text, *midnight}, *times, runs);
   auto has_run = std::ranges::any_of(
-    runs, [&plain](auto& run) { return run.note.due_us == *plain; });
-  return has_run ? plain : internal::parse_due(text, &*times);
+    runs, [&plain](const history_entry& run) { return run.due == *plain; });
+  return has_run ? plain : time_in_text(text, &*times);
 }
 
-reading read_date(std::int64_t midnight_us, const view& all,
-                  const backend::row& record) {
-  auto date = internal::rfc3339(midnight_us).substr(0, 10);
-  unit_judge judge{all};
-  auto listed = list_status_of(internal::lines_of(record, all.now_us));
-  auto runs = runs_of(record, all.now_us);
-  if (listed.is_removed && !judge.named().contains(record.work_id)) {
-    if (!was_time_of_schedule(midnight_us, runs))
-      return midnight_us;
-    return internal::fail_with(
-      ec::invalid_argument,
-      date + " would mean " + due_text(midnight_us) + ", for which "
-        + internal::printable(record.work_id)
-        + " has run in its pool, perhaps on another day; this once, name "
-        + date + "T12:00:00Z instead");
-  }
-  auto known = past_of(record, all.now_us).standing;
-  if (const auto* who = member_for(all, judge, record.work_id, &record);
-      who != nullptr && (!who->schedule.empty() || known.owed_us == 0)) {
-    auto got = read_named_time(date, all, *who, runs);
-    if (got && *got > all.now_us && !who->schedule.empty())
-      return internal::fail_with(ec::invalid_argument,
-                                 lies_ahead(*got, all.now_us));
-    return got;
-  }
-  // A pool without a schedule has its due times from the job that triggers it.
-  if (auto last_us = latest_due_time(runs);
-      known.owed_us != 0
-        ? is_daily_midnight(known.schedule)
-        : last_us == 0 || internal::is_midnight(last_us) || !listed.is_of_pool)
-    return midnight_us;
-  return internal::fail_with(
-    ec::invalid_argument,
-    internal::printable(record.work_id)
-      + " has its due times from a pool that is not running, so the time of "
-      + date
-      + " is unknown; start the pool, or name an exact time (if "
-        "the job has left its pool for good, run leasehold remove first)"
-      + known_times(record, all.now_us));
+fallible<store_time> read_date(store_time midnight, const fleet::view& all,
+                               const backend::row& record) {
+  const named_date date{rfc3339(to_us(midnight)).substr(0, 10), midnight};
+  auto now = to_time(all.now_us);
+  const unit_judge judge{all};
+  auto listed = list_status_of(record, now);
+  auto runs = shown_history_of(record, now);
+  if (listed.is_removed && !judge.named().contains(record.work_id))
+    return date_after_removal(date, record.work_id, runs);
+  auto known = past_of(record, now).standing.due;
+  const auto* who = judge.member_for(record.work_id, &record);
+  if (who != nullptr && !who->schedule.empty())
+    return read_named_time(date.text, all, *who, record)
+      .and_then([now](store_time due) { return refuse_if_ahead(due, now); });
+  if (who != nullptr && !known.owed)
+    return read_named_time(date.text, all, *who, record);
+  if (takes_plain_dates(known, listed, runs))
+    return midnight;
+  return names_no_time(
+    printable(record.work_id)
+    + " has its due times from a pool that is not running, so the time of "
+    + date.text
+    + " is unknown; start the pool, or name an exact time (if "
+      "the job has left its pool for good, run leasehold remove first)"
+    + known_times(record, now));
 }
 
-} // namespace leasehold::fleet
+} // namespace leasehold::internal

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// The condition of a unit, and the problems that members have published.
+// Gathers what the members and a unit's record say, for `decide_condition`.
 #include "leasehold/unit/judge.hpp"
 
 #include "leasehold/backend/operator_grant.hpp"
@@ -9,7 +9,7 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/view_reading.hpp"
-#include "leasehold/schedule/due_text.hpp"
+#include "leasehold/unit/condition.hpp"
 #include "leasehold/unit/lateness.hpp"
 #include "leasehold/unit/past.hpp"
 #include "leasehold/unit/removal.hpp"
@@ -19,7 +19,7 @@
 #include <set>
 #include <tuple>
 
-namespace leasehold::fleet {
+namespace leasehold::internal {
 
 namespace {
 
@@ -27,132 +27,16 @@ namespace {
 // of a roster can encode any number of work IDs.
 constexpr std::size_t most_named_units = 200'000;
 
-bool expects_runs(const run_note& x) {
-  return x.rerun.count() != 0 || x.next_us != 0 || x.period.count() != 0
-         || x.late_after.count() != 0 || x.attempt != 0
-         || (x.standing && x.standing->owed_us != 0 && !x.pool.empty());
-}
-
-bool is_run_from_cron(const run_note& x) {
-  return x.attempt == 0 && x.next_us == 0 && internal::is_midnight(x.due_us)
-         && x.late_after.count() != 0;
-}
-
-/// The schedule of a unit, as far as its record shows it: the pending due time,
-/// and the shortest known interval between two due times.
-run_note last_schedule(const unit_report& x) {
-  run_note result{.pool = x.pool};
-  if (auto run = std::ranges::find_if(x.runs,
-                                      [](auto& each) {
-                                        return each.note.attempt != 0
-                                               || !each.note.pool.empty();
-                                      });
-      run != x.runs.end())
-    result = {.pool = run->note.pool, .late_after = run->note.late_after};
-  auto owed_us = x.standing.owed_us;
-  auto add_interval = [&](std::int64_t from_us, std::int64_t to_us) {
-    if (from_us < to_us) {
-      result.due_us = std::max(result.due_us, owed_us - (to_us - from_us));
-      result.next_us = owed_us;
-    }
-  };
-  for (auto& range : x.standing.settled)
-    add_interval(range.second, owed_us);
-  for (auto& run : x.runs)
-    add_interval(run.note.due_us, run.note.next_us);
-  return result;
-}
-
-/// How long a new attempt must run before the unit counts as recovered from a
-/// run that failed after `length`.
-duration time_to_recover(duration length, bool is_repeated) {
-  if (length >= long_run)
-    return std::chrono::minutes{10};
-  return std::clamp(2 * length, least_lateness,
-                    is_repeated ? long_run : most_lateness);
-}
-
-/// Whether the last failure still counts. It does until a success, or until an
-/// attempt has run clearly longer than the failed one. An attempt that was
-/// stopped early proves nothing. A service may never succeed, so a minute is
-/// enough for it after a single failure, or on another holder.
-bool is_failing(const std::vector<run_record>& runs, bool is_service,
-                std::int64_t now_us) {
-  auto length_of = [now_us](const run_record& x) {
-    return duration{(x.ended_us == 0 ? now_us : x.ended_us) - x.began_us};
-  };
-  auto failure = std::ranges::find_if(runs, [](const run_record& x) {
-    return is_success(x.ending) || x.is_detached
-           || x.ending == run_ending::reset || x.ending == run_ending::cancelled
-           || x.ending == run_ending::failed;
-  });
-  if (failure == runs.end() || failure->ending != run_ending::failed
-      || failure->is_detached)
-    return false;
-  auto is_repeated
-    = failure + 1 != runs.end() && failure[1].ending == run_ending::failed;
-  auto needed = time_to_recover(length_of(*failure), is_repeated);
-  return std::none_of(runs.begin(), failure, [&](const run_record& x) {
-    if (x.note.is_lock)
-      return false;
-    auto needs_a_minute
-      = is_service && x.note.due_us == 0 && failure->note.due_us == 0
-        && (!is_repeated || x.holder_id != failure->holder_id);
-    return length_of(x) >= needed
-           || (needs_a_minute && length_of(x) >= std::chrono::minutes{1});
-  });
-}
-
-/// Whether the work has stored a new state since a single failure. If `record`
-/// was listed without its state, only a new size shows that.
-bool has_recovered(const std::vector<run_record>& runs,
-                   const backend::row& record) {
-  auto has_failed = [](const run_record& x) {
-    return x.ending == run_ending::failed || x.ending == run_ending::crashed
-           || x.ending == run_ending::quarantined;
-  };
-  auto failure = std::ranges::find_if(runs, has_failed);
-  if (failure == runs.end() || failure->ending != run_ending::failed)
-    return false;
-  auto before = std::find_if(failure + 1, runs.end(), [](auto& x) {
-    return !internal::is_mark(x.ending);
-  });
-  if (before != runs.end() && has_failed(*before)
-      && duration{failure->ended_us - failure->began_us} < long_run)
-    return false;
-  auto left = record.state ? state_digest(record.state) : 0;
-  for (auto x = runs.begin(); x != failure; ++x) {
-    auto is_run = !internal::is_mark(x->ending);
-    auto found = is_run && x->note.standing ? x->note.standing->state : 0;
-    if (is_run && x->state_bytes != 0
-        && (found != 0 && left != 0 ? found != left
-                                    : x->state_bytes != x[1].state_bytes))
-      return true;
-    left = found;
-  }
-  return false;
-}
-
-/// Whether the lease of the unit's last run has lapsed. Uses of the record as a
-/// plain lock do not count.
-bool has_lapsed(const unit_report& x, bool is_unreleased) {
-  auto run = std::ranges::find_if(
-    x.runs, [](const run_record& each) { return !each.note.is_lock; });
-  if (run != x.runs.begin())
-    return run != x.runs.end() && was_unreleased(*run) && !x.is_lock;
-  return is_unreleased;
-}
-
 /// If the newest grant of a record runs no work, as for a dry run, returns the
 /// exit that this grant has found.
 std::optional<exit_mode>
 exit_before_idle_grant(const backend::row& record,
-                       const std::vector<run_record>& lines,
+                       const std::vector<history_entry>& entries,
                        const unit_past& past) {
   // Earlier versions marked a dry run in its note.
   auto is_idle = record.details.reason == release_reason::unused
-                 || (record.exit == exit_mode::none && !lines.empty()
-                     && lines[0].note.ending == run_ending::scheduled);
+                 || (record.exit == exit_mode::none && !entries.empty()
+                     && entries[0].note.ending == run_ending::scheduled);
   if (!is_idle)
     return std::nullopt;
   return record.previous_exit == exit_mode::expired && past.found
@@ -160,46 +44,81 @@ exit_before_idle_grant(const backend::row& record,
            : record.previous_exit;
 }
 
-member_problem overlap_problem(const std::string& work_id, const member& x,
-                               const member& y) {
-  return {"the pools " + internal::printable(x.pool) + " on "
-            + internal::printable(x.holder_id) + " and "
-            + internal::printable(y.pool) + " on "
-            + internal::printable(y.holder_id) + " both list "
-            + internal::printable(work_id)
+fleet::member_problem overlap_problem(const std::string& work_id,
+                                      const fleet::member& x,
+                                      const fleet::member& y) {
+  return {"the pools " + printable(x.pool) + " on " + printable(x.holder_id)
+            + " and " + printable(y.pool) + " on " + printable(y.holder_id)
+            + " both list " + printable(work_id)
             + ", so each takes the other's runs for its own; give them "
               "different work IDs, as with work.prefix",
           y.pool, work_id};
 }
 
-std::optional<run_progress> progress_of(const unit_report& x,
+std::optional<run_progress> progress_of(const std::vector<history_entry>& runs,
                                         const backend::row& record) {
-  if (!x.runs.empty() && x.runs[0].note.progress)
-    return x.runs[0].note.progress;
-  if (auto found
-      = record.state ? internal::progress_in(*record.state) : std::nullopt)
+  if (!runs.empty() && runs[0].note.progress)
+    return runs[0].note.progress;
+  if (auto found = record.state ? progress_in(*record.state) : std::nullopt)
     return found;
   // A run inherits the progress of the unfinished runs before it.
-  for (auto& run : x.runs) {
+  for (const auto& run : runs) {
     if (run.is_detached || is_success(run.ending)
         || run.ending == run_ending::corrected)
       break;
-    if (run.note.progress || run.note.discarded_us != 0)
+    if (run.note.progress || run.has_discarded)
       return run.note.progress;
   }
   return std::nullopt;
 }
 
+/// Whether due times were skipped, and no success or reset has made up for it.
+bool has_skipped_times(const unit_evidence& unit) {
+  for (const auto& run : unit.runs) {
+    auto makes_up
+      = is_success(run.ending) && !run.is_before_missed_time(unit.standing.due);
+    if (makes_up || run.ending == run_ending::reset)
+      return false;
+    if (run.ending == run_ending::skipped)
+      return true;
+  }
+  return false;
+}
+
+/// Whether nothing but locks has used a record.
+bool is_only_locked(const backend::row& record,
+                    const std::vector<history_entry>& entries) {
+  if (record.state_bytes || last_success_of(record).ended)
+    return false;
+  if (entries.empty())
+    return record.previous_exit == exit_mode::none;
+  // Earlier versions gave a lock an entry.
+  return std::ranges::all_of(
+    entries, [](const history_entry& x) { return x.note.is_lock; });
+}
+
+std::optional<fleet::shard_load> shard_load_of(const backend::row& record,
+                                               store_time now) {
+  auto report = fleet::decode_shard(record, to_us(now));
+  if (!report)
+    return std::nullopt;
+  auto seconds = std::chrono::duration<double>{report->period}.count();
+  return fleet::shard_load{
+    report->entities,
+    seconds > 0 ? static_cast<double>(report->recent) / seconds : 0};
+}
+
 } // namespace
 
-unit_judge::unit_judge(const view& all)
+unit_judge::unit_judge(const fleet::view& all)
   : all_(all), semaphores_(semaphores_of(all)) {
   std::set<std::pair<std::string_view, std::string_view>> overlapping;
   std::set<std::pair<std::string_view, std::uint64_t>> complete;
   for (auto& x : all.members) {
     if (x.roster.empty())
       continue;
-    auto names = decode_roster(x.roster, most_named_units - named_.size());
+    auto names
+      = fleet::decode_roster(x.roster, most_named_units - named_.size());
     for (auto& work_id : names.work_ids) {
       auto& [id, first] = *named_.emplace(std::move(work_id), &x).first;
       if (first->stopping)
@@ -212,28 +131,29 @@ unit_judge::unit_judge(const view& all)
       complete.emplace(x.pool, x.digest);
   }
   for (auto& x : all.members) {
-    auto& known = pools_.try_emplace(x.pool, &x, true).first->second;
-    known.second
-      = known.second && (x.units == 0 || complete.contains({x.pool, x.digest}));
+    auto& known = pools_.try_emplace(x.pool, live_pool{&x, true}).first->second;
+    known.is_complete
+      = known.is_complete
+        && (x.units == 0 || complete.contains({x.pool, x.digest}));
   }
 }
 
 bool unit_judge::may_be_run(const std::string& work_id) const {
   return named_.contains(work_id) || std::ranges::any_of(pools_, [](auto& x) {
-           return !x.second.second;
+           return !x.second.is_complete;
          });
 }
 
 bool unit_judge::is_work(const backend::row& record, bool hides_places) const {
-  auto kind = kind_of(record, semaphores_);
-  if (kind == record_kind::place && !hides_places
-      && !is_place_of(semaphores_, record.work_id))
+  auto kind = fleet::kind_of(record, semaphores_);
+  if (kind == fleet::record_kind::place && !hides_places
+      && !fleet::is_place_of(semaphores_, record.work_id))
     return true;
-  return (kind != record_kind::place && !is_hidden(record))
+  return (kind != fleet::record_kind::place && !fleet::is_hidden(record))
          || named_.contains(record.work_id);
 }
 
-std::vector<member_problem> unit_judge::problems(
+std::vector<fleet::member_problem> unit_judge::problems(
   const std::function<bool(const std::string& pool)>& is_wanted) const {
   auto concerns = [&is_wanted](const std::string& pool) {
     return !is_wanted || (!pool.empty() && is_wanted(pool));
@@ -250,228 +170,132 @@ std::vector<member_problem> unit_judge::problems(
       if (concerns(x.pool)
           || ((x.pool.empty() || !x.work_id.empty()) && concerns(who.pool)))
         found[{x.pool, x.text, x.work_id}].insert(who.holder_id);
-  std::vector<member_problem> result;
+  std::vector<fleet::member_problem> result;
   for (auto& [x, other_pool] : overlaps_)
     if (concerns(x.pool) || concerns(other_pool))
       result.push_back(x);
   for (auto& [what, holders] : found) {
     auto& [pool, text, work_id] = what;
-    auto title = internal::printable(*holders.begin());
+    auto title = printable(*holders.begin());
     if (holders.size() > 1)
       title += " and " + std::to_string(holders.size() - 1) + " more";
     if (!pool.empty())
-      title.insert(0, "pool " + internal::printable(pool) + " on ");
+      title.insert(0, "pool " + printable(pool) + " on ");
     result.push_back({title.append(": ").append(text), pool, work_id});
   }
   return result;
 }
 
-std::optional<run_note> unit_judge::expectation(unit_report& x,
-                                                const list_status& listed,
-                                                const member* lister) const {
-  auto end = x.runs.end();
+const fleet::member* unit_judge::lister_of(const std::string& work_id) const {
+  auto pos = named_.find(work_id);
+  return pos != named_.end() ? pos->second : nullptr;
+}
+
+const fleet::member* unit_judge::member_for(const std::string& work_id,
+                                            const backend::row* record) const {
+  const auto* lister = lister_of(work_id);
+  if (lister != nullptr || record == nullptr)
+    return lister;
+  auto listed = list_status_of(*record, to_time(all_.now_us));
+  auto pos = std::ranges::find(all_.members, listed.pool, &fleet::member::pool);
+  return listed.is_of_pool && pos != all_.members.end() ? &*pos : nullptr;
+}
+
+std::optional<expectation>
+unit_judge::expectation_for(unit_evidence& unit, const list_status& listed,
+                            fleet::unit_report& report) const {
+  const auto* lister = lister_of(report.work_id);
+  auto end = unit.runs.end();
   if (listed.is_removed && lister == nullptr) {
-    x.is_removed = !listed.has_later_run;
-    if (x.is_removed)
+    report.is_removed = !listed.has_later_run;
+    if (report.is_removed)
       return std::nullopt;
     // The unit was removed from its pool, so only the runs since that removal
     // count.
-    end = std::ranges::find(x.runs, run_ending::removed, &run_record::ending);
-    x.standing.owed_us = 0;
-    x.pool.clear();
+    end = std::ranges::find(unit.runs, run_ending::removed,
+                            &history_entry::ending);
+    unit.standing.due.owed.reset();
+    report.pool.clear();
   }
-  auto run = std::find_if(x.runs.begin(), end,
-                          [](auto& each) { return expects_runs(each.note); });
-  auto result = run == end ? run_note{.pool = x.pool} : run->note;
-  // A run outside the schedule replaces it only if it has done the pending due
-  // time, and has a date and a limit of its own, as after a move to cron.
-  if (x.standing.owed_us != 0 && result.rerun.count() == 0
-      && (x.standing.covered_us == 0 ? result.next_us == 0
-                                     : !is_run_from_cron(result)))
-    result = last_schedule(x);
-  const auto* live = lister;
-  if (auto pool = lister == nullptr ? pools_.find(result.pool) : pools_.end();
-      pool != pools_.end() && !result.pool.empty()) {
-    // A history that names no list dates from before removals were recorded. So
-    // the unit counts as removed if the members' rosters (published lists of
-    // work IDs) are complete and do not name it.
-    if (pool->second.second && listed.list == 0)
-      return std::nullopt;
-    x.is_unlisted = pool->second.second;
-    live = x.is_unlisted ? nullptr : pool->second.first;
-  }
-  if (live != nullptr && live->only_triggered)
-    return run_note{.pool = live->pool};
-  if (live == nullptr || (live->rerun.count() == 0 && live->next_us == 0))
+  auto result
+    = expectation_from_runs(unit, {unit.runs.begin(), end}, report.pool);
+  if (lister != nullptr)
+    return expectation_of_member(*lister, unit, std::move(result));
+  auto pool = pools_.find(result.pool);
+  if (pool == pools_.end() || result.pool.empty())
     return result;
-  // The unit may still have to run for a scheduled time that is earlier than
-  // the pool's latest one. `open_us` is the time that its history says is next.
-  auto open_us = result.next_us == 0 ? 0 : due_time_of(x, result).at_us;
-  result = {};
-  result.pool = live->pool;
-  result.rerun = live->rerun;
-  result.late_after = live->late_after;
-  result.due_us = live->due_us;
-  result.next_us = live->next_us;
-  if (live->next_us == 0 || due_time_of(x, result).at_us != live->due_us)
-    return result;
-  if (open_us != 0 && open_us <= live->due_us)
-    result.due_us = open_us;
-  else if (live->due_us < live->started_us)
-    // A new unit need not make up for a due time from before the pool's start.
-    result.due_us = live->next_us;
-  result.next_us = result.due_us + (live->next_us - live->due_us);
+  if (!pool->second.is_complete)
+    return expectation_of_member(*pool->second.who, unit, std::move(result));
+  // The pool runs without the unit. A history that names no list dates from
+  // before removals were recorded, so that unit counts as removed.
+  if (listed.list == 0)
+    return std::nullopt;
+  report.is_unlisted = true;
   return result;
 }
 
-void unit_judge::decide(unit_report& x, const list_status& listed,
-                        std::int64_t now_us,
-                        std::optional<exit_mode> before_idle) const {
-  auto named = named_.find(x.work_id);
-  const auto* lister = named != named_.end() ? named->second : nullptr;
-  auto wanted = expectation(x, listed, lister);
-  auto expected = wanted.value_or(run_note{});
-  x.pool = expected.pool;
-  auto held = x.record && is_held(*x.record, now_us) && !before_idle;
-  auto* last = x.runs.empty() ? nullptr : &x.runs.front();
-  if ((x.record && x.record->exit == exit_mode::retired)
-      || before_idle == exit_mode::retired) {
-    x.condition = unit_condition::retired;
-    return;
-  }
-  auto is_place
-    = last != nullptr && is_note_of_place(last->note) && lister == nullptr;
-  if (x.is_removed || (!held && (!wanted || is_place)))
-    return;
-  auto is_paused = pause_of(all_, x.work_id) != nullptr;
-  // A lock of the unit's name holds the lease, but does none of its work.
-  auto is_locked = last != nullptr && last->note.is_lock;
-  auto is_running = held && !is_locked;
-  auto is_moving = last != nullptr && !is_locked
-                   && (last->ending == run_ending::stopped
-                       || last->ending == run_ending::handed_over)
-                   && now_us - last->ended_us <= least_lateness.count();
-  auto awaits_trigger = lister != nullptr && lister->only_triggered;
-  auto is_service = may_be_service(expected) && !awaits_trigger;
-  auto failing = (is_failing(x.runs, is_service, now_us)
-                  && !((is_running || is_moving) && x.record
-                       && has_recovered(x.runs, *x.record)))
-                 || (!is_running && x.standing.failures > 1);
-  auto due = awaits_trigger ? due_time{} : due_time_of(x, expected);
-  x.due_us = due.at_us;
-  auto pool = pools_.find(x.pool);
-  x.awaits_place = !held && !awaits_trigger && due.at_us <= now_us
-                   && pool != pools_.end() && !x.is_unlisted
-                   && !pool->second.first->semaphore.empty()
-                   && (!x.pool.empty() || lister != nullptr);
-  if ((is_running || is_moving) && !failing)
-    due.slack_us = slack_while_held(x, expected, due).count();
-  auto waits_us = waiting_since(x, expected, now_us);
-  if (last == nullptr && lister != nullptr && due.at_us == 0 && !awaits_trigger)
-    waits_us = x.due_us = lister->started_us;
-  // Outside a pool, `late_after` is the time between successes, and no wait.
-  auto is_by_hand = expected.pool.empty() && expected.rerun.count() == 0
-                    && expected.next_us == 0 && stopped_run(x) != nullptr;
-  auto has_waited = !held && waits_us != 0
-                    && now_us - waits_us > slack_of(
-                         is_by_hand ? run_note{} : expected,
-                         x.awaits_place ? expected.rerun.count() : 0);
-  x.is_late = ((due.at_us != 0 ? now_us - due.at_us > due.slack_us
-                               : has_waited && x.awaits_place)
-               || (x.has_skipped && !is_running)
-               || (x.is_misdated && (!x.pool.empty() || due.at_us != 0)))
-              && !is_paused;
-  if (x.is_late && x.due_us == 0)
-    x.due_us = waits_us;
-  x.is_late = x.is_late || x.is_stuck();
-  // A member that lists the unit has given its grant back only to run it later.
-  auto is_lapsed
-    = before_idle
-        ? lister == nullptr && has_lapsed(x, before_idle == exit_mode::expired)
-        : !is_running
-            && has_lapsed(x, x.record && x.record->exit == exit_mode::none);
-  // A quarantine also shows while the failed run's lease is left to lapse, and
-  // during a run outside the pool, which has no failure counts.
-  if (is_running ? last != nullptr
-                     && (last->ending == run_ending::quarantined
-                         || (x.standing.is_quarantined && !last->note.standing))
-                 : x.standing.is_quarantined)
-    x.condition = unit_condition::quarantined;
-  else if (x.standing.has_given_up
-           && (expected.next_us != 0 || x.standing.owed_us != 0
-               || (x.standing.attempts == 0 && (failing || !is_running))))
-    x.condition = unit_condition::failed;
-  else if (is_paused && !held)
-    x.condition = unit_condition::paused;
-  else if (failing)
-    x.condition = unit_condition::failing;
-  else if (is_lapsed || (has_waited && !x.awaits_place))
-    x.condition = unit_condition::uncovered;
-  else if (x.is_late)
-    x.condition = unit_condition::late;
-  else
-    x.condition = held ? unit_condition::running : unit_condition::idle;
+void unit_judge::decide(unit_evidence unit, const list_status& listed,
+                        store_time now, std::optional<exit_mode> before_idle,
+                        fleet::unit_report& report) const {
+  auto expected = expectation_for(unit, listed, report);
+  report.pool = expected ? expected->pool : "";
+  report.standing = to_public(unit.standing);
+  auto pool = pools_.find(report.pool);
+  decide_condition(
+    {.unit = unit,
+     .now = now,
+     .expected = std::move(expected),
+     .lister = lister_of(report.work_id),
+     .of_pool = pool != pools_.end() ? pool->second.who : nullptr,
+     .is_paused = pause_of(all_, report.work_id) != nullptr,
+     .before_idle = before_idle},
+    report);
 }
 
-unit_report unit_judge::judge(backend::row record, std::int64_t now_us,
-                              bool keeps_history) const {
-  internal::undo_operator_lapse(record, now_us);
-  unit_report result{record.work_id};
+fleet::unit_report unit_judge::judge(backend::row record, std::int64_t now_us,
+                                     bool keeps_history) const {
+  undo_operator_lapse(record, now_us);
+  auto now = to_time(now_us);
+  auto entries = history_of(record, now);
+  auto past = past_of(record, now);
+  auto success = last_success_of(record);
+  auto is_held = fleet::is_held(record, now_us);
+  fleet::unit_report result{record.work_id};
   result.runs = runs_of(record, now_us);
-  auto past = past_of(record, now_us);
-  result.pool = std::move(past.pool);
-  result.standing = std::move(past.standing);
-  if (auto pause = result.standing.pause.count();
-      pause != 0 && past.failed_us != 0)
-    result.retry_us = past.failed_us + pause;
-  result.is_misdated
-    = std::max(record.updated_us, record.details.success_ended_us)
-      > now_us + least_lateness.count();
-  for (auto& run : result.runs) {
-    auto is_for_earlier_time = is_for_named_time(run.note)
-                               && run.note.due_us < result.standing.missed_us;
-    if ((is_success(run.ending) && !is_for_earlier_time)
-        || run.ending == run_ending::reset)
-      break;
-    result.has_skipped
-      = result.has_skipped || run.ending == run_ending::skipped;
-  }
-  auto lines = internal::lines_of(record, now_us);
-  // Earlier versions gave a lock a line.
-  result.is_lock = !named_.contains(result.work_id) && !record.state_bytes
-                   && record.details.success_ended_us == 0
-                   && (lines.empty() ? record.previous_exit == exit_mode::none
-                                     : std::ranges::all_of(lines, [](auto& x) {
-                                         return x.note.is_lock;
-                                       }));
-  auto listed = list_status_of(lines);
-  auto before_idle = result.is_lock && is_held(record, now_us)
+  unit_evidence unit{to_entries(result.runs), past.standing};
+  result.pool = past.pool;
+  if (auto pause = past.standing.counts.pause; pause && past.failed)
+    result.retry_us = to_us(*past.failed + *pause);
+  result.is_misdated = later_of(to_time(record.updated_us), success.ended)
+                       > now + least_lateness;
+  result.has_skipped = has_skipped_times(unit);
+  result.is_lock
+    = !named_.contains(result.work_id) && is_only_locked(record, entries);
+  result.progress = progress_of(unit.runs, record);
+  result.shard = shard_load_of(record, now);
+  if (is_held)
+    result.holder_id = record.holder_id;
+  auto before_idle = result.is_lock && is_held
                        ? std::nullopt
-                       : exit_before_idle_grant(record, lines, past);
-  result.progress = progress_of(result, record);
-  if (auto report = decode_shard(record, now_us)) {
-    auto seconds = std::chrono::duration<double>{report->period}.count();
-    result.shard
-      = {report->entities,
-         seconds > 0 ? static_cast<double>(report->recent) / seconds : 0};
-  }
+                       : exit_before_idle_grant(record, entries, past);
   if (!keeps_history)
     record.history.reset();
-  if (is_held(record, now_us))
-    result.holder_id = record.holder_id;
-  if (!result.runs.empty() || !result.holder_id.empty()
-      || (result.standing.owed_us == 0 && result.pool.empty()))
+  // A record that only puts its unit on a schedule is not shown.
+  auto is_scheduled = past.standing.due.owed || !past.pool.empty();
+  if (!result.runs.empty() || !result.holder_id.empty() || !is_scheduled) {
     result.record = std::move(record);
-  decide(result, listed, now_us, before_idle);
+    unit.success = success;
+  }
+  decide(std::move(unit), list_status_of(entries), now, before_idle, result);
   if (result.record)
     result.record->state.reset();
   return result;
 }
 
-unit_report unit_judge::judge_absent(const std::string& work_id) const {
-  unit_report result{work_id};
-  decide(result, {}, all_.now_us, {});
+fleet::unit_report unit_judge::judge_absent(const std::string& work_id) const {
+  fleet::unit_report result{work_id};
+  decide({}, {}, to_time(all_.now_us), {}, result);
   return result;
 }
 
-} // namespace leasehold::fleet
+} // namespace leasehold::internal

@@ -1,167 +1,211 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/unit/lateness.hpp"
 
-#include "leasehold/unit/past.hpp"
+#include "leasehold/unit/done.hpp"
 
 #include <algorithm>
-#include <functional>
 #include <span>
 
-namespace leasehold::fleet {
+namespace leasehold::internal {
 
 namespace {
 
-/// Whether one of the `earlier` runs has succeeded for the due time of `run`,
-/// or for a later one. Runs under a clock that was ahead do not count. Nor do
-/// those before a removal, since a pool's times do not compare with dates.
-bool was_done_before(const run_record& run,
-                     std::span<const run_record> earlier) {
-  auto end
-    = std::ranges::find(earlier, run_ending::removed, &run_record::ending);
-  return std::any_of(earlier.begin(), end, [&run](const run_record& x) {
-    return is_success(x.ending) && x.note.due_us >= run.note.due_us
-           && x.began_us <= run.began_us;
-  });
+/// The last success as the record shows it, or else as the history does.
+success_time newest_success(const unit_evidence& unit) {
+  auto stored = unit.success.value_or(last_success{});
+  success_time result{stored.began, stored.ended};
+  auto run = std::ranges::find_if(
+    unit.runs, [](const history_entry& x) { return is_success(x.ending); });
+  if (!result.ended && run != unit.runs.end())
+    result.ended = run->ended;
+  return result;
+}
+
+/// The start of a unit that a pool has put on its schedule, if its standing
+/// tells that.
+std::optional<expected_start> start_by_standing(const due_times& known,
+                                                const expectation& expected) {
+  if (!known.owed || expected.rerun)
+    return std::nullopt;
+  const auto& time = expected.scheduled;
+  auto interval = time ? time->interval() : duration::zero();
+  auto slack = slack_of(expected, interval);
+  if (!known.covered)
+    return expected_start{*known.owed + known.offset, slack};
+  if (!time || interval <= duration::zero())
+    return std::nullopt;
+  // A run by hand has done the due times up to `covered`.
+  auto beyond = (*known.covered - time->next) % interval;
+  auto next = *known.covered - beyond;
+  if (beyond >= duration::zero())
+    next += interval;
+  return expected_start{next + known.offset, slack};
+}
+
+/// A unit that has never succeeded counts as due since the oldest run in its
+/// history began.
+expected_start start_without_success(const unit_evidence& unit,
+                                     const expectation& expected) {
+  auto limit = expected.late_after ? expected.late_after : expected.period;
+  if (!limit || unit.runs.empty())
+    return {};
+  return {unless_epoch(unit.runs.back().began),
+          std::max(*limit, least_lateness)};
+}
+
+expected_start start_after_success(const unit_evidence& unit,
+                                   const expectation& expected) {
+  auto due_after = [&](duration pause, duration limit) {
+    auto last = timely_success(unit, limit);
+    auto from = expected.rerun ? last.ended : last.began;
+    return from ? *from + pause : unit.standing.due.missed;
+  };
+  if (auto rerun = expected.rerun)
+    return {due_after(*rerun,
+                      *rerun + expected.late_after.value_or(duration::zero())),
+            slack_of(expected, *rerun)};
+  if (auto limit = expected.late_after) {
+    auto period = std::min(expected.period.value_or(*limit), *limit);
+    return {due_after(period, *limit), *limit - period};
+  }
+  // An outside scheduler such as cron starts the unit. Its true interval is
+  // unknown and longer than `period`, so allow a whole period of slack.
+  if (auto period = expected.period)
+    return {due_after(*period, 2 * *period), std::max(*period, least_lateness)};
+  return {};
 }
 
 } // namespace
 
-std::int64_t slack_of(const run_note& expected, std::int64_t interval_us) {
-  return (expected.late_after.count() != 0
-            ? expected.late_after
-            : std::clamp(duration{interval_us / 10}, least_lateness,
-                         most_lateness))
-    .count();
+expected_start expected_start_of(const unit_evidence& unit,
+                                 const expectation& expected) {
+  if (auto start = start_by_standing(unit.standing.due, expected))
+    return *start;
+  auto success = unit.success.value_or(last_success{});
+  if (auto time = expected.scheduled)
+    return {success.began >= time->due ? time->next : time->due,
+            slack_of(expected, time->interval())};
+  return success.ended ? start_after_success(unit, expected)
+                       : start_without_success(unit, expected);
 }
 
-bool may_be_service(const run_note& expected) {
-  return expected.late_after.count() == 0 && expected.next_us == 0
-         && std::max(expected.rerun, expected.period) < std::chrono::minutes{1};
+expectation expectation_of_member(const fleet::member& who,
+                                  const unit_evidence& unit,
+                                  expectation from_runs) {
+  if (who.only_triggered)
+    return {who.pool};
+  expectation result{.pool = who.pool,
+                     .rerun = if_set(who.rerun),
+                     .late_after = if_set(who.late_after)};
+  auto next = time_if_set(who.next_us);
+  if (!next)
+    return result.rerun ? std::move(result) : std::move(from_runs);
+  const scheduled_time latest{to_time(who.due_us), *next};
+  result.scheduled = latest;
+  if (expected_start_of(unit, result).at != latest.due)
+    return result;
+  // The unit may still have to run for a scheduled time that is earlier than
+  // the pool's latest one.
+  auto open = from_runs.scheduled ? expected_start_of(unit, from_runs).at
+                                  : std::nullopt;
+  auto due = latest.due;
+  if (open && open <= latest.due)
+    due = *open;
+  else if (latest.due < to_time(who.started_us))
+    // A new unit need not make up for a due time from before the pool's start.
+    due = latest.next;
+  result.scheduled = {due, due + latest.interval()};
+  return result;
 }
 
-duration slack_while_held(const unit_report& x, const run_note& expected,
-                          const due_time& due) {
-  if (expected.late_after.count() != 0)
-    return duration{due.slack_us};
-  if (expected.next_us != 0)
-    return duration{expected.next_us - expected.due_us} + least_lateness;
-  if (may_be_service(expected) || !x.record)
-    return internal::max_duration;
-  auto& last = x.record->details;
-  return std::max(
-    {expected.rerun, expected.period, most_lateness,
-     10
-       * std::clamp(duration{last.success_ended_us - last.success_began_us},
-                    duration{0}, internal::max_duration)});
-}
-
-success_time timely_success(const unit_report& x, duration limit) {
-  std::optional<std::int64_t> made_up_us;
-  success_time last{x.record ? x.record->details.success_began_us : 0,
-                    x.success_us()};
-  for (auto run = x.runs.begin(); run != x.runs.end(); ++run) {
-    auto due_us = run->note.due_us;
-    if (!is_success(run->ending))
+success_time timely_success(const unit_evidence& unit, duration limit) {
+  auto result = newest_success(unit);
+  // Whether newer successes were make-ups, and the latest time that counts
+  // among theirs.
+  auto has_made_up = false;
+  std::optional<store_time> made_up;
+  for (std::span rest = unit.runs; !rest.empty(); rest = rest.subspan(1)) {
+    const auto& run = rest.front();
+    if (!is_success(run.ending))
       continue;
-    if (is_for_named_time(run->note)
-        && (due_us < x.standing.missed_us
-            || was_done_before(*run, {run + 1, x.runs.end()}))) {
-      made_up_us = made_up_us.value_or(0);
-    } else if (is_old_night(due_us, run->began_us, limit)) {
-      made_up_us = std::max(made_up_us.value_or(0), due_us);
-    } else if (made_up_us && run->began_us > *made_up_us) {
-      return {run->began_us, run->ended_us, due_us};
+    auto is_repeat
+      = run.is_for_named_time() && was_done_before(run, rest.subspan(1));
+    if (is_repeat || run.is_before_missed_time(unit.standing.due)) {
+      has_made_up = true;
+    } else if (run.due && is_old_night(*run.due, run.began, limit)) {
+      has_made_up = true;
+      made_up = later_of(made_up, run.due);
+    } else if (has_made_up && run.began > made_up) {
+      return {run.began, run.ended, run.due};
     } else {
       // With `history=off`, the record may know of a later success.
-      last.due_us = last.began_us < run->ended_us + 1000 ? due_us : 0;
+      if (run.is_not_before(result.began))
+        result.due = run.due;
       break;
     }
   }
-  return made_up_us ? success_time{*made_up_us, *made_up_us, *made_up_us}
-                    : last;
+  return has_made_up ? success_time{made_up, made_up, made_up} : result;
 }
 
-due_time due_time_of(const unit_report& x, const run_note& expected) {
-  auto success = x.record ? x.record->details : backend::row_details{};
-  auto slack = std::bind_front(slack_of, std::cref(expected));
-  if (auto& known = x.standing;
-      known.owed_us != 0 && expected.rerun.count() == 0) {
-    auto interval_us = expected.next_us - expected.due_us;
-    if (known.covered_us == 0)
-      return {known.owed_us + known.offset.count(), slack(interval_us)};
-    // A run by hand has done the due times up to `covered_us`.
-    if (interval_us > 0) {
-      auto past_us = (known.covered_us - expected.next_us) % interval_us;
-      return {known.covered_us - past_us + (past_us < 0 ? 0 : interval_us)
-                + known.offset.count(),
-              slack(interval_us)};
-    }
-  }
-  if (expected.next_us != 0) {
-    auto is_done = success.success_began_us >= expected.due_us;
-    return {is_done ? expected.next_us : expected.due_us,
-            slack(expected.next_us - expected.due_us)};
-  }
-  if (success.success_ended_us == 0) {
-    // The unit has never succeeded, so it counts as due since the oldest run in
-    // its history began.
-    auto limit = expected.late_after.count() != 0 ? expected.late_after
-                                                  : expected.period;
-    if (limit.count() == 0 || x.runs.empty())
-      return {};
-    return {x.runs.back().began_us, std::max(limit, least_lateness).count()};
-  }
-  auto due_after = [&](duration period, duration limit) {
-    auto last = timely_success(x, limit);
-    auto from_us = expected.rerun.count() != 0 ? last.ended_us : last.began_us;
-    return from_us != 0 ? from_us + period.count() : x.standing.missed_us;
-  };
-  if (auto rerun = expected.rerun; rerun.count() != 0)
-    return {due_after(rerun, rerun + expected.late_after),
-            slack(rerun.count())};
-  if (auto limit = expected.late_after; limit.count() != 0) {
-    auto period
-      = expected.period.count() == 0 ? limit : std::min(expected.period, limit);
-    return {due_after(period, limit), (limit - period).count()};
-  }
-  // An outside scheduler such as cron starts the unit. Its true interval is
-  // unknown and longer than `period`, so allow a whole period of slack.
-  if (auto period = expected.period.count(); period != 0)
-    return {due_after(expected.period, 2 * expected.period),
-            std::max(period, least_lateness.count())};
-  return {};
+success_time timely_success(const fleet::unit_report& unit, duration limit) {
+  return timely_success(unit_evidence{to_entries(unit.runs),
+                                      to_standing(unit.standing),
+                                      unit.record.transform(last_success_of)},
+                        limit);
 }
 
-const run_record* stopped_run(const unit_report& x) {
-  auto run = std::ranges::find_if(x.runs, [](const run_record& each) {
-    return !each.note.is_lock && !each.note.is_dry_run
-           && each.ending != run_ending::corrected;
+duration slack_of(const expectation& expected, duration interval) {
+  return expected.late_after.value_or(
+    std::clamp(interval / 10, least_lateness, most_lateness));
+}
+
+duration slack_while_held(const unit_evidence& unit,
+                          const expectation& expected,
+                          const expected_start& start) {
+  if (expected.late_after)
+    return start.slack;
+  if (expected.scheduled)
+    return expected.scheduled->interval() + least_lateness;
+  if (expected.may_be_service() || !unit.success)
+    return max_duration;
+  auto last_length = unit.success->ended.value_or(store_time{})
+                     - unit.success->began.value_or(store_time{});
+  return std::max(
+    {most_lateness, expected.rerun.value_or(most_lateness),
+     expected.period.value_or(most_lateness),
+     10 * std::clamp(last_length, duration::zero(), max_duration)});
+}
+
+const history_entry* stopped_run(const unit_evidence& unit) {
+  auto run = std::ranges::find_if(unit.runs, [](const history_entry& x) {
+    return !x.note.is_lock && !x.note.is_dry_run
+           && x.ending != run_ending::corrected;
   });
-  return run != x.runs.end()
-             && (run->ending == run_ending::stopped
-                 || run->ending == run_ending::paused
-                 || run->ending == run_ending::handed_over)
-           ? &*run
-           : nullptr;
+  if (run == unit.runs.end())
+    return nullptr;
+  auto was_stopped = run->ending == run_ending::stopped
+                     || run->ending == run_ending::paused
+                     || run->ending == run_ending::handed_over;
+  return was_stopped ? &*run : nullptr;
 }
 
-std::int64_t waiting_since(const unit_report& x, const run_note& expected,
-                           std::int64_t now_us) {
-  if (x.runs.empty() || is_success(x.runs[0].ending))
-    return 0;
-  if (const auto* run = stopped_run(x))
-    return run->ended_us;
-  auto& last = x.runs[0];
-  // If the newest history entry records no run (`is_mark`), the unit waits only
-  // if it repeats after a delay (`rerun`) and has no time set for its next run,
-  // or if an operator has triggered it.
-  auto is_wanted = internal::is_mark(last.ending)
-                     ? expected.rerun.count() != 0 && x.due_us == 0
-                     : expected.rerun.count() != 0 || expected.next_us != 0
-                         || x.standing.attempts != 0;
-  return (is_wanted && x.due_us <= now_us) || x.standing.is_triggered
-           ? last.ended_us
-           : 0;
+std::optional<store_time> waiting_since(const unit_evidence& unit,
+                                        const expectation& expected,
+                                        std::optional<store_time> due,
+                                        store_time now) {
+  if (unit.runs.empty() || is_success(unit.runs.front().ending))
+    return std::nullopt;
+  if (const auto* run = stopped_run(unit))
+    return run->ended;
+  const auto& last = unit.runs.front();
+  if (unit.standing.is_triggered)
+    return last.ended;
+  // After a mark, the unit waits only if it repeats after `rerun`, and has no
+  // time set for its next run.
+  auto is_wanted = last.is_mark() ? expected.rerun && !due
+                                  : expected.rerun || expected.scheduled
+                                      || unit.standing.counts.attempts != 0;
+  return is_wanted && due <= now ? last.ended : std::nullopt;
 }
 
-} // namespace leasehold::fleet
+} // namespace leasehold::internal

@@ -1,38 +1,37 @@
 // SPDX-License-Identifier: Apache-2.0
 //
-// What the standing of a record says: which due times are done, and which run
-// the checkpoint is from (ADR 103). Times are the store's, in microseconds, and
-// due times are whole seconds.
+// A unit's ledger says which due times are done, and which run the checkpoint
+// is from (ADR 103). Due times are whole seconds. The store keeps the ledger in
+// a column whose public name is `standing`.
 #pragma once
 
-#include "leasehold/run_history.hpp"
+#include "leasehold/unit/history_entry.hpp"
 
 #include <span>
 
-namespace leasehold::fleet {
+namespace leasehold::internal {
 
 /// A set of due times, as series with equal steps, so that a year of nights is
-/// one entry.
+/// one series.
 class time_set {
 public:
   struct series {
-    std::int64_t first_us = 0;
-    std::int64_t step_us = 0;
+    store_time first = {};
+    duration step{0};
     std::int64_t count = 1;
 
-    std::int64_t last_us() const {
-      return first_us + step_us * (count - 1);
+    store_time last() const {
+      return first + step * (count - 1);
     }
 
     friend bool operator==(const series&, const series&) = default;
   };
 
-  bool contains(std::int64_t time_us) const;
+  bool contains(store_time time) const;
 
-  void insert(std::int64_t time_us);
+  void insert(store_time time);
 
-  /// Removes all times from `first_us` to `last_us`.
-  void erase(std::int64_t first_us, std::int64_t last_us);
+  void erase(time_range times);
 
   /// In order. The span of one series ends before the next begins.
   std::vector<series> all;
@@ -42,11 +41,11 @@ public:
 
 /// The run that a checkpoint is from.
 struct state_origin {
-  /// Its due time; 0 if it had none.
-  std::int64_t due_us = 0;
-  /// When the first of the unfinished runs with this checkpoint began; 0 if
-  /// that is not known.
-  std::int64_t since_us = 0;
+  /// Its due time, if it had one.
+  std::optional<store_time> due = {};
+  /// When the first of the unfinished runs with this checkpoint began, if that
+  /// is known.
+  std::optional<store_time> since = {};
   /// It has succeeded.
   bool is_finished = false;
 
@@ -54,17 +53,17 @@ struct state_origin {
 };
 
 struct unit_ledger {
-  /// The token of the last run that is accounted for.
+  /// The runs with tokens up to this one are accounted for.
   std::int64_t number = 0;
   state_origin origin = {};
   time_set done = {};
   /// Of earlier due times, those outside `done` may have succeeded too.
-  std::int64_t horizon_us = 0;
+  std::optional<store_time> horizon = {};
 
   /// Whether the ledger cannot tell if this due time has succeeded.
-  bool has_forgotten(std::int64_t due_us) const {
-    return due_us < horizon_us && !done.contains(due_us)
-           && (origin.due_us != due_us || origin.is_finished);
+  bool has_forgotten(store_time due) const {
+    auto is_unfinished = origin.due == due && !origin.is_finished;
+    return due < horizon && !done.contains(due) && !is_unfinished;
   }
 
   /// Accounts for the start of the run with the token `token`. Its due time is
@@ -72,26 +71,26 @@ struct unit_ledger {
   void begin(std::int64_t token, const state_origin& from);
 
   /// Accounts for the success of the run that has begun last, which was for
-  /// the time `due_us`, or for none.
-  void succeed(std::int64_t due_us, bool keeps_state);
+  /// the time `due`, or for none.
+  void succeed(std::optional<store_time> due, bool keeps_state);
 
   friend bool operator==(const unit_ledger&, const unit_ledger&) = default;
 };
 
-/// Encodes a ledger as a standing. If that would be too long, the oldest due
-/// times are left out, and the horizon rises.
+/// Encodes a ledger as stores keep it. If that would be too long, the oldest
+/// due times are left out, and the horizon rises.
 std::string encode_ledger(unit_ledger x);
 
-/// Decodes a standing, and skips what it does not know. Due times that cannot
-/// be read lie below the horizon.
+/// Decodes a ledger, and skips what it does not know. Due times that cannot be
+/// read lie below the horizon.
 unit_ledger decode_ledger(std::string_view text);
 
 /// Whether the work of a run may have begun. A holder that died right after its
-/// grant has left its line blank, and the size of the state as it found it.
-bool may_have_begun(const run_record& run, std::uint64_t found_bytes);
+/// grant has left its entry blank, and the size of the state as it found it.
+bool may_have_begun(const history_entry& run, std::uint64_t found_bytes);
 
-/// Accounts for the runs that have stored no standing: those of earlier
-/// versions, and those without a due time. `lines` is a history, oldest first.
-void add_history(unit_ledger& to, std::span<const run_record> lines);
+/// Accounts for the runs that have stored no ledger: those of earlier versions,
+/// and those without a due time. `entries` is a history, oldest first.
+void add_history(unit_ledger& to, std::span<const history_entry> entries);
 
-} // namespace leasehold::fleet
+} // namespace leasehold::internal

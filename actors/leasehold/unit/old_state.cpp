@@ -15,16 +15,16 @@ struct offered_choice {
 
 std::string cause_of_refusal(const state_case& x) {
   const auto& from = x.origin;
-  auto run
-    = from.due_us == 0 ? "a run" : "the run for " + due_text(from.due_us);
+  auto run = from.due ? "the run for " + due_text(*from.due) : "a run";
   switch (kind_of(x)) {
     case state_kind::finished:
       return run + " that has succeeded";
     case state_kind::later:
       return run + ", which is later and unfinished";
     case state_kind::stale:
-      return run + " that began at " + due_text(from.since_us) + ", more than "
-             + format_duration(x.at_most_every) + " ago, and is unfinished";
+      return run + " that began at " + due_text(to_us(from.since))
+             + ", more than " + format_duration(x.at_most_every)
+             + " ago, and is unfinished";
     default:
       return run + ", which is earlier and unfinished";
   }
@@ -40,7 +40,7 @@ std::vector<offered_choice> choices_for(const state_case& x,
                                "deletes the checkpoint, and starts anew"};
   switch (kind_of(x)) {
     case state_kind::later:
-      return {{{.afresh = terms.afresh, .due_us = x.origin.due_us},
+      return {{{.afresh = terms.afresh, .due_us = to_us(x.origin.due)},
                "finishes that run; do this first"},
               discard};
     case state_kind::stale:
@@ -48,11 +48,11 @@ std::vector<offered_choice> choices_for(const state_case& x,
     default:
       const offered_choice anew{
         {.afresh = true},
-        x.due_us != 0 ? "starts anew for each due time, without that checkpoint"
-                      : "starts anew after each success"};
+        x.due ? "starts anew for each due time, without that checkpoint"
+              : "starts anew after each success"};
       // A run for another time than today is not what `every` would do.
-      auto today = period_at("day", x.now_us).value_or(period{});
-      if (x.now_us == 0 || (x.due_us != 0 && x.due_us != today.due_us))
+      auto today = period_at("day", to_us(x.now)).value_or(period{});
+      if (!x.now || (x.due && x.due != to_time(today.due_us)))
         return {anew, go_on};
       return {each_day, anew, go_on};
   }
@@ -79,21 +79,21 @@ state_kind kind_of(const state_case& x) {
   const auto& from = x.origin;
   if (from.is_finished)
     return state_kind::finished;
-  if (from.due_us != 0 && x.due_us != 0) {
+  if (from.due && x.due) {
+    if (from.due == x.due)
+      return state_kind::own;
     // A due time that has not come anywhere is from a clock that was ahead.
-    auto has_come = duration{from.due_us - x.now_us} <= std::chrono::hours{14};
-    return from.due_us == x.due_us              ? state_kind::own
-           : from.due_us > x.due_us && has_come ? state_kind::later
-                                                : state_kind::earlier;
+    auto has_come = *from.due - std::chrono::hours{14} <= x.now;
+    return from.due > x.due && has_come ? state_kind::later
+                                        : state_kind::earlier;
   }
-  if (from.since_us == 0)
+  if (!from.since)
     return state_kind::own;
-  if (from.since_us < (x.due_us != 0 ? x.due_us : x.round_us))
+  if (from.since < (x.due ? x.due : x.round_ended))
     return state_kind::earlier;
-  return x.due_us == 0 && x.at_most_every > duration::zero()
-             && duration{x.now_us - from.since_us} >= x.at_most_every
-           ? state_kind::stale
-           : state_kind::own;
+  auto is_stale = !x.due && x.at_most_every > duration::zero()
+                  && *from.since + x.at_most_every <= x.now;
+  return is_stale ? state_kind::stale : state_kind::own;
 }
 
 state_use use_of(state_kind kind, const run_terms& terms) {
@@ -104,16 +104,15 @@ state_use use_of(state_kind kind, const run_terms& terms) {
                                                            : state_use::refuse;
 }
 
-slot_start start_after(fleet::unit_past past, std::int64_t number,
-                       std::int64_t now_us) {
+slot_start start_after(unit_past past, std::int64_t number, store_time now) {
   return {.number = number,
           .found = std::move(past.found),
-          .ledger = past.ledger ? std::make_shared<fleet::unit_ledger>(
-                      std::move(*past.ledger))
-                                : nullptr,
+          .ledger = past.ledger
+                      ? std::make_shared<unit_ledger>(std::move(*past.ledger))
+                      : nullptr,
           .is_ledger_outdated = past.is_ledger_outdated,
-          .round_us = past.round_us,
-          .now_us = now_us};
+          .round_us = to_us(past.round_ended),
+          .now_us = to_us(now)};
 }
 
 std::string explain_refusal(std::string_view work_id, const state_case& x,

@@ -12,13 +12,14 @@ namespace leasehold::internal {
 
 /// A checkpoint, and the run that has found it.
 struct state_case {
-  fleet::state_origin origin;
-  /// The due time of the run; 0 if it has none.
-  std::int64_t due_us = 0;
-  /// The work before this time is not the run's; 0 if there is no such time.
-  std::int64_t round_us = 0;
+  state_origin origin;
+  /// The due time of the run, if it has one.
+  std::optional<store_time> due = {};
+  /// The work before this time is not the run's.
+  std::optional<store_time> round_ended = {};
   duration at_most_every{0};
-  std::int64_t now_us = 0;
+  /// Absent if the record was not read.
+  std::optional<store_time> now = {};
 };
 
 /// What a checkpoint is to the run that finds it.
@@ -41,13 +42,14 @@ enum class state_use : std::uint8_t { resume, clear, refuse };
 state_use use_of(state_kind kind, const run_terms& terms);
 
 /// Identifies an unfinished checkpoint: see run_note::discarded_us.
-inline std::int64_t time_of(const fleet::state_origin& x) {
-  return x.is_finished ? 0 : x.due_us != 0 ? x.due_us : x.since_us;
+inline std::optional<store_time> time_of(const state_origin& x) {
+  if (x.is_finished)
+    return std::nullopt;
+  return x.due ? x.due : x.since;
 }
 
 /// What the SLOT with the token `number` needs to know of its unit's `past`.
-slot_start start_after(fleet::unit_past past, std::int64_t number,
-                       std::int64_t now_us);
+slot_start start_after(unit_past past, std::int64_t number, store_time now);
 
 /// Why a run is refused, and a line for each choice that its author has.
 std::string explain_refusal(std::string_view work_id, const state_case& x,

@@ -45,8 +45,8 @@ overview to_overview(backend::listing records, view all,
   overview result{std::move(all), {}, is_complete};
   result.fleet.now_us = records.now_us;
   drop_spent_drains(result.fleet);
-  unit_judge judge{result.fleet};
-  absent_units absent{judge, std::string{prefix}};
+  internal::unit_judge judge{result.fleet};
+  internal::absent_units absent{judge, std::string{prefix}};
   auto add_absent = [&](const std::string& work_id) {
     result.units.push_back(judge.judge_absent(work_id));
   };
@@ -61,15 +61,20 @@ overview to_overview(backend::listing records, view all,
   return result;
 }
 
-condition_counts count_by_pool(const overview& all) {
-  condition_counts result{{"", {}}};
+} // namespace leasehold::fleet
+
+namespace leasehold::internal {
+
+fleet::condition_counts count_by_pool(const fleet::overview& all) {
+  fleet::condition_counts result{{"", {}}};
   std::set<std::string_view> running;
   for (auto& x : all.fleet.members)
     running.insert(result.try_emplace(x.pool).first->first);
   auto add
     = [&](const std::string& pool, std::size_t condition, std::size_t count) {
-        auto is_named = running.contains(pool)
-                        || is_trouble(static_cast<unit_condition>(condition));
+        auto is_named
+          = running.contains(pool)
+            || is_trouble(static_cast<fleet::unit_condition>(condition));
         if (count != 0)
           result[is_named ? pool : ""].at(condition) += count;
       };
@@ -81,4 +86,4 @@ condition_counts count_by_pool(const overview& all) {
   return result;
 }
 
-} // namespace leasehold::fleet
+} // namespace leasehold::internal

@@ -4,13 +4,12 @@
 // history, which is an entry without a run (ADR 90).
 #pragma once
 
-#include "leasehold/fleet/view.hpp"
-#include "leasehold/run_history.hpp"
+#include "leasehold/unit/history_entry.hpp"
 
 #include <optional>
 #include <span>
 
-namespace leasehold::fleet {
+namespace leasehold::internal {
 
 /// What a unit's history says about whether the unit still belongs to a pool.
 struct list_status {
@@ -28,13 +27,15 @@ struct list_status {
   std::uint32_t list = 0;
 };
 
-/// Evaluates a unit's history entries, given newest first as by `lines_of`.
-list_status list_status_of(std::span<const run_record> lines);
+/// Evaluates a unit's history entries, given newest first as by `history_of`.
+list_status list_status_of(std::span<const history_entry> entries);
+
+list_status list_status_of(const backend::row& record, store_time now);
 
 /// Whether a history entry must be added so that the unit counts as removed
 /// from its pool, or as not removed, as `is_removed` says. Always false for a
 /// retired unit, and for one without a history.
-bool list_status_needs_update(const backend::row& record, std::int64_t now_us,
+bool list_status_needs_update(const backend::row& record, store_time now,
                               bool is_removed);
 
 /// The operation that acquires a listed record, in order to add an entry to its
@@ -53,4 +54,4 @@ backend::operation end_grant(const backend::row& record,
                              const backend::outcome& grant,
                              std::optional<run_note> mark);
 
-} // namespace leasehold::fleet
+} // namespace leasehold::internal

@@ -5,13 +5,13 @@
 
 #include <algorithm>
 
-namespace leasehold::fleet {
+namespace leasehold::internal {
 
 /// The pause after a success, for a `rerun` that is zero or less if the pool's
 /// options have none.
 inline duration rerun_in_force(duration given) {
   return given <= duration::zero() ? std::chrono::seconds{1}
-                                   : std::min(given, internal::max_duration);
+                                   : std::min(given, max_duration);
 }
 
-} // namespace leasehold::fleet
+} // namespace leasehold::internal

@@ -7,6 +7,7 @@
 #include "leasehold/fleet/roster.hpp"
 #include "leasehold/fleet/row_finder.hpp"
 #include "leasehold/fleet/view_reading.hpp"
+#include "leasehold/unit/border.hpp"
 #include "leasehold/unit/removal.hpp"
 
 #include <algorithm>
@@ -117,10 +118,11 @@ private:
   static bool is_empty(const backend::row& x, std::int64_t now_us) {
     auto kind = kind_of(x);
     if (kind == record_kind::place && !x.state_bytes)
-      return std::ranges::all_of(internal::lines_of(x, now_us), [](auto& line) {
-        return line.ending == run_ending::crashed
-               || line.ending == run_ending::lost;
-      });
+      return std::ranges::all_of(internal::entries_of(x, now_us),
+                                 [](auto& entry) {
+                                   return entry.ending == run_ending::crashed
+                                          || entry.ending == run_ending::lost;
+                                 });
     return kind == record_kind::place_waiter || is_beacon(x)
            || (kind == record_kind::alarm && !x.state_bytes);
   }
@@ -135,13 +137,13 @@ private:
   /// units, and the record either never belonged to a pool or was removed from
   /// it.
   bool is_unclaimed(const backend::row& x, std::int64_t now_us) const {
-    auto lines = internal::lines_of(x, now_us);
+    auto entries = internal::history_of(x, internal::to_time(now_us));
     // Keep shards, and records that have a state but no history. Without a
     // history, the record shows only its last grant. If that grant was unused,
     // nothing tells whether a pool wrote the state.
-    if (kind_of(x) == record_kind::shard || (lines.empty() && x.state_bytes))
+    if (kind_of(x) == record_kind::shard || (entries.empty() && x.state_bytes))
       return false;
-    auto status = list_status_of(lines);
+    auto status = internal::list_status_of(entries);
     return (!status.is_of_pool || status.is_removed) && !is_named(x);
   }
 
@@ -215,7 +217,8 @@ private:
     std::vector<backend::operation> grants;
     grants.reserve(rows.size());
     for (const auto& x : rows)
-      grants.emplace_back(acquire_listed(x, x.holder_id, writer_ttl)).reason
+      grants.emplace_back(internal::acquire_listed(x, x.holder_id, writer_ttl))
+        .reason
         = release_reason::unused;
     execute(std::move(grants), [this, rows](auto& outcomes) {
       std::vector<backend::operation> ends;
@@ -224,10 +227,11 @@ private:
         auto x = rows[i];
         const backend::outcome& got = outcomes[i];
         x.number = got.number;
-        if (got.ok() && is_unchanged(x, got))
+        if (got.ok() && internal::is_unchanged(x, got))
           ends.push_back(backend::operation::forget(token_of_row(x)));
         else if (got.ok())
-          ends.push_back(end_grant(x, x.holder_id, got, std::nullopt));
+          ends.push_back(
+            internal::end_grant(x, x.holder_id, got, std::nullopt));
         // A failed acquire fails the sweep only in an outage, or if the store
         // refuses it for a record under a prefix in `plan_.all_under`. So a
         // database user who may delete but not acquire can still sweep all

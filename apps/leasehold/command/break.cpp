@@ -145,7 +145,8 @@ int break_lease(const globals& flags, const break_options& options) {
   auto& x = found.lease();
   auto now = found.got.now_us;
   if (x.exit != exit_mode::none
-      && fleet::past_of(x, now).standing.is_quarantined)
+      && internal::past_of(x, internal::to_time(now))
+           .standing.counts.is_quarantined)
     return end_quarantine(flags, found, options);
   require_token(flags, found, options.number);
   if (x.exit != exit_mode::none)

@@ -32,7 +32,7 @@ namespace {
 
 /// Judges a row that was listed without its state. It reads the state of a unit
 /// that runs after a failure, since a new state shows a recovery.
-fleet::unit_report judge_row(const fleet::unit_judge& judge,
+fleet::unit_report judge_row(const internal::unit_judge& judge,
                              backend::store& from, backend::row record,
                              std::int64_t now_us) {
   auto has_state = record.state_bytes && fleet::is_held(record, now_us);
@@ -46,7 +46,7 @@ fleet::unit_report judge_row(const fleet::unit_judge& judge,
 /// Whether a unit has a record only because of grants without work, such as dry
 /// runs, and no member lists it.
 bool is_only_probed(const fleet::unit_report& x,
-                    const fleet::unit_judge& judge) {
+                    const internal::unit_judge& judge) {
   return x.runs.empty()
          && (x.is_lock || x.condition == fleet::unit_condition::idle)
          && x.record && !internal::is_declarable(x.record->previous_exit)
@@ -92,7 +92,7 @@ public:
   }
 
   void take(const fleet::unit_report& x, const fleet::view& all,
-            const fleet::unit_judge& judge) {
+            const internal::unit_judge& judge) {
     auto [code, text] = within_.count() != 0 || warn_.count() != 0
                           ? by_age(x, all)
                           : by_condition(x, all);
@@ -114,7 +114,7 @@ public:
     } else if (code == plugin_critical && !has_no_members
                && (!x.pool.empty() || x.standing.owed_us != 0)
                && x.condition >= fleet::unit_condition::uncovered
-               && !(x.is_unlisted && is_trouble(x.condition))
+               && !(x.is_unlisted && internal::is_trouble(x.condition))
                && !judge.named().contains(x.work_id)) {
       text += "; if it has left its pool, run: "
               + unit_command("remove", x.work_id);
@@ -142,7 +142,7 @@ public:
 
   /// Collects the problems that members report: all of them if `wants_all`, and
   /// otherwise those of the pools whose units were judged so far.
-  void take_problems(const fleet::unit_judge& judge, bool wants_all) {
+  void take_problems(const internal::unit_judge& judge, bool wants_all) {
     auto is_wanted = [this](auto& pool) { return pools_.contains(pool); };
     for (auto& x : wants_all ? judge.problems() : judge.problems(is_wanted))
       problems_.push_back(std::move(x.text));
@@ -251,13 +251,13 @@ private:
                                  std::int64_t now_us) {
     if (limit.count() == 0)
       return x.success_us();
-    auto last = fleet::timely_success(x, limit);
+    auto last = internal::timely_success(x, limit);
     auto is_late
       = x.is_late
         || (x.condition == fleet::unit_condition::paused
             && (x.has_skipped || (x.due_us != 0 && x.due_us < now_us)));
-    return is_late && last.due_us != 0 ? std::min(last.due_us, last.ended_us)
-                                       : last.ended_us;
+    return internal::to_us(is_late && last.due ? std::min(last.due, last.ended)
+                                               : last.ended);
   }
 
   duration stricter_limit() const {
@@ -279,7 +279,7 @@ private:
 
   static verdict by_condition(const fleet::unit_report& x,
                               const fleet::view& all) {
-    return {is_trouble(x.condition)                        ? plugin_critical
+    return {internal::is_trouble(x.condition)              ? plugin_critical
             : x.condition == fleet::unit_condition::paused ? plugin_warning
                                                            : plugin_ok,
             state_text(x, all)};
@@ -294,7 +294,8 @@ private:
              && (success_us == 0 || x.is_misdated
                  || all.now_us - success_us > limit.count());
     };
-    auto ended_us = fleet::timely_success(x, stricter_limit()).ended_us;
+    auto ended_us
+      = internal::to_us(internal::timely_success(x, stricter_limit()).ended);
     auto text = "last succeeded " + time_ago(ended_us, all.now_us);
     if (x.success_us() == 0)
       text = "has never succeeded";
@@ -376,7 +377,7 @@ void check_named(const backend::store_source& source,
                  const check_options& options, plugin_check& result) {
   auto session = source.open();
   auto all = require_value(source, fleet::read_view(*session));
-  fleet::unit_judge judge{all};
+  internal::unit_judge judge{all};
   result.find_entity_types(source, *session);
   for (auto& work_id :
        std::set(options.work_ids.begin(), options.work_ids.end())) {
@@ -408,9 +409,9 @@ void check_all(const backend::store_source& source, const std::string& prefix,
                plugin_check& result) {
   auto session = source.open();
   auto all = require_value(source, fleet::read_view(*session));
-  fleet::unit_judge judge{all};
+  internal::unit_judge judge{all};
   result.find_entity_types(source, *session);
-  fleet::absent_units absent{judge, prefix};
+  internal::absent_units absent{judge, prefix};
   std::vector<std::string> missing;
   auto miss = [&missing](auto& work_id) { missing.push_back(work_id); };
   auto query = fleet::overview_query(prefix);

@@ -59,7 +59,7 @@ void print_members(const globals& flags, const fleet::view& all) {
     print_diagnostic(text);
   for (auto& [pool, text] : failing_members(all))
     print_diagnostic(text);
-  for (auto& x : fleet::unit_judge{all}.problems())
+  for (auto& x : internal::unit_judge{all}.problems())
     print_diagnostic(on_one_line(x.text));
   if (!flags.quiet)
     for (auto& wish : all.wishes)

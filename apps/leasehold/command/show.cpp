@@ -38,7 +38,7 @@ void print_details(const backend::row& x, const fleet::unit_report& unit,
   };
   line("work", shown_id(x.work_id));
   line("state", to_text(state_cell(state_of(unit, now_us), on), on));
-  if (is_trouble(unit.condition))
+  if (internal::is_trouble(unit.condition))
     line("problem", on_one_line(condition_text(unit, view)));
   auto is_running = !unit.runs.empty() && unit.runs.front().ended_us == 0;
   if (auto* run = is_running ? &unit.runs.front() : trouble_run(unit);
@@ -121,7 +121,7 @@ int show_lease(const globals& flags, const show_options& options) {
   auto& x = found.lease();
   auto view = try_view(found.source, *found.session);
   view.now_us = found.got.now_us;
-  auto unit = fleet::unit_judge{view}.judge(x, view.now_us);
+  auto unit = internal::unit_judge{view}.judge(x, view.now_us);
   name_readers(*found.session, unit);
   auto own = list_alarm(*found.session, x.work_id);
   require_ok(found.source, own);

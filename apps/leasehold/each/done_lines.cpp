@@ -2,7 +2,7 @@
 #include "leasehold/each/done_lines.hpp"
 
 #include "leasehold/fleet/row_finder.hpp"
-#include "leasehold/unit/past.hpp"
+#include "leasehold/unit/done.hpp"
 
 #include <unordered_set>
 
@@ -14,8 +14,8 @@ bool has_succeeded_for(std::int64_t due_us, const backend::row& record,
                        std::int64_t now_us) {
   if (due_us == 0)
     return record.details.success_began_us != 0;
-  auto ledger = fleet::past_of(record, now_us).ledger;
-  return ledger && ledger->done.contains(due_us);
+  return internal::is_done(internal::past_of(record, internal::to_time(now_us)),
+                           internal::to_time(due_us));
 }
 
 } // namespace

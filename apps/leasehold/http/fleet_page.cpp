@@ -412,7 +412,7 @@ std::string make_fleet_page(const process_status& server,
                             const holder_colors& colors,
                             const page_query& query) {
   auto trouble = std::ranges::count_if(
-    seen.all->units, [](auto& x) { return is_trouble(x.condition); });
+    seen.all->units, [](auto& x) { return internal::is_trouble(x.condition); });
   trouble += std::ssize(seen.all->problems);
   auto plain = query;
   plain.id.clear();

@@ -52,7 +52,7 @@ html fleet_badge(const fleet_snapshot& x) {
   if (!x.failure.ok() || !x.is_known())
     return badge("fleet unknown", tone::bad);
   auto& all = *x.all;
-  if (auto count = std::ranges::count_if(all.units, fleet::is_trouble,
+  if (auto count = std::ranges::count_if(all.units, internal::is_trouble,
                                          &fleet::unit_report::condition))
     return badge(counted(count, "unit") + " in trouble", tone::bad);
   if (std::ranges::any_of(all.types,

@@ -135,7 +135,7 @@ html timeline::draw(const fleet::unit_report& x) const {
   // after it in which nobody worked. `next_us` is the end of that gap: the
   // start of the next newer run, or the present for a unit in trouble. If it is
   // 0, no gap is drawn.
-  auto next_us = is_trouble(x.condition) ? now_us_ : 0;
+  auto next_us = internal::is_trouble(x.condition) ? now_us_ : 0;
   if (x.runs.empty() && next_us != 0)
     bars = bar(x.due_us, now_us_, "gap", "nobody has worked on it");
   for (auto& run : x.runs) {

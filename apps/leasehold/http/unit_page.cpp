@@ -74,7 +74,7 @@ response make_unit_page(const process_status& server,
     auto& all = seen.all->fleet;
     auto whole = unpacked(*x, all.now_us);
     timeline axis{{&whole}, query, all.now_us, colors};
-    page.has_trouble = is_trouble(x->condition);
+    page.has_trouble = internal::is_trouble(x->condition);
     page.body += card("unit", name, unit_facts(whole, all));
     page.body
       += card("timeline", "Last runs",

@@ -191,7 +191,7 @@ void add_entity_types(families& to, const fleet::overview& all) {
 void add_fleet(families& to, const fleet::overview& all) {
   auto& units = family(to, "leasehold_fleet_units",
                        "Units of work in the store, by condition.");
-  for (auto& [pool, found] : count_by_pool(all))
+  for (auto& [pool, found] : internal::count_by_pool(all))
     for (std::size_t i = 0; i < found.size(); ++i)
       add(units, found.at(i),
           {{"condition", to_string(static_cast<fleet::unit_condition>(i))},

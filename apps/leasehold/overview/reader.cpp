@@ -125,7 +125,7 @@ private:
         || judge_.named().contains(x.work_id)
         || (!x.pool.empty() && x.condition != fleet::unit_condition::retired);
     return (needs_look || is_in_use)
-           && ++(is_trouble(x.condition) ? in_trouble_ : others_)
+           && ++(internal::is_trouble(x.condition) ? in_trouble_ : others_)
                 <= most_overview_rows;
   }
 
@@ -147,8 +147,8 @@ private:
   }
 
   fleet::overview& all_;
-  const fleet::unit_judge judge_;
-  fleet::absent_units absent_;
+  const internal::unit_judge judge_;
+  internal::absent_units absent_;
   const bool only_counts_;
   std::size_t in_trouble_ = 0;
   std::size_t others_ = 0;

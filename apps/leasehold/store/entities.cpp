@@ -115,7 +115,7 @@ private:
       for (auto& row : got.rows) {
         auto name = fleet::marker_in(row.work_id);
         if (kind == fleet::marker_list::wake
-            && name.at_us > got.now_us - fleet::alarm_lateness.count())
+            && name.at_us > got.now_us - internal::alarm_lateness.count())
           return found;
         if (name.at_us != 0 && found.emplace(name.id).second
             && found.size() == 1) {
@@ -149,7 +149,7 @@ void refuse_entity(const backend::store_source& source, backend::store& from,
     = work_id == name || work_id.substr(internal::entity_prefix.size()) == name;
   auto shard = type + "#INDEX";
   if (auto all = fleet::read_view(from); all.ok()) {
-    if (fleet::unit_judge{*all}.named().contains(name))
+    if (internal::unit_judge{*all}.named().contains(name))
       return;
     for (auto& x : all->members)
       if (x.pool == type && x.units > 0)

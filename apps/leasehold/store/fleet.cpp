@@ -80,8 +80,8 @@ for_each_unit(const backend::store_source& source, const std::string& prefix,
   auto session = source.open();
   // The first session may be reading the next page.
   backend::store_ptr second_session;
-  std::optional<fleet::unit_judge> judge;
-  std::optional<fleet::absent_units> absent;
+  std::optional<internal::unit_judge> judge;
+  std::optional<internal::absent_units> absent;
   auto take_absent
     = [&](const std::string& work_id) { take(judge->judge_absent(work_id)); };
   auto take_page = [&](backend::listing& page) {

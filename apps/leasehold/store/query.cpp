@@ -172,7 +172,8 @@ backend::listing list_work_or_entity(backend::store& from,
                                      bool needs_run) {
   auto own = from.list(query);
   std::erase_if(own.rows, [&](auto& x) {
-    return needs_run && fleet::awaits_first_run(x, own.now_us);
+    return needs_run
+           && internal::awaits_first_run(x, internal::to_time(own.now_us));
   });
   auto& name = query.work_id.empty() ? query.prefix : query.work_id;
   if (own.code != ec::none || !own.rows.empty() || name.find(':') == name.npos)
@@ -189,7 +190,7 @@ std::string awaited_text(const backend::store_source& source,
   if (!got.ok())
     return {};
   auto all = std::move(got).value();
-  fleet::unit_judge judge{all};
+  internal::unit_judge judge{all};
   auto own = list_one(from, work_id);
   if (own.rows.empty() && !judge.named().contains(work_id))
     return {};

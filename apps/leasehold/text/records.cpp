@@ -71,7 +71,7 @@ cell note_cell(const fleet::unit_report& x, const fleet::view& all) {
     text = to_string(x.condition) + ": " + on_one_line(brief_text(x, all));
   else if (x.condition == fleet::unit_condition::uncovered)
     text = "nobody works on it";
-  else if (is_trouble(x.condition))
+  else if (internal::is_trouble(x.condition))
     text = on_one_line(brief_text(x, all));
   return {text, text.empty() ? tone::plain : tone::attention};
 }
@@ -281,7 +281,7 @@ void print_records(const globals& flags,
 void print_records(const globals& flags, const std::vector<backend::row>& rows,
                    std::int64_t now_us, const std::vector<std::string>& when) {
   fleet::view alone{now_us};
-  fleet::unit_judge judge{alone};
+  internal::unit_judge judge{alone};
   std::vector<fleet::unit_report> units;
   units.reserve(rows.size());
   for (auto& x : rows)

@@ -18,7 +18,7 @@ namespace {
 
 bool is_of_pool(const fleet::unit_report& x) {
   return !x.pool.empty() || x.standing.owed_us != 0 || x.runs.empty()
-         || fleet::list_status_of(x.runs).is_of_pool;
+         || internal::list_status_of(internal::to_entries(x.runs)).is_of_pool;
 }
 
 /// The latest night that a late job should have run for, given the run for its
@@ -29,7 +29,8 @@ std::int64_t missing_night(const run_record& newest, duration limit,
   duration night{newest.note.due_us};
   if (!internal::is_midnight(night.count()) || limit < day || limit >= 2 * day)
     return 0;
-  auto began = std::min(duration{newest.began_us}, night + fleet::date_margin);
+  auto began
+    = std::min(duration{newest.began_us}, night + internal::date_margin);
   return (night + (duration{now_us} - began) / day * day).count();
 }
 
@@ -43,7 +44,7 @@ std::string options_of_job(const fleet::unit_report& x, std::int64_t now_us) {
   // not. Nor does a repeat, so the first run of a night is preferred.
   auto rank = [](const run_record& run) {
     return std::pair{duration{run.began_us - run.note.due_us}
-                       <= fleet::date_margin,
+                       <= internal::date_margin,
                      run.note.due_us};
   };
   for (auto& run : x.runs) {
@@ -86,7 +87,7 @@ std::string remedy_of(const fleet::unit_report& x, const fleet::view& all) {
   if (auto* paused = pause_of(all, x.work_id))
     return paused->subject.empty() ? "leasehold resume --all"
                                    : unit_command("resume", paused->subject);
-  if (!is_trouble(x.condition))
+  if (!internal::is_trouble(x.condition))
     return {};
   if (x.record && state_of(*x.record, all.now_us) == "held")
     return x.is_late || x.condition == fleet::unit_condition::quarantined

@@ -196,7 +196,7 @@ std::string text_by_condition(const fleet::unit_report& x,
 } // namespace
 
 std::string time_ago(std::int64_t when_us, std::int64_t now_us) {
-  if (when_us > now_us + fleet::least_lateness.count())
+  if (when_us > now_us + internal::least_lateness.count())
     return time_span(now_us, when_us) + " in the future";
   return when_us == 0 ? "-" : time_span(when_us, now_us) + " ago";
 }
@@ -350,7 +350,7 @@ std::string condition_text(const fleet::unit_report& x,
   auto text = text_by_condition(x, all);
   if (x.is_stuck() && x.condition < unit_condition::late)
     text += "; " + overdue_stop_text(x);
-  else if (x.is_unlisted && is_trouble(x.condition) && !x.is_stuck())
+  else if (x.is_unlisted && internal::is_trouble(x.condition) && !x.is_stuck())
     text += "; no running member of pool " + internal::printable(x.pool)
             + " lists it, so start one, or run: " + remedy_of(x, all);
   return text;

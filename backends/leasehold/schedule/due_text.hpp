@@ -5,6 +5,7 @@
 
 #include "leasehold/failure.hpp"
 #include "leasehold/schedule.hpp"
+#include "leasehold/store_time.hpp"
 
 #include <cstdint>
 #include <string>
@@ -15,12 +16,24 @@ namespace leasehold::internal {
 /// Formats a due time, as in "2027-03-01T02:00:00Z".
 std::string due_text(std::int64_t due_us);
 
+inline std::string due_text(store_time due) {
+  return due_text(to_us(due));
+}
+
 /// Formats a time in this machine's zone, as in "2027-03-01 11:00 JST".
 std::string local_due_text(std::int64_t due_us);
+
+inline std::string local_due_text(store_time due) {
+  return local_due_text(to_us(due));
+}
 
 /// Whether a due time is midnight in UTC, as which a date is stored.
 inline bool is_midnight(std::int64_t due_us) {
   return due_us != 0 && due_us % 86'400'000'000 == 0;
+}
+
+inline bool is_midnight(store_time due) {
+  return is_midnight(to_us(due));
 }
 
 /// Parses a date such as "2027-03-01" as midnight in UTC; 0 if `text` is none.

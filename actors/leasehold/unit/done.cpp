@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+#include "leasehold/unit/done.hpp"
+
+#include "leasehold/schedule/due_text.hpp"
+
+#include <algorithm>
+
+namespace leasehold::internal {
+
+bool is_done(const unit_past& past, store_time due) {
+  return past.ledger && past.ledger->done.contains(due);
+}
+
+fallible<> refuse_if_done(const backend::row& record, const unit_past& past,
+                          store_time due, store_time now) {
+  auto title = printable(record.work_id);
+  auto time = due_text(due);
+  // Midnight in UTC stands for a date, in whichever zone.
+  if (is_midnight(due))
+    time.resize(time.find('T'));
+  const auto* again = "use run --again, or `again` in code";
+  if (!past.ledger)
+    return fail_with(
+      ec::invalid_argument,
+      "a due time needs the past runs of " + title
+        + ", which this store does not keep; use a table of leasehold's own");
+  if (past.ledger->has_forgotten(due))
+    return fail_with(ec::invalid_argument,
+                     "the record of " + title + " no longer knows whether "
+                       + time + " has succeeded; to run it all the same, "
+                       + again);
+  if (!is_done(past, due))
+    return {};
+  auto runs = shown_history_of(record, now);
+  const auto* run = success_for(runs, due);
+  return fail_with(
+    ec::not_due, title + " has already succeeded for " + time
+                   + (run == nullptr ? "" : ", on " + printable(run->holder_id))
+                   + "; to repeat it, " + again);
+}
+
+bool is_left_undone(const unit_past& past) {
+  if (past.failed)
+    return true;
+  const auto& last = past.last;
+  if (!last || last->number != past.newest || is_success(last->ending))
+    return false;
+  const auto& tried = past.standing.due.tried;
+  return !tried || !is_done(past, *tried);
+}
+
+store_time first_open(const due_times& x, const fleet::schedule& times,
+                      store_time time) {
+  if (!x.settled.empty())
+    time = std::max(time, x.settled.front().first);
+  for (auto [first, last] : x.settled)
+    if (first <= time && time <= last)
+      time = next_due(times, last);
+  return time;
+}
+
+const history_entry* success_for(std::span<const history_entry> runs,
+                                 store_time due) {
+  auto pos = std::ranges::find_if(runs, [due](const history_entry& x) {
+    return is_success(x.ending) && x.due == due;
+  });
+  return pos == runs.end() ? nullptr : &*pos;
+}
+
+bool was_done_before(const history_entry& run,
+                     std::span<const history_entry> earlier) {
+  auto end
+    = std::ranges::find(earlier, run_ending::removed, &history_entry::ending);
+  return std::any_of(earlier.begin(), end, [&run](const history_entry& x) {
+    return is_success(x.ending) && x.due >= run.due && x.began <= run.began;
+  });
+}
+
+} // namespace leasehold::internal
