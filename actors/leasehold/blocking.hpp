@@ -646,13 +646,13 @@ inline backend::store_source open_url(std::string_view url,
     url, leasehold::internal::options_for(url, options.store_timeout,
                                           options.max_state_bytes));
   if (auto* bad = std::get_if<backend::failure>(&got))
-    throw error{{bad->code, bad->also, bad->detail}};
+    throw error{leasehold::internal::to_failure(*bad)};
   return std::get<backend::store_source>(std::move(got));
 }
 
 inline store_factory factory_of(leasehold::internal::prepared_store got) {
   if (!got.why.ok())
-    throw error{{got.why.code, got.why.also, got.why.detail}};
+    throw error{leasehold::internal::to_failure(got.why)};
   return std::move(got.open);
 }
 

@@ -38,23 +38,25 @@ void* library_function::address() noexcept {
     // Preserve errno: callers may read it after a function that does not set
     // it.
     auto error = errno;
-    if (auto why = load_library(); !why.empty())
+    if (auto loaded = load_library(); !loaded) {
+      const auto& why = loaded.error().detail;
       fail_at_once(is_shortage(why) ? exit_code::shortage
                                     : exit_code::bad_config,
                    "cannot load a library that this command needs: " + why);
+    }
     errno = error;
   }
   return address_;
 }
 
 bool library_function::is_usable() const {
-  auto why = load_library();
-  if (!why.empty())
-    print_diagnostic(why);
-  return why.empty();
+  auto loaded = load_library();
+  if (!loaded)
+    print_diagnostic(loaded.error().detail);
+  return loaded.has_value();
 }
 
-std::string library_function::load_library() const {
+internal::fallible<> library_function::load_library() const {
   auto prefix = internal::private_prefix();
   // RTLD_GLOBAL makes the library behave as if it were linked, since its own
   // plug-ins need its symbols.
@@ -62,19 +64,23 @@ std::string library_function::load_library() const {
   if (handle == nullptr) {
     std::string why = ::dlerror();
     if (is_shortage(why))
-      return why;
+      return internal::fail_with(ec::config_invalid, why);
     if (!prefix.empty())
-      return why + "; unpack the whole tarball of leasehold again";
-    return why + "; install the package that has " + library_
-           + ", or reinstall leasehold";
+      return internal::fail_with(
+        ec::config_invalid,
+        why + "; unpack the whole tarball of leasehold again");
+    return internal::fail_with(ec::config_invalid,
+                               why + "; install the package that has "
+                                 + library_ + ", or reinstall leasehold");
   }
   for (auto* x = first_; x != nullptr; x = x->next_) {
     if (std::strcmp(x->library_, library_) != 0)
       continue;
     x->address_ = ::dlsym(handle, (prefix + x->name_).c_str());
     if (x->address_ == nullptr)
-      return std::string{library_} + " is too old: it lacks " + x->name_
-             + "; upgrade the package that has it";
+      return internal::fail_with(
+        ec::config_invalid, std::string{library_} + " is too old: it lacks "
+                              + x->name_ + "; upgrade the package that has it");
   }
   return {};
 }

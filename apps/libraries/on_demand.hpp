@@ -5,6 +5,8 @@
 // library, and the program starts without it (ADR 47).
 #pragma once
 
+#include "leasehold/failure.hpp"
+
 #include <atomic>
 #include <cstddef>
 #include <string>
@@ -27,8 +29,7 @@ public:
   bool is_usable() const;
 
 private:
-  /// Returns why the library could not be loaded; empty on success.
-  std::string load_library() const;
+  internal::fallible<> load_library() const;
 
   static inline library_function* first_ = nullptr;
 

@@ -33,12 +33,13 @@ std::string_view identifier_problem(std::string_view id) noexcept {
   return {};
 }
 
-std::optional<std::string> identifier_complaint(std::string_view subject,
-                                                std::string_view id) {
+fallible<> check_identifier(std::string_view subject, std::string_view id) {
   auto problem = identifier_problem(id);
   if (problem.empty())
-    return std::nullopt;
-  return std::string{subject} + ' ' + printable(id).append(" ").append(problem);
+    return {};
+  return fail_with(ec::invalid_argument,
+                   std::string{subject} + ' '
+                     + printable(id).append(" ").append(problem));
 }
 
 hidden_character hidden_start(std::string_view text) noexcept {

@@ -1,8 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/failure.hpp"
+
 #include <cstddef>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -34,10 +35,8 @@ inline constexpr std::string_view entity_prefix = "leasehold.entity/";
 /// by byte on every store: no case folding, no normalisation, no trimming.
 std::string_view identifier_problem(std::string_view id) noexcept;
 
-/// The problem as a sentence about `subject`, such as "work ID"; nothing if the
-/// ID is good.
-std::optional<std::string> identifier_complaint(std::string_view subject,
-                                                std::string_view id);
+/// Fails with that problem, as a sentence about `subject`, such as "work ID".
+fallible<> check_identifier(std::string_view subject, std::string_view id);
 
 /// An ID fit for a message: quoted, control characters escaped, and cut to 64
 /// characters so that a message stays readable.

@@ -831,8 +831,9 @@ struct machine {
   internal::sqlite_options make() {
     internal::sqlite_options result;
     result.path = folder.path() + "/leases.db";
-    internal::parse_table_name("leasehold_leases", internal::dialect::sqlite,
-                               result.table);
+    result.table = internal::parse_table_name("leasehold_leases",
+                                              internal::dialect::sqlite)
+                     .value();
     result.timeout = 20s;
     result.clock = system_store_clock();
     result.machine = [this] { return now; };

@@ -56,7 +56,7 @@ BOOST_AUTO_TEST_CASE(a_refusal_arrives_whole_while_newer_attempts_wait) {
     if (how.others < 2)
       both->arrive_and_wait();
     if (how.others == 0)
-      throw session_error{ec::store_failed, ec::config_invalid, "no"};
+      throw session_error{ec::store_failed, "no", ec::config_invalid};
     while (!how.stop.stop_requested())
       std::this_thread::sleep_for(1ms);
     return std::make_unique<int>();
@@ -78,7 +78,7 @@ BOOST_AUTO_TEST_CASE(a_lasting_refusal_counts_though_its_call_has_ended) {
       if (has_begun->exchange(true))
         throw std::runtime_error{"queued again"};
       is_queued->wait(true);
-      throw session_error{ec::store_failed, ec::config_invalid, "no"};
+      throw session_error{ec::store_failed, "no", ec::config_invalid};
     };
     session_opener<int> opener{open, 60s, 1h};
     auto call = [&](auto limit) {

@@ -47,7 +47,7 @@ void each_lines(std::string_view text) {
       HOLDS(internal::identifier_problem(work_id).empty());
       work_id.erase(0, 2);
     }
-    if (!all.empty() && app::command_problem(all).empty())
+    if (!all.empty() && app::check_command(all))
       HOLDS(std::ranges::any_of(app::command_for(all, "\n"), [](auto& word) {
         return word.contains('\n');
       }));
@@ -99,7 +99,7 @@ void export_line(std::string_view text) {
   std::string first;
   try {
     app::write_export_line(first, app::read_export_line(text));
-  } catch (const app::bad_line&) {
+  } catch (const internal::invalid_input&) {
     return;
   }
   std::string second;

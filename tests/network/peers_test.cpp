@@ -194,9 +194,11 @@ BOOST_AUTO_TEST_CASE(a_socket_that_was_closed_is_not_taken_for_root) {
   auto theirs = dial(where);
   auto ours = accept_next(listener);
   const network::local_users users{{}, "users"};
-  BOOST_TEST(users.refusal_of(ours.get(), "we") == "");
+  BOOST_TEST(users.check(ours.get(), "we").has_value());
   theirs.reset();
-  BOOST_TEST(has(users.refusal_of(ours.get(), "we"), "no process"));
+  auto checked = users.check(ours.get(), "we");
+  BOOST_TEST_REQUIRE(!checked.has_value());
+  BOOST_TEST(has(checked.error().detail, "no process"));
 }
 
 // contract 360

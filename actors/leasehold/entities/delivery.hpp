@@ -13,17 +13,18 @@
 
 namespace leasehold::internal {
 
-/// Explains why one more request would exceed entity_options::max_pending, or
-/// returns an empty string if it would not. `of_shard` and `of_entity` count
-/// the unanswered requests.
-inline std::string overload(std::size_t of_shard, std::size_t of_entity,
-                            std::size_t max_pending) {
+/// Checks that one more request stays within entity_options::max_pending.
+/// `of_shard` and `of_entity` count the unanswered requests.
+inline fallible<> check_room(std::size_t of_shard, std::size_t of_entity,
+                             std::size_t max_pending) {
   auto is_shard_full = of_shard >= max_pending;
   if (!is_shard_full && of_entity < (max_pending + 1) / 2)
     return {};
-  return std::to_string(is_shard_full ? of_shard : of_entity) + " requests to "
-         + (is_shard_full ? "its shard" : "it")
-         + " are unanswered; send fewer at once, or raise max_pending";
+  return fail_with(
+    ec::not_delivered,
+    std::to_string(is_shard_full ? of_shard : of_entity) + " requests to "
+      + (is_shard_full ? "its shard" : "it")
+      + " are unanswered; send fewer at once, or raise max_pending");
 }
 
 /// Filters the code that accompanies not_delivered or unknown_outcome in an

@@ -11,6 +11,7 @@
 #include "leasehold/fleet/records.hpp"
 #include "leasehold/log_events.hpp"
 #include "leasehold/settings/overrides.hpp"
+#include "leasehold/support/format.hpp"
 #include "leasehold/worker/entity_link.hpp"
 
 #include <algorithm>
@@ -25,47 +26,56 @@ using internal::region;
 
 constexpr std::size_t max_type_bytes = 200;
 
-std::string type_problem(const std::string& type) {
+internal::fallible<> check_type(const std::string& type) {
   if (auto problem = fleet::work_id_problem(type); !problem.empty())
-    return std::string{problem};
+    return internal::fail_with(ec::config_invalid, std::string{problem});
   if (type.size() > max_type_bytes)
-    return "is longer than " + std::to_string(max_type_bytes) + " bytes";
+    return internal::fail_with(ec::config_invalid,
+                               "is longer than "
+                                 + std::to_string(max_type_bytes) + " bytes");
   if (type.find_first_of(":#") != type.npos || fleet::is_entity_record(type))
-    return "contains \":\" or \"#\", or begins with "
-           + internal::printable(internal::entity_prefix)
-           + ", which mark its records; choose another name";
+    return internal::fail_with(
+      ec::config_invalid, "contains \":\" or \"#\", or begins with "
+                            + internal::printable(internal::entity_prefix)
+                            + ", which mark its records; choose another name");
   return {};
 }
 
 /// Applies the configuration of `sys` to the options `x` of an entity type, and
-/// returns the first problem with them. The type's name is not checked here.
-std::string configure_region(const caf::actor_system& sys, entity_options& x) {
+/// checks them. The type's name is not checked here.
+internal::fallible<> configure_region(const caf::actor_system& sys,
+                                      entity_options& x) {
   if (auto why = internal::apply_overrides(
         sys, {{"entity-timeout", &x.timeout}, {"entity-idle", &x.idle}}))
-    return detail_of(why);
-  auto range = [](const char* name, std::uint32_t value, std::uint32_t most) {
-    return value >= 1 && value <= most
-             ? std::string{}
-             : std::string{name} + " = " + std::to_string(value)
-                 + " is out of range; use 1 to " + std::to_string(most);
+    return internal::fail_with(ec::config_invalid, detail_of(why));
+  auto range = [](const char* name, std::uint32_t value,
+                  std::uint32_t most) -> internal::fallible<> {
+    if (value >= 1 && value <= most)
+      return {};
+    return internal::fail_with(
+      ec::config_invalid,
+      formatted("{} = {} is out of range; use 1 to {}", name, value, most));
   };
-  auto positive = [](const char* name, duration value) {
-    return value > duration::zero()
-             ? std::string{}
-             : std::string{name} + " = " + internal::format_duration(value)
-                 + " is invalid; it must be positive";
+  auto positive = [](const char* name, duration value) -> internal::fallible<> {
+    if (value > duration::zero())
+      return {};
+    return internal::fail_with(
+      ec::config_invalid, formatted("{} = {} is invalid; it must be positive",
+                                    name, internal::format_duration(value)));
   };
   if (!x.lease || fleet::facts_of(x.lease) == nullptr)
-    return "it needs a lease actor of this process, from open_lease or "
-           "spawn_lease";
-  for (auto& problem :
+    return internal::fail_with(
+      ec::config_invalid,
+      "it needs a lease actor of this process, from open_lease or "
+      "spawn_lease");
+  for (auto& checked :
        {range("shards", x.shards, internal::max_shards),
         range("weight", x.weight, internal::max_weight),
         range("max_pending", x.max_pending, UINT32_MAX),
         range("max_active", x.max_active, UINT32_MAX),
         positive("timeout", x.timeout), positive("idle", x.idle)})
-    if (!problem.empty())
-      return problem;
+    if (!checked)
+      return checked;
   return {};
 }
 
@@ -111,10 +121,10 @@ void ask_alarm(const assignment& job, std::int64_t at_us) {
 spawned<region_actor> spawn_entities(caf::actor_system& sys,
                                      entity_options options) {
   auto subject = "entity type " + internal::printable(options.type);
-  if (auto problem = type_problem(options.type); !problem.empty())
-    return fail(ec::config_invalid, subject + " " + problem);
-  if (auto problem = configure_region(sys, options); !problem.empty())
-    return fail(ec::config_invalid, subject + ": " + problem);
+  if (auto checked = check_type(options.type); !checked)
+    return fail(ec::config_invalid, subject + " " + checked.error().detail);
+  if (auto configured = configure_region(sys, options); !configured)
+    return fail(ec::config_invalid, subject + ": " + configured.error().detail);
   if (auto& facts = *fleet::facts_of(options.lease);
       options.make && facts.peers && facts.contact.empty())
     return fail(ec::config_invalid,
@@ -134,8 +144,8 @@ spawned<caf::actor> detail::singleton_handle(caf::actor_system& sys,
     return fail(ec::config_invalid, subject + " " + std::string{problem});
   entity_options options{std::move(work_id), lease};
   options.timeout = timeout;
-  if (auto problem = configure_region(sys, options); !problem.empty())
-    return fail(ec::config_invalid, subject + ": " + problem);
+  if (auto configured = configure_region(sys, options); !configured)
+    return fail(ec::config_invalid, subject + ": " + configured.error().detail);
   options.shards = 0;
   return entity_handle(
     region_actor{sys.spawn<region>(with_entity_defaults(std::move(options)))},
@@ -169,9 +179,9 @@ caf::actor detail::entity_handle(const assignment& job, std::string id,
 
 caf::actor detail::entity_handle(const assignment& job, const std::string& type,
                                  std::string id, duration timeout) {
-  if (auto problem = type_problem(type); !problem.empty())
+  if (auto checked = check_type(type); !checked)
     throw std::invalid_argument{"entity type " + internal::printable(type) + " "
-                                + problem};
+                                + checked.error().detail};
   auto* host = host_of(job);
   if (host == nullptr || fleet::facts_of(job.lease) == nullptr
       || job.tok.work_id().starts_with(fleet::entity_work_id(type, "")))

@@ -197,10 +197,10 @@ void entity_router::accept(std::unique_ptr<call> fresh) {
   add_to_lane(x);
   x.deadline = now + x.timeout;
   x.entry = calls_.emplace_hint(calls_.end(), ++last_serial_, std::move(fresh));
-  if (auto why = overload(shards_[x.shard].pending - 1,
-                          x.home->calls.size() - 1, options_.max_pending);
-      !why.empty())
-    return settle(x, failure(x, why));
+  if (auto room = check_room(shards_[x.shard].pending - 1,
+                             x.home->calls.size() - 1, options_.max_pending);
+      !room)
+    return settle(x, failure(x, room.error().detail));
   io_->wake_at(now + std::min(x.timeout, probe_interval));
   advance(x.shard, *x.home, now);
 }

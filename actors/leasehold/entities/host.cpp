@@ -331,14 +331,17 @@ void entity_host::handle(entity_requests& batch) {
     }
     parts_->entities.visit(
       *home, std::move(what.entity), now, [&](activation& x) {
-        auto why = overload(home->pending, x.queue_size(), options.max_pending);
+        auto accepted
+          = check_room(home->pending, x.queue_size(), options.max_pending);
         if (what.body.is_damaged)
-          why = "it cannot cross the network; register the same message types "
-                "in all processes";
-        if (!why.empty()) {
-          auto error = undelivered(entity_name(work_id_of(options, x.id)), why,
-                                   what.body.is_damaged ? ec::invalid_argument
-                                                        : ec::none);
+          accepted = fail_with(ec::not_delivered,
+                               "it cannot cross the network; register the same "
+                               "message types in all processes",
+                               ec::invalid_argument);
+        if (!accepted) {
+          auto error
+            = undelivered(entity_name(work_id_of(options, x.id)),
+                          accepted.error().detail, accepted.error().also);
           return clients.reply(
             from, {what.id, false, {any_message(std::move(error))}});
         }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/fleet/view_poller.hpp"
 
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/identifier.hpp"
 
 #include <algorithm>
@@ -81,7 +82,7 @@ internal::look_request view_poller::terms_for(bool is_poll) const {
 void view_poller::take(const internal::look_reply& reply, bool is_poll) {
   auto& got = *reply.got;
   last_serial_ = std::max(last_serial_, got.serial);
-  failure_ = {got.records.code, got.records.also, got.records.detail};
+  failure_ = internal::result_of<backend::failure>(got.records);
   if (!failure_.ok()) {
     if (!is_outage(failure_.code))
       failure_.detail.insert(0, std::string{unread_pauses} + ": ");

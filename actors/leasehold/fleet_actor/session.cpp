@@ -210,9 +210,9 @@ void reject(std::string detail) {
 }
 
 void check_text(const char* what, const std::string& text) {
-  if (auto why = internal::identifier_complaint(what, text);
-      why && !text.empty())
-    reject(std::move(*why));
+  if (auto checked = internal::check_identifier(what, text);
+      !checked && !text.empty())
+    reject(checked.error().detail);
 }
 
 void check_period(const char* what, duration x) {

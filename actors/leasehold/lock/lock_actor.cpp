@@ -28,8 +28,8 @@ caf::error invalid(std::string detail) {
 } // namespace
 
 caf::error check(std::string_view name, const lock_settings& settings) {
-  if (auto why = internal::identifier_complaint("lock name", name))
-    return invalid(*why);
+  if (auto checked = internal::check_identifier("lock name", name); !checked)
+    return invalid(checked.error().detail);
   auto expiration = settings.expiration.value_or(internal::max_duration);
   if (expiration < 10ms || expiration > internal::max_duration)
     return invalid("an expiration of " + internal::format_duration(expiration)

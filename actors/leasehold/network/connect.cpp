@@ -66,9 +66,9 @@ internal::source_parts read_node_url(const std::string& text,
   if (!path.empty())
     in.refuse("has a path, but the node chooses the database; remove it");
   if (options.table != backend::store_options{}.table)
-    throw internal::invalid_url{"table " + internal::printable(options.table)
-                                + " cannot be chosen by a client of a node; "
-                                  "set it on the node"};
+    throw internal::invalid_input{"table " + internal::printable(options.table)
+                                  + " cannot be chosen by a client of a node; "
+                                    "set it on the node"};
   auto settings = take_parameters(in);
   settings.timeout = in.timeout();
   settings.max_state_bytes = options.max_state_bytes;

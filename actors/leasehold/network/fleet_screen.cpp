@@ -39,45 +39,67 @@ fleet_screen::fleet_screen(const access_rules& rules) : rules_(rules) {
   group_ = internal::hex_digits(internal::digest_of(all));
 }
 
-std::string fleet_screen::admit(backend::operation& op) const {
+internal::fallible<> fleet_screen::admit(backend::operation& op) const {
   if (op.kind != backend::op_kind::checkpoint || !op.state
       || !fleet::is_fleet_record(op.work_id))
     return {};
   if (!fleet::is_member_record(op.work_id))
-    return op.state->empty() ? "" : refusal_of_wish(op);
+    return op.state->empty() ? internal::fallible<>{} : check_wish(op);
   if (op.state->size() > max_member_bytes)
-    return "a member's record of " + std::to_string(op.state->size())
-           + " bytes is too large for this node; shorten the pool's name";
+    return internal::fail_with(
+      ec::store_failed,
+      "a member's record of " + std::to_string(op.state->size())
+        + " bytes is too large for this node; shorten the pool's name",
+      not_allowed);
   auto x = fleet::decode_member(row_written_by(op));
   if (!x)
-    return "the state for " + internal::printable(op.work_id)
-           + " describes no member; leave these records to pools";
+    return internal::fail_with(
+      ec::store_failed,
+      "the state for " + internal::printable(op.work_id)
+        + " describes no member; leave these records to pools",
+      not_allowed);
   if (!names_only_own_work(*x))
-    return "pool " + internal::printable(x->pool)
-           + " has work that this node does not serve; remove that work from "
-             "the pool, or use another node";
+    return internal::fail_with(
+      ec::store_failed,
+      "pool " + internal::printable(x->pool)
+        + " has work that this node does not serve; remove that work from "
+          "the pool, or use another node",
+      not_allowed);
   *op.state += fleet::group_lines(*x, group_,
                                   families_.contains({"", x->pool, x->digest}));
   return {};
 }
 
-std::string fleet_screen::refusal_of_wish(const backend::operation& op) const {
+internal::fallible<>
+fleet_screen::check_wish(const backend::operation& op) const {
   if (op.state->size() > max_wish_bytes)
-    return "a wish of " + std::to_string(op.state->size())
-           + " bytes is too large for this node; name fewer units";
+    return internal::fail_with(
+      ec::store_failed,
+      "a wish of " + std::to_string(op.state->size())
+        + " bytes is too large for this node; name fewer units",
+      not_allowed);
   auto x = fleet::decode_wish(row_written_by(op));
   if (!x || x->units.empty() || x->until_us == 0)
-    return "the state for " + internal::printable(op.work_id)
-           + " describes no trigger; leave these records to leasehold";
+    return internal::fail_with(
+      ec::store_failed,
+      "the state for " + internal::printable(op.work_id)
+        + " describes no trigger; leave these records to leasehold",
+      not_allowed);
   for (auto& [work_id, what] : x->units) {
     if (!rules_.may_see(work_id))
-      return "this node does not serve work " + internal::printable(work_id)
-             + "; name only the work of its group";
+      return internal::fail_with(ec::store_failed,
+                                 "this node does not serve work "
+                                   + internal::printable(work_id)
+                                   + "; name only the work of its group",
+                                 not_allowed);
     // The only handover allowed here is a cancel, which hands the unit over to
     // the operator who has asked for it.
     if (x->kind != fleet::wish_kind::trigger && !internal::operator_in(what.to))
-      return "this node's clients cannot hand over work; use the database, or "
-             "a node without prefixes";
+      return internal::fail_with(
+        ec::store_failed,
+        "this node's clients cannot hand over work; use the database, or "
+        "a node without prefixes",
+        not_allowed);
   }
   return {};
 }

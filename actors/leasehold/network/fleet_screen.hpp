@@ -23,9 +23,8 @@ public:
   explicit fleet_screen(const access_rules& rules);
 
   /// Checks a client's checkpoint of a member or a wish, and adds the group's
-  /// name to a member's state. Other operations pass unchecked. Returns why the
-  /// member or wish must not be stored, or an empty string.
-  std::string admit(backend::operation& op) const;
+  /// name to a member's state. Other operations pass unchecked.
+  internal::fallible<> admit(backend::operation& op) const;
 
   /// Removes the holder IDs, the previous state and, after a refusal, the token
   /// number from an outcome. The outcome is for one of the fleet's records,
@@ -55,7 +54,7 @@ private:
 
   bool names_only_own_work(const fleet::member& x) const;
 
-  std::string refusal_of_wish(const backend::operation& op) const;
+  internal::fallible<> check_wish(const backend::operation& op) const;
 
   /// Updates `families_` and `holders_`, and removes the members of all other
   /// families from `source`. If such a record has this node's holder prefix, it

@@ -59,31 +59,44 @@ std::string find_other_store(const std::shared_ptr<node_list>& nodes,
 
 } // namespace
 
-backend::failure greet(client& to, const std::shared_ptr<node_list>& nodes,
-                       std::span<const std::size_t> others, deadline own_end,
-                       deadline end) {
-  auto got = ask_identity(to, nodes->store.get(), own_end);
+internal::fallible<std::uint64_t> greet(client& to, const node_list& nodes,
+                                        deadline end) {
+  auto got = ask_identity(to, nodes.store.get(), end);
   if (got.code != ec::none)
-    return {got.code, got.also, got.detail};
-  if (nodes->store.get() == 0) {
-    auto now = limit_clock::now();
-    auto other
-      = find_other_store(nodes, others, got.identity, now + (end - now) / 2);
-    if (!other.empty())
-      throw nodes_differ{"the nodes " + to.addresses().describe() + " and "
-                         + other
-                         + " serve different stores, so a lease could have two "
-                           "holders; give them the same database and table, or "
-                           "take one out of the URL"};
-  }
-  if (!nodes->store.settle_on(got.identity))
-    throw foreign_store{
+    return std::unexpected{internal::to_failure(got)};
+  return got.identity;
+}
+
+internal::fallible<> compare_nodes(client& to, std::uint64_t identity,
+                                   const std::shared_ptr<node_list>& nodes,
+                                   std::span<const std::size_t> others,
+                                   deadline end) {
+  if (nodes->store.get() != 0)
+    return {};
+  auto now = limit_clock::now();
+  auto other = find_other_store(nodes, others, identity, now + (end - now) / 2);
+  if (other.empty())
+    return {};
+  return internal::fail_with(
+    ec::store_failed,
+    "the nodes " + to.addresses().describe() + " and " + other
+      + " serve different stores, so a lease could have two holders; give them "
+        "the same database and table, or take one out of the URL",
+    ec::config_invalid);
+}
+
+internal::fallible<> pin_store(client& to, std::uint64_t identity,
+                               node_list& nodes) {
+  if (!nodes.store.settle_on(identity))
+    return internal::fail_with(
+      ec::store_failed,
       "it serves another store than the one that this process uses; give all "
       "nodes the same database and table, or restart this process if the store "
-      "was replaced"};
+      "was replaced",
+      ec::config_invalid);
   // A store that takes no identity grants no leases. It is asked again with the
   // next call, since it may be unsealed by then.
-  if (got.identity != 0)
+  if (identity != 0)
     to.note_greeting();
   return {};
 }

@@ -4,33 +4,33 @@
 // the node's store. So all its leases are in one store.
 #pragma once
 
+#include "leasehold/failure.hpp"
 #include "leasehold/network/client.hpp"
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <span>
-#include <stdexcept>
 
 namespace leasehold::network {
 
-/// Two nodes of one URL have answered, and do not serve the same store.
-struct nodes_differ : std::runtime_error {
-  using std::runtime_error::runtime_error;
-};
+/// Asks the node that `to` is connected to for the identity of its store. It
+/// fails if that node cannot tell.
+/// @throws what `client` throws.
+internal::fallible<std::uint64_t> greet(client& to, const node_list& nodes,
+                                        deadline end);
 
-/// A node serves another store than the pinned one.
-struct foreign_store : std::runtime_error {
-  using std::runtime_error::runtime_error;
-};
+/// Unless the store is pinned, this greets all nodes at the endpoints `others`,
+/// within half of the time until `end`. It fails if one of them serves another
+/// store than that of `to`, which has `identity`.
+internal::fallible<> compare_nodes(client& to, std::uint64_t identity,
+                                   const std::shared_ptr<node_list>& nodes,
+                                   std::span<const std::size_t> others,
+                                   deadline end);
 
-/// Greets the node that `to` is connected to, which has until `own_end`.
-/// Returns why that node cannot answer, or else notes the greeting in `to`.
-///
-/// Unless the store is pinned, this then greets all nodes at the endpoints
-/// `others`, within half of the time until `end`, and pins the store.
-/// @throws nodes_differ, foreign_store, or what `client` throws.
-backend::failure greet(client& to, const std::shared_ptr<node_list>& nodes,
-                       std::span<const std::size_t> others, deadline own_end,
-                       deadline end);
+/// Pins the store that has `identity`, and notes the greeting in `to`. It fails
+/// if another store is pinned.
+internal::fallible<> pin_store(client& to, std::uint64_t identity,
+                               node_list& nodes);
 
 } // namespace leasehold::network

@@ -109,19 +109,23 @@ void local_users::require_support() const {
       + option};
 }
 
-std::string local_users::refusal_of(int fd, const std::string& we) const {
+internal::fallible<> local_users::check(int fd, const std::string& we) const {
   if (std::ranges::contains(named, "*"))
     return {};
   auto id = user_at_other_end(fd);
   auto rule = "without TLS, " + we + " talks only to its own user and root, ";
   auto for_unknown = "; use TLS, or admit every user with \"*\" in " + option;
   if (!id)
-    return rule + "and no process of this machine has the other end open"
-           + for_unknown;
+    return internal::fail_with(
+      ec::store_failed,
+      rule + "and no process of this machine has the other end open"
+        + for_unknown);
   if (internal::is_overflow_user(*id))
-    return rule + "and its user namespace shows every stranger as the user "
-           + internal::printable(name_of_user(*id)) + ", as it does this one"
-           + for_unknown;
+    return internal::fail_with(
+      ec::store_failed,
+      rule + "and its user namespace shows every stranger as the user "
+        + internal::printable(name_of_user(*id)) + ", as it does this one"
+        + for_unknown);
   if (id == uid_t{0} || id == ::geteuid())
     return {};
   // The name is looked up now, because a dynamic user of systemd exists only
@@ -130,8 +134,9 @@ std::string local_users::refusal_of(int fd, const std::string& we) const {
   if (std::ranges::contains(named, name)
       || std::ranges::contains(named, std::to_string(*id)))
     return {};
-  return rule + "not to the user " + internal::printable(name)
-         + "; add that user to " + option;
+  return internal::fail_with(
+    ec::store_failed, rule + "not to the user " + internal::printable(name)
+                        + "; add that user to " + option);
 }
 
 } // namespace leasehold::network

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/failure.hpp"
+
 #include <string>
 #include <vector>
 
@@ -18,9 +20,9 @@ struct local_users {
   /// @throws std::runtime_error if the kernel does not tell whose a socket is.
   void require_support() const;
 
-  /// Why this process must not talk to the other end of `fd`; empty if it may.
+  /// Checks that this process may talk to the other end of `fd`.
   /// That end must have accepted the connection. `we` is "this node" or so.
-  std::string refusal_of(int fd, const std::string& we) const;
+  internal::fallible<> check(int fd, const std::string& we) const;
 };
 
 } // namespace leasehold::network

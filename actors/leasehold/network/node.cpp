@@ -51,8 +51,8 @@ struct peer {
   connection link;
   event_loop::watch watch;
   std::string address;
-  /// Why the client's user is not served; empty if it is.
-  std::string user_refusal;
+  /// Whether the client's user is served.
+  internal::fallible<> admission;
   deadline accepted = limit_clock::now();
   std::size_t outstanding = 0;
   /// The hash of the work ID of each outstanding operation that may return a
@@ -252,7 +252,8 @@ private:
       refresh_certificates();
       tls.emplace(*tls_, "");
     }
-    auto refusal = tls_ ? "" : users_.refusal_of(fd.get(), "this node");
+    auto admission
+      = tls_ ? internal::fallible<>{} : users_.check(fd.get(), "this node");
     auto id = ++last_peer_;
     auto reading = watch(fd, [this, id](auto events) { on_event(id, events); });
     auto& x
@@ -261,7 +262,7 @@ private:
           .first->second;
     x.watch = std::move(reading);
     x.address = to_string(from);
-    x.user_refusal = std::move(refusal);
+    x.admission = std::move(admission);
     silent_.insert(id);
     pending_.insert(id);
   }
@@ -357,15 +358,15 @@ private:
   /// Tells a client why its user is not served, and closes the connection.
   void turn_away(peer_id id, peer& x, packet& request) {
     if (!request.content.match_elements<watch_freed>())
-      x.link.session().send(request.sender, request.id.response_id(),
-                            request_filter::refusal(request.content,
-                                                    ec::store_failed,
-                                                    x.user_refusal));
-    close(id, x.user_refusal, node_refusal::not_allowed);
+      x.link.session().send(
+        request.sender, request.id.response_id(),
+        request_filter::refusal(request.content, ec::store_failed,
+                                x.admission.error().detail));
+    close(id, x.admission.error().detail, node_refusal::not_allowed);
   }
 
   void serve(peer_id id, peer& x, packet request) {
-    if (!x.user_refusal.empty())
+    if (!x.admission)
       return turn_away(id, x, request);
     auto* batch = content_as<store_request>(request.content);
     auto is_holder = has_token(batch);

@@ -73,8 +73,8 @@ void require_user(const local_users& users, const descriptor& fd,
     throw std::runtime_error{
       "it closed the connection; check that both sides or neither use TLS, and "
       "that its option leasehold.users admits the user of this process"};
-  if (auto why = users.refusal_of(fd.get(), "this process"); !why.empty())
-    throw std::runtime_error{why};
+  if (auto checked = users.check(fd.get(), "this process"); !checked)
+    throw std::runtime_error{checked.error().detail};
 }
 
 /// Accepts and makes the connections to peers. It runs on the thread of `loop`.
@@ -317,7 +317,7 @@ private:
 
   bool is_from_our_user(const descriptor& fd) const {
     try {
-      return !users_ || users_->refusal_of(fd.get(), {}).empty();
+      return !users_ || users_->check(fd.get(), {}).has_value();
     } catch (const std::runtime_error&) {
       return false;
     }

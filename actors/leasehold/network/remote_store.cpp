@@ -176,10 +176,10 @@ private:
         && client_.age() >= reconnect_pause)
       ++count;
     failure result{ec::store_failed, ec::none, {}};
-    auto note = [&](const std::exception& error) {
+    auto note = [&](std::string_view problem) {
       result.detail.append(result.detail.empty() ? "" : "; ")
         .append(node_name())
-        .append(error.what());
+        .append(problem);
     };
     auto has_reply = false;
     // What a node has last answered to a greeting instead of an identity.
@@ -207,13 +207,25 @@ private:
         if (!client_.is_connected())
           share = connect(first + i, share, i + 1 == count);
         if (!client_.is_greeted()) {
-          auto why = greet(client_, nodes_, other_endpoints(first, i),
-                           is_last() ? end : share, end);
-          if (!why.ok()) {
-            refusal = {why.code, why.also, node_name() + why.detail};
+          auto identity = greet(client_, *nodes_, is_last() ? end : share);
+          if (!identity) {
+            refusal = result_of<failure>(identity.error());
+            refusal.detail.insert(0, node_name());
             if (is_last())
               break;
             client_.move_on();
+            continue;
+          }
+          if (auto agreed = compare_nodes(client_, *identity, nodes_,
+                                          other_endpoints(first, i), end);
+              !agreed)
+            return result_of<failure>(agreed.error());
+          if (auto pinned = pin_store(client_, *identity, *nodes_); !pinned) {
+            note(pinned.error().detail);
+            distrusted = i;
+            result.also = pinned.error().also;
+            client_.move_on();
+            client_.close_previous_link();
             continue;
           }
         }
@@ -226,7 +238,7 @@ private:
         caf::message got = client_.round_trip(message, end);
         if (auto* refused = content_as<backend::outcome>(got);
             refused != nullptr && !refused->ok())
-          return {refused->code, refused->also, refused->detail};
+          return result_of<failure>(*refused);
         if (!got.match_elements<Reply>())
           throw std::runtime_error{"it sent a reply of the wrong type"};
         reply = std::move(*content_as<Reply>(got));
@@ -235,26 +247,17 @@ private:
           return {};
         is_unanswered = false;
       } catch (const certificate_error& error) {
-        note(error);
+        note(error.what());
         distrusted = i;
         // Certificates that have worked may be in the middle of a renewal.
         if (nodes_->store.get() != 0)
           result.code = ec::unavailable;
       } catch (const version_mismatch& error) {
-        note(error);
+        note(error.what());
         distrusted = i;
         result.also = ec::config_invalid;
-      } catch (const nodes_differ& error) {
-        return {ec::store_failed, ec::config_invalid, error.what()};
-      } catch (const foreign_store& error) {
-        note(error);
-        distrusted = i;
-        result.also = ec::config_invalid;
-        client_.move_on();
-        client_.close_previous_link();
-        continue;
       } catch (const std::exception& error) {
-        note(error);
+        note(error.what());
         if (distrusted != i || client_.is_connected())
           result.code = ec::unavailable;
       }

@@ -224,12 +224,12 @@ void request_filter::execute(store_request request, const on_reply& reply) {
   std::vector<op_origin> origins;
   for (auto& op : request.ops) {
     auto verdict = backend::check(op, max_state_bytes_);
-    auto why = rules_.refusal_of(op);
+    auto admitted = rules_.check(op);
     auto is_screened = screen_ && fleet::is_fleet_record(op.work_id);
-    if (why.empty() && screen_)
-      why = screen_->admit(op);
-    if (verdict.ok() && !why.empty())
-      verdict = result_of({ec::store_failed, not_allowed, std::move(why)});
+    if (admitted && screen_)
+      admitted = screen_->admit(op);
+    if (verdict.ok() && !admitted)
+      verdict = result_of(admitted.error());
     if (verdict.ok()) {
       // For an acquire that has a request ID, drop the deadline, because a
       // BACKEND releases a lease that is granted after it. By then the client

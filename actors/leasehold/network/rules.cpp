@@ -52,8 +52,9 @@ std::size_t batch_length(std::span<const backend::operation> ops,
 access_rules::access_rules(node_rights rights) : rights_(std::move(rights)) {
   auto all = rights_.work_prefixes;
   for (auto& prefix : all)
-    if (auto why = internal::identifier_complaint("the work prefix", prefix))
-      throw std::runtime_error{*why};
+    if (auto checked = internal::check_identifier("the work prefix", prefix);
+        !checked)
+      throw std::runtime_error{checked.error().detail};
   if (all.empty())
     all.emplace_back();
   work_ = disjoint_prefixes(all);
@@ -81,7 +82,7 @@ bool access_rules::owns_holder(std::string_view holder_id) const {
          && holder_id.starts_with(rights_.holder_prefix);
 }
 
-std::string access_rules::refusal_of(const backend::operation& op) const {
+internal::fallible<> access_rules::check(const backend::operation& op) const {
   if (is_restricted() && fleet::is_fleet_record(op.work_id)
       && !fleet::is_member_record(op.work_id)) {
     // Allow an operator's trigger or handover for work that the client may see.
@@ -90,25 +91,33 @@ std::string access_rules::refusal_of(const backend::operation& op) const {
     if (hides_work() && may_see(op.holder_id)
         && fleet::is_wish_about(op.work_id, op.holder_id))
       return {};
-    return "this node's clients cannot pause or hand over work, and can "
-           "trigger or cancel it only under the node's work prefixes; use the "
-           "database, or a node without prefixes";
+    return internal::fail_with(
+      ec::store_failed,
+      "this node's clients cannot pause or hand over work, and can "
+      "trigger or cancel it only under the node's work prefixes; use the "
+      "database, or a node without prefixes",
+      not_allowed);
   }
   if (!may_see(op.work_id) && !fleet::is_member_record(op.work_id)) {
     std::string known;
     for (auto& prefix : rights_.work_prefixes)
       known.append(known.empty() ? "" : " or ")
         .append(internal::printable(prefix));
-    return "this node does not serve work " + internal::printable(op.work_id)
-           + "; use a work ID that starts with " + known;
+    return internal::fail_with(ec::store_failed,
+                               "this node does not serve work "
+                                 + internal::printable(op.work_id)
+                                 + "; use a work ID that starts with " + known,
+                               not_allowed);
   }
   auto is_operator = hides_work() && !fleet::is_member_record(op.work_id)
                      && internal::operator_in(op.holder_id);
   if (!op.holder_id.starts_with(rights_.holder_prefix) && !is_operator)
-    return "this node does not serve holder "
-           + internal::printable(op.holder_id)
-           + "; use a holder ID that starts with "
-           + internal::printable(rights_.holder_prefix);
+    return internal::fail_with(ec::store_failed,
+                               "this node does not serve holder "
+                                 + internal::printable(op.holder_id)
+                                 + "; use a holder ID that starts with "
+                                 + internal::printable(rights_.holder_prefix),
+                               not_allowed);
   return {};
 }
 

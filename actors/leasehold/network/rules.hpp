@@ -4,6 +4,7 @@
 #pragma once
 
 #include "leasehold/backend/calls.hpp"
+#include "leasehold/failure.hpp"
 #include "leasehold/network/options.hpp"
 
 #include <cstddef>
@@ -63,8 +64,8 @@ public:
 
   bool is_restricted() const noexcept;
 
-  /// Why `op` is not allowed; empty if it is.
-  std::string refusal_of(const backend::operation& op) const;
+  /// Checks that `op` is allowed.
+  internal::fallible<> check(const backend::operation& op) const;
 
   bool hides_work() const noexcept;
 

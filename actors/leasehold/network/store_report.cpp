@@ -63,7 +63,7 @@ void ask_node_about_store(internal::source_parts& parts,
   parts.read_identity = [ask] {
     auto x = ask(store_question::identity);
     return internal::found_identity{x.identity,
-                                    {x.code, x.also, x.detail},
+                                    internal::result_of<backend::failure>(x),
                                     x.code == ec::none && x.identity == 0};
   };
   parts.read_space = [ask](int) {

@@ -19,9 +19,9 @@ caf::error bad(ec code, std::string detail = {}) {
 }
 
 caf::error check(const fleet::options& x, const lease_actor& lease) {
-  if (auto why = internal::identifier_complaint("pool name", x.name);
-      why && !x.name.empty())
-    return bad(ec::pool_config_invalid, *why);
+  if (auto checked = internal::check_identifier("pool name", x.name);
+      !checked && !x.name.empty())
+    return bad(ec::pool_config_invalid, checked.error().detail);
   if (x.weight > internal::max_weight)
     return bad(ec::pool_config_invalid,
                "a weight of " + std::to_string(x.weight)

@@ -39,13 +39,15 @@ internal::lease_terms complete_terms(duration ttl, duration renew,
 caf::error check(const lease_options& options) {
   if (auto err = check_ttl(options.ttl))
     return err;
-  if (auto why = internal::identifier_complaint("holder ID", options.holder_id))
+  if (auto checked = internal::check_identifier("holder ID", options.holder_id);
+      !checked)
     return fail(ec::holder_invalid,
-                *why + "; give this process a name, such as that of its host",
+                checked.error().detail
+                  + "; give this process a name, such as that of its host",
                 ec::config_invalid);
-  if (auto why = internal::identifier_complaint("contact", options.contact);
-      why && !options.contact.empty())
-    return fail(ec::config_invalid, *why);
+  if (auto checked = internal::check_identifier("contact", options.contact);
+      !checked && !options.contact.empty())
+    return fail(ec::config_invalid, checked.error().detail);
   if (options.peers)
     if (auto contact = options.peers->contact(options.contact); !contact)
       return contact.error();

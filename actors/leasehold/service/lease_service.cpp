@@ -284,7 +284,7 @@ private:
         break;
       }
       if (!is_outage(why.code))
-        return give_up(fail(why.code, why.detail, why.also));
+        return give_up(internal::to_error(internal::to_failure(why)));
       if (auto text = "the service waits for its store: " + why.detail;
           std::exchange(problem, text) != text)
         internal::log_line(text);

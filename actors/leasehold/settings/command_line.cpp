@@ -42,14 +42,13 @@ std::string parse_problem(const caf::error& why) {
 /// Reads a configuration file without its comment lines, since each version of
 /// CAF refuses either `#` or `;`.
 std::string read_config_file(const std::string& path) {
-  std::string text;
-  if (auto why = internal::read_text(path, max_config_bytes, text);
-      !why.empty())
-    exit_with("the configuration cannot be read: " + why
+  auto text = internal::read_text(path, max_config_bytes);
+  if (!text)
+    exit_with("the configuration cannot be read: " + text.error().detail
               + "; give --config-file a configuration of CAF");
   std::vector<std::string> lines;
   try {
-    lines = internal::lines_in(internal::printable(path), std::move(text));
+    lines = internal::lines_in(internal::printable(path), *std::move(text));
   } catch (const std::runtime_error& x) {
     exit_with(x.what());
   }
@@ -110,8 +109,8 @@ std::vector<std::string> detail::parse_or_exit(caf::actor_system_config& cfg,
     exit_with(internal::option_problem(last.substr(our_option.size())));
   if (auto why = parse_with_file(cfg, argc, argv))
     exit_with(parse_problem(why));
-  if (auto problem = internal::settings_problem(cfg); !problem.empty())
-    exit_with(problem);
+  if (auto checked = internal::check_settings(cfg); !checked)
+    exit_with(checked.error().detail);
   // CAF stops parsing at the first argument that is no option. Refuse our
   // options after that point, since they would have no effect.
   auto rest = internal::remainder_of(cfg);

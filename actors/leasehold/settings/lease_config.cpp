@@ -63,15 +63,17 @@ std::string unknown_setting(const std::string& name) {
                           : "did you mean leasehold." + meant + "?");
 }
 
-/// Says what is wrong with an option; empty if nothing is. It never shows the
-/// value of a text option, which may be a URL with a password.
-std::string setting_problem(const std::string& name,
-                            const std::optional<std::string>& value) {
+/// Checks an option. A failure never shows the value of a text option, which
+/// may be a URL with a password.
+internal::fallible<> check_setting(const std::string& name,
+                                   const std::optional<std::string>& value) {
   const auto* known = find_setting(name);
   if (known == nullptr)
-    return unknown_setting(name);
+    return internal::fail_with(ec::config_invalid, unknown_setting(name));
   if (!value)
-    return "leasehold." + name + " has several values; give it one, in quotes";
+    return internal::fail_with(
+      ec::config_invalid,
+      "leasehold." + name + " has several values; give it one, in quotes");
   std::string wanted;
   if (known->takes == setting::span && !internal::parse_duration(*value))
     wanted = internal::duration_hint;
@@ -79,10 +81,12 @@ std::string setting_problem(const std::string& name,
     wanted = "true or false";
   if (known->takes == setting::schema && !internal::schema_named(*value))
     wanted = "check, apply or off";
-  return wanted.empty()
-           ? wanted
-           : "leasehold." + name + " = " + internal::printable(*value)
-               + " is invalid; use " + wanted;
+  if (wanted.empty())
+    return {};
+  return internal::fail_with(ec::config_invalid, "leasehold." + name + " = "
+                                                   + internal::printable(*value)
+                                                   + " is invalid; use "
+                                                   + wanted);
 }
 
 void set_field(std::string* field, const std::string& text) {
@@ -105,10 +109,11 @@ detail::lease_settings::lease_settings(caf::config_option_set& options) {
     options.add(internal::text_option(settings_group, x.name, x.about));
 }
 
-std::string internal::settings_problem(const caf::actor_system_config& cfg) {
+internal::fallible<>
+internal::check_settings(const caf::actor_system_config& cfg) {
   for (const auto& [name, value] : texts_in(cfg, settings_group))
-    if (auto problem = setting_problem(name, value); !problem.empty())
-      return problem;
+    if (auto checked = check_setting(name, value); !checked)
+      return checked;
   return {};
 }
 
@@ -126,8 +131,8 @@ internal::apply_overrides(const caf::actor_system& sys,
   // configuration may use a group named `leasehold` for its own purposes.
   if (dynamic_cast<const detail::lease_settings*>(&sys.config()) == nullptr)
     return {};
-  if (auto problem = settings_problem(sys.config()); !problem.empty())
-    return fail(ec::config_invalid, std::move(problem));
+  if (auto checked = check_settings(sys.config()); !checked)
+    return to_error(checked.error());
   auto given = texts_in(sys.config(), settings_group);
   for (const auto& x : fields)
     if (auto& text = given[x.name])

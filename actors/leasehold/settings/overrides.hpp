@@ -3,6 +3,7 @@
 
 #include "leasehold/caf.hpp"
 #include "leasehold/duration.hpp"
+#include "leasehold/failure.hpp"
 
 #include <initializer_list>
 #include <optional>
@@ -23,9 +24,8 @@ struct override_of {
 caf::error apply_overrides(const caf::actor_system& sys,
                            std::initializer_list<override_of> fields);
 
-/// Describes the first invalid option in the configuration group `leasehold`;
-/// empty if there is none.
-std::string settings_problem(const caf::actor_system_config& cfg);
+/// Fails for the first invalid option in the configuration group `leasehold`.
+fallible<> check_settings(const caf::actor_system_config& cfg);
 
 /// Explains why CAF has refused `--leasehold.NAME`: the option is unknown, or
 /// has no value.

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/vacuum/record_sweep.hpp"
 
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/rules.hpp"
 #include "leasehold/entity_records/entity_records.hpp"
 #include "leasehold/fleet/records.hpp"
@@ -61,7 +62,9 @@ private:
 
   template <class Answer>
   void end_with(const Answer& why) {
-    then_({why.code, why.also, deleted_, why.detail});
+    auto result = internal::result_of<backend::sweep_result>(why);
+    result.deleted = deleted_;
+    then_(std::move(result));
   }
 
   void list(backend::list_query query, port::on_listing then) {

@@ -20,10 +20,10 @@ caf::error check(const vacuum_options& options) {
         + " would delete records that may still be needed; it must be positive",
       ec::config_invalid);
   for (auto& prefix : options.all_under)
-    if (auto why = fleet::sweep_prefix_problem(prefix); !why.empty())
+    if (auto checked = fleet::check_sweep_prefix(prefix); !checked)
       return fail(ec::invalid_argument,
                   "the prefix " + internal::printable(prefix) + " "
-                    + std::string{why},
+                    + checked.error().detail,
                   ec::config_invalid);
   return {};
 }
@@ -68,7 +68,7 @@ protected:
           if (got.code == ec::none)
             promise.deliver(swept{got.deleted});
           else
-            promise.deliver(fail(got.code, got.detail, got.also));
+            promise.deliver(internal::to_error(internal::to_failure(got)));
         });
         return promise;
       },

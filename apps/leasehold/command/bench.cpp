@@ -131,7 +131,7 @@ int bench(const globals& flags, const bench_options& options) {
     auto got = run_load(source, kind, load, interrupted);
     std::move(got.figures.begin(), got.figures.end(), std::back_inserter(all));
     if (!got.why.ok())
-      code = report(source, got.why.code, got.why.also, got.why.detail);
+      code = report(source, internal::to_failure(got.why));
     if (got.left_behind > 0)
       print_diagnostic(formatted(
         "{} leases could not be deleted and will lapse; to "

@@ -465,7 +465,7 @@ int check_units(const globals& flags, const check_options& options) {
   else
     check_named(source, options, result);
   if (auto why = seal_warning(source); !why.empty())
-    return report(source, ec::store_failed, ec::none, why);
+    return report(source, {ec::store_failed, ec::none, why});
   if (auto& read_space = source.parts().read_space)
     result.warn(read_space(-1).warning);
   claim_result();

@@ -47,8 +47,8 @@ int run_each(const globals& flags, const run_words& words,
     fail(exit_code::usage,
          "each needs to know when a line that has succeeded runs again; add "
          "--once for never, or a period such as --every day");
-  if (auto problem = command_problem(settings.argv); !problem.empty())
-    fail(exit_code::usage, problem);
+  if (auto checked = check_command(settings.argv); !checked)
+    fail(exit_code::usage, checked.error().detail);
   auto work_ids = read_standard_input(settings.work_id);
   if (work_ids.empty() && !own.allows_empty)
     fail(exit_code::bad_data,

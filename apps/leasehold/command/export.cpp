@@ -127,7 +127,7 @@ private:
     end_.last_token = std::max(end_.last_token, x.rec.number);
     write_export_line(text_, exported_record{std::move(x), is_held});
 
-  } catch (const bad_line& e) {
+  } catch (const internal::invalid_input& e) {
 
     fail(exit_code::bad_data,
          formatted("the record of {} cannot be exported: {}; correct or "
@@ -170,8 +170,9 @@ int export_store(const globals& flags, const export_options& options) {
     // table name in the URL causes no error, and looks like an empty table.
     if (options.moves && first.rows.empty())
       throw internal::session_error{
-        ec::store_failed, ec::not_a_store,
-        "it has no records, so nothing was sealed or moved; check the URL"};
+        ec::store_failed,
+        "it has no records, so nothing was sealed or moved; check the URL",
+        ec::not_a_store};
     exporter out{flags, source, from};
     try {
       if (options.moves)

@@ -148,7 +148,7 @@ int import_store(const globals& flags, const import_options& options) {
       else
         tell_imported(flags, source, head.is_move, records, target.report());
     });
-  } catch (const bad_line& e) {
+  } catch (const internal::invalid_input& e) {
     print_diagnostic(formatted(
       "{}, line {}: {}; import needs the whole output of `leasehold export`",
       name, reader ? reader->line() : 0, e.what()));

@@ -63,10 +63,10 @@ backend::store_source choose_database(const globals& flags, store_use use) {
 }
 
 internal::table_name require_table(const std::string& name, dialect kind) {
-  internal::table_name result;
-  if (auto problem = parse_table_name(name, kind, result); !problem.empty())
-    fail(exit_code::usage, problem);
-  return result;
+  auto table = parse_table_name(name, kind);
+  if (!table)
+    fail(exit_code::usage, table.error().detail);
+  return *table;
 }
 
 void require_column(std::string_view option, const std::string& name) {
@@ -176,7 +176,7 @@ int check_schema(const globals& flags) {
   auto source = choose_store(flags);
   auto has_all = is_complete(flags, source, source.check_schema());
   if (auto why = seal_warning(source); !why.empty())
-    return report(source, ec::store_failed, ec::none, why);
+    return report(source, {ec::store_failed, ec::none, why});
   tell_good(flags, source,
             is_complete(flags, source, source.inspect()) && has_all
               ? "the schema is correct"

@@ -84,9 +84,10 @@ int sweep(const globals& flags, const sweep_options& options) {
                          = options.dry_run || !prefix.empty(),
                          .dry_run = options.dry_run};
   if (options.takes_all) {
-    if (auto why = fleet::sweep_prefix_problem(prefix); !why.empty())
-      fail(exit_code::usage, formatted("--all with --prefix {} {}",
-                                       internal::printable(prefix), why));
+    if (auto checked = fleet::check_sweep_prefix(prefix); !checked)
+      fail(exit_code::usage,
+           formatted("--all with --prefix {} {}", internal::printable(prefix),
+                     checked.error().detail));
     plan.all_under = {prefix};
   }
   auto source = choose_store(flags);
@@ -95,7 +96,7 @@ int sweep(const globals& flags, const sweep_options& options) {
   if (options.dry_run)
     return show_swept(flags, source, std::move(plan));
   if (auto why = options.takes_all ? seal_warning(source) : ""; !why.empty())
-    return report(source, ec::store_failed, ec::none, why);
+    return report(source, {ec::store_failed, ec::none, why});
   auto under = prefix.empty() ? "" : " under " + internal::printable(prefix);
   confirm(flags,
           options.takes_all
@@ -120,7 +121,7 @@ int sweep(const globals& flags, const sweep_options& options) {
     if (got.deleted > 0)
       print_diagnostic(
         formatted("{} leases were deleted before the error", got.deleted));
-    return report(source, got.code, got.also, got.detail);
+    return report(source, internal::to_failure(got));
   }
   print_result(flags, {{"deleted", got.deleted}, {"dry_run", false}},
                formatted("{} deleted from {}", counted(got.deleted, "lease"),

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 //
 // `trigger` and `reset`.
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/child_worker/holder.hpp"
 #include "leasehold/command/command.hpp"
 #include "leasehold/fleet/view_reading.hpp"
@@ -160,12 +161,12 @@ int trigger_units(const globals& flags, const trigger_options& options) {
   // The URL may be wrong, so this first wait is announced.
   if (request.wait)
     require_ok(source,
-               prepare_within(
-                 request.timeout, restart_allowance(source, request.timeout),
-                 flags.quiet, [&] {
-                   auto got = store->list(fleet::view_query());
-                   return backend::failure{got.code, got.also, got.detail};
-                 }));
+               prepare_within(request.timeout,
+                              restart_allowance(source, request.timeout),
+                              flags.quiet, [&] {
+                                return internal::result_of<backend::failure>(
+                                  store->list(fleet::view_query()));
+                              }));
   catch_interrupts();
   auto answer = fleet::trigger(*store, request, wait_unless_interrupted);
   if (answer.matches(ec::cancelled))

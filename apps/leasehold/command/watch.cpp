@@ -154,9 +154,9 @@ int watch(const globals& flags, const watch_options& options) {
       // Retry only if the store has been reachable before.
       if (!reached
           || exit_code_of(got.code, got.also) != exit_code::store_unavailable)
-        return report(source, got.code, got.also, got.detail);
+        return report(source, internal::to_failure(got));
       if (!down)
-        report(source, got.code, got.also, got.detail + "; trying again");
+        report(source, {got.code, got.also, got.detail + "; trying again"});
       down = true;
       continue;
     }

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/daemon/work_lister.hpp"
 
+#include "leasehold/backend/catalogue.hpp"
 #include "leasehold/child_worker/child_environment.hpp"
 #include "leasehold/child_worker/child_worker.hpp"
 #include "leasehold/config/load.hpp"

@@ -228,7 +228,7 @@ private:
         : settings_.once ? "; the next start runs the others"
                          : "; another start in this period runs the others"));
     if (const auto& why = store_failure_)
-      return report(source_, why->code, why->also, why->detail);
+      return report(source_, internal::to_failure(*why));
     if (is_complete)
       return exit_code::ok;
     if (stop_signal_ != 0)

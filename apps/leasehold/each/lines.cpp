@@ -43,25 +43,31 @@ std::vector<std::string> work_ids_in(const std::string& name,
   return result;
 }
 
-std::string command_problem(const std::vector<std::string>& command) {
+internal::fallible<> check_command(const std::vector<std::string>& command) {
   if (const auto& first = command.front();
       command.size() == 1 && first.find(' ') < first.find('/'))
-    return "the command is one word with spaces, but no shell is involved; "
-           "leave out its quotes, or write: sh -c 'gzip \"$1\"' sh {}";
+    return internal::fail_with(
+      ec::invalid_argument,
+      "the command is one word with spaces, but no shell is involved; "
+      "leave out its quotes, or write: sh -c 'gzip \"$1\"' sh {}");
   const auto* script = config::internal::script_in(command);
   if (script == nullptr)
     return {};
   if (script != &command.back() && has_placeholder(script[1])
       && config::internal::has_dollar_zero(command) && !script->contains("$0")
       && !script->contains("${0"))
-    return "the word behind the script of a shell is its $0, so the script "
-           "would not get the line; write a word before it, as in: "
-           "sh -c 'gzip \"$1\"' sh {}";
+    return internal::fail_with(
+      ec::invalid_argument,
+      "the word behind the script of a shell is its $0, so the script "
+      "would not get the line; write a word before it, as in: "
+      "sh -c 'gzip \"$1\"' sh {}");
   if (!has_placeholder(*script))
     return {};
-  return "{} stands in the script of a shell, which would run a line as code; "
-         "write \"$1\" there, and pass the line behind the script, as in: "
-         "sh -c 'gzip <\"$1\" >\"$1.gz\"' sh {}";
+  return internal::fail_with(
+    ec::invalid_argument,
+    "{} stands in the script of a shell, which would run a line as code; "
+    "write \"$1\" there, and pass the line behind the script, as in: "
+    "sh -c 'gzip <\"$1\" >\"$1.gz\"' sh {}");
 }
 
 std::vector<std::string> command_for(std::vector<std::string> command,

@@ -3,6 +3,7 @@
 // Pure functions that turn the lines of `each` into work IDs and commands.
 #pragma once
 
+#include "leasehold/failure.hpp"
 #include "leasehold/input/text_file.hpp"
 
 #include <string>
@@ -17,9 +18,9 @@ namespace leasehold::app {
 std::vector<std::string> work_ids_in(const std::string& name,
                                      internal::line_reader lines);
 
-/// Why a line cannot be put into this command; empty if it can.
+/// Checks that a line can be put into this command.
 /// @pre It has a word.
-std::string command_problem(const std::vector<std::string>& command);
+internal::fallible<> check_command(const std::vector<std::string>& command);
 
 /// The command with the line in place of each {}, or else at its end.
 std::vector<std::string> command_for(std::vector<std::string> command,

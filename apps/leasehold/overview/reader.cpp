@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/overview/reader.hpp"
 
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/backend/run_lines.hpp"
 #include "leasehold/fleet/view_reading.hpp"
@@ -220,7 +221,7 @@ overview_reading read_overview(const backend::store_source& source,
       got = std::move(records);
   }
   auto failed = [&result](const backend::listing& why) {
-    result.found.failure = {why.code, why.also, why.detail};
+    result.found.failure = internal::result_of<backend::failure>(why);
     return result;
   };
   if (got.code != ec::none)

@@ -166,7 +166,7 @@ void print_outcome(const term_report& x, const run_settings& settings,
                   settings.state_out.empty()
                     ? ""
                     : ", so the --state-out file may not have been stored"));
-    report(source, x.code, x.also, x.detail);
+    report(source, internal::to_failure(x));
   } else if (!settings.quiet) {
     print_notice(x, settings);
   }

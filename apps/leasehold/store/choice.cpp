@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #include "leasehold/store/choice.hpp"
 
+#include "leasehold/backend/calls.hpp"
 #include "leasehold/exit_code.hpp"
 #include "leasehold/store/config_file.hpp"
 #include "leasehold/store/credentials.hpp"
@@ -74,7 +75,8 @@ void require_same_store(const globals& flags, config::store_options store,
   auto why = prepare_within(patience, patience, flags.quiet, [&] {
     auto found = compare_stores(in_file, in_variable);
     is_same = found.value_or(false);
-    return found.error_or(backend::failure{});
+    return internal::result_of<backend::failure>(
+      found.error_or(internal::failure{}));
   });
   if (is_same)
     return;

@@ -110,8 +110,8 @@ std::string clock_warning(const backend::store_source& source) {
 }
 
 void require_work_id(const std::string& text) {
-  if (auto why = internal::identifier_complaint("work ID", text))
-    fail(exit_code::usage, *why);
+  if (auto checked = internal::check_identifier("work ID", text); !checked)
+    fail(exit_code::usage, checked.error().detail);
 }
 
 void require_unit(const std::string& text) {
@@ -121,9 +121,9 @@ void require_unit(const std::string& text) {
 }
 
 void require_text(std::string_view flag, const std::string& text) {
-  if (auto why = internal::identifier_complaint(flag, text);
-      why && !text.empty())
-    fail(exit_code::usage, *why);
+  if (auto checked = internal::check_identifier(flag, text);
+      !checked && !text.empty())
+    fail(exit_code::usage, checked.error().detail);
 }
 
 void print_diagnostic(const backend::store_source& source,
@@ -147,8 +147,8 @@ void warn_of_search_path(const backend::store_source& source,
     print_diagnostic(source, got.detail);
 }
 
-int report(const backend::store_source& source, ec code, ec also,
-           const std::string& detail) {
+int report(const backend::store_source& source, const internal::failure& why) {
+  const auto& [code, also, detail] = why;
   constexpr std::string_view remedy = "leasehold schema apply";
   auto text = detail.empty() ? std::string{explain(code)} : detail;
   if (also == ec::schema_missing && text.find(remedy) == std::string::npos) {

@@ -5,6 +5,7 @@
 
 #include "leasehold/backend/catalogue.hpp"
 #include "leasehold/exit_code.hpp"
+#include "leasehold/failure.hpp"
 #include "leasehold/store/choice.hpp"
 
 #include <cstdint>
@@ -83,14 +84,13 @@ void warn_of_search_path(const backend::store_source& source,
                          const backend::listing& got);
 
 /// Prints a failure and returns its exit code.
-int report(const backend::store_source& source, ec code, ec also,
-           const std::string& detail);
+int report(const backend::store_source& source, const internal::failure& why);
 
 /// Reports the error and fails unless a store call has succeeded.
 template <class Result>
 void require_ok(const backend::store_source& source, const Result& got) {
   if (got.code != ec::none)
-    throw command_failed{report(source, got.code, got.also, got.detail)};
+    throw command_failed{report(source, internal::to_failure(got))};
 }
 
 /// Lists the work ID or the prefix of `query`. If no record matches, it treats

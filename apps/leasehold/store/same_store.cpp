@@ -35,10 +35,10 @@ std::filesystem::path file_of(const backend::store_source& source) {
   return real.empty() ? path : real;
 }
 
-std::unexpected<backend::failure>
-unknown_by(const backend::store_source& source, backend::failure why) {
-  why.detail = "store " + source.display() + ": " + why.detail;
-  return std::unexpected{std::move(why)};
+std::unexpected<internal::failure>
+unknown_by(const backend::store_source& source, const backend::failure& why) {
+  return internal::fail_with(
+    why.code, "store " + source.display() + ": " + why.detail, why.also);
 }
 
 } // namespace
@@ -47,9 +47,8 @@ bool is_same_url(const std::string& x, const std::string& y) {
   return plain_spelling(x) == plain_spelling(y);
 }
 
-std::expected<bool, backend::failure>
-compare_stores(const backend::store_source& first,
-               const backend::store_source& other) {
+internal::fallible<bool> compare_stores(const backend::store_source& first,
+                                        const backend::store_source& other) {
   // The copy of a file has the identity of its original.
   if (first.kind() == "sqlite" && other.kind() == "sqlite")
     return file_of(first) == file_of(other) && first.table() == other.table();
@@ -62,11 +61,11 @@ compare_stores(const backend::store_source& first,
   if (theirs.digest == 0 && !theirs.is_missing)
     return unknown_by(other, theirs.why);
   if (ours.digest == 0 && theirs.digest == 0)
-    return std::unexpected{backend::failure{
-      ec::store_failed, ec::none,
+    return internal::fail_with(
+      ec::store_failed,
       "neither has an identity yet, and none can be written, for "
       "lack of a table or a right, or because of a seal; to "
-      "change that, run `schema apply` or `unseal` without the file"}};
+      "change that, run `schema apply` or `unseal` without the file");
   if (ours.digest == 0)
     ours = first.parts().identity(false);
   if (ours.digest == 0 && !ours.is_missing)

@@ -4,8 +4,8 @@
 #pragma once
 
 #include "leasehold/backend/open.hpp"
+#include "leasehold/failure.hpp"
 
-#include <expected>
 #include <string>
 
 namespace leasehold::app {
@@ -16,8 +16,7 @@ bool is_same_url(const std::string& x, const std::string& y);
 /// Compares SQLite files, and otherwise the identities of the stores. It writes
 /// to `other` only if `first` has no identity and takes none. Returns whether
 /// they are the same, or why that is unknown.
-std::expected<bool, backend::failure>
-compare_stores(const backend::store_source& first,
-               const backend::store_source& other);
+internal::fallible<bool> compare_stores(const backend::store_source& first,
+                                        const backend::store_source& other);
 
 } // namespace leasehold::app

@@ -53,7 +53,7 @@ bool any_field(exported_record& named, F f) {
 void require_field(bool holds, std::string_view field,
                    std::string_view problem) {
   if (!holds)
-    throw bad_line{formatted("its {} {}", field, problem)};
+    throw internal::invalid_input{formatted("its {} {}", field, problem)};
 }
 
 /// Refuses a record that some kind of store could not hold.
@@ -193,7 +193,8 @@ public:
 
   bool parse_error(std::size_t at, const std::string&,
                    const nlohmann::json::exception&) override {
-    throw bad_line{formatted("it is not JSON from byte {} on", at)};
+    throw internal::invalid_input{
+      formatted("it is not JSON from byte {} on", at)};
   }
 
   std::optional<export_line> line;
@@ -238,7 +239,8 @@ private:
         && !(line ? std::visit(fill, *line)
                   : begin(exported_record{}) || begin(export_head{0})
                       || begin(export_end{})))
-      throw bad_line{"it has an unknown field " + internal::printable(name_)};
+      throw internal::invalid_input{"it has an unknown field "
+                                    + internal::printable(name_)};
     return is_inside_;
   }
 
@@ -266,11 +268,13 @@ export_line read_export_line(std::string_view text) {
   // The JSON parser would treat a NUL as the end of the text.
   if (text.find('\0') != text.npos || !nlohmann::json::sax_parse(text, &fields)
       || !fields.line)
-    throw bad_line{"it is not one JSON object with plain values"};
+    throw internal::invalid_input{
+      "it is not one JSON object with plain values"};
   if (fields.check
       && fields.check != check_of(text.substr(0, text.rfind(check_field))))
-    throw bad_line{"it has been changed since the export (if on purpose, "
-                   "remove its \"check\")"};
+    throw internal::invalid_input{
+      "it has been changed since the export (if on purpose, "
+      "remove its \"check\")"};
   if (auto* x = std::get_if<exported_record>(&*fields.line))
     check_record(*x);
   if (auto* x = std::get_if<export_end>(&*fields.line))

@@ -3,9 +3,9 @@
 // One line of an export: see docs/reference/export.md.
 #pragma once
 
+#include "leasehold/input/invalid_input.hpp"
 #include "leasehold/session/table_transfer.hpp"
 
-#include <stdexcept>
 #include <variant>
 
 namespace leasehold::app {
@@ -28,16 +28,11 @@ struct export_end {
 
 using export_line = std::variant<export_head, exported_record, export_end>;
 
-/// The error for an invalid line. Its message never quotes a checkpoint.
-struct bad_line : std::runtime_error {
-  using std::runtime_error::runtime_error;
-};
-
 /// Appends one line to `to`, with a newline.
-/// @throws bad_line if an import would refuse the line.
+/// @throws internal::invalid_input if an import would refuse the line.
 void write_export_line(std::string& to, export_line what);
 
-/// @throws bad_line
+/// @throws internal::invalid_input
 export_line read_export_line(std::string_view text);
 
 } // namespace leasehold::app

@@ -17,7 +17,7 @@ void refuse_other_formats(std::string_view start) {
        {std::pair{"\x1F\x8B", "it is compressed (pipe it through gunzip)"},
         {"SQLite format", "it is a SQLite store, not an export of one"}})
     if (start.starts_with(mark))
-      throw bad_line{problem};
+      throw internal::invalid_input{problem};
 }
 
 } // namespace
@@ -31,7 +31,7 @@ std::string_view export_reader::next_line(std::size_t longest) {
         return text;
     }
   } catch (const internal::bad_text& x) {
-    throw bad_line{formatted("it {}", x.what())};
+    throw internal::invalid_input{formatted("it {}", x.what())};
   }
   return {};
 }
@@ -40,28 +40,29 @@ export_head export_reader::read_head() {
   refuse_other_formats(lines_.peek());
   auto text = next_line(longest_head);
   if (text.empty())
-    throw bad_line{"there is nothing to read"};
+    throw internal::invalid_input{"there is nothing to read"};
   auto first = text.find("\"leasehold_export\"") != text.npos
                  ? read_export_line(text)
                  : export_end{};
   auto* head = std::get_if<export_head>(&first);
   if (head == nullptr)
-    throw bad_line{"it is not the first line of an export"};
+    throw internal::invalid_input{"it is not the first line of an export"};
   if (head->version < 1 || head->version > export_head{}.version)
-    throw bad_line{formatted("it has version {}, which needs a newer leasehold",
-                             head->version)};
+    throw internal::invalid_input{formatted(
+      "it has version {}, which needs a newer leasehold", head->version)};
   return *head;
 }
 
 std::optional<exported_record> export_reader::next() {
   auto text = next_line(longest_record);
   if (text.empty() || (lines_.has_ended() && !text.ends_with('}')))
-    throw bad_line{"the export is cut short here"};
+    throw internal::invalid_input{"the export is cut short here"};
   auto found = read_export_line(text);
   if (auto* x = std::get_if<exported_record>(&found)) {
     if (x->work_id <= last_id_)
-      throw bad_line{formatted("work ID {} is repeated or out of order",
-                               internal::printable(x->work_id))};
+      throw internal::invalid_input{
+        formatted("work ID {} is repeated or out of order",
+                  internal::printable(x->work_id))};
     last_id_ = x->work_id;
     ++end_.records;
     end_.last_token = std::max(end_.last_token, x->rec.number);
@@ -69,13 +70,14 @@ std::optional<exported_record> export_reader::next() {
   }
   auto* last = std::get_if<export_end>(&found);
   if (last == nullptr)
-    throw bad_line{"another export begins here"};
+    throw internal::invalid_input{"another export begins here"};
   if (last->records != end_.records)
-    throw bad_line{formatted("it counts {} records, but {} are before it",
-                             last->records, end_.records)};
+    throw internal::invalid_input{
+      formatted("it counts {} records, but {} are before it", last->records,
+                end_.records)};
   end_.last_token = std::max(end_.last_token, last->last_token);
   if (!next_line(longest_record).empty())
-    throw bad_line{"it follows the end of the export"};
+    throw internal::invalid_input{"it follows the end of the export"};
   return std::nullopt;
 }
 

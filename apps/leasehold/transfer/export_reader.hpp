@@ -7,7 +7,7 @@
 namespace leasehold::app {
 
 /// Reads an export from a descriptor, and checks that it is whole. Errors are
-/// `bad_line`, or std::system_error.
+/// `internal::invalid_input`, or std::system_error.
 class export_reader {
 public:
   explicit export_reader(int fd) : lines_(fd) {

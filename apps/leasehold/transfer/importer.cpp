@@ -47,8 +47,8 @@ void importer::prepare(const globals& flags, mode how) {
   auto applied = source_.apply_schema();
   require_ok(source_, applied);
   if (applied.also == ec::schema_outdated)
-    throw internal::session_error{ec::store_failed, applied.also,
-                                  applied.detail};
+    throw internal::session_error{ec::store_failed, applied.detail,
+                                  applied.also};
   auto found = to_.seal();
   if (found == internal::moved_seal)
     refuse_store("it is the sealed source of a move; import into a new file, "
@@ -145,7 +145,7 @@ bool importer::check_existing_records(mode how, bool may_have_holders) {
       internal::printable(rows.front().work_id)));
   if (auto held = may_have_holders ? find_held_leases(source_) : "";
       !held.empty())
-    throw internal::session_error{ec::lease_held, ec::none,
+    throw internal::session_error{ec::lease_held,
                                   held
                                     + "; stop all its users, or wait until the "
                                       "leases of a copy have lapsed"};
@@ -179,10 +179,11 @@ void importer::write(const std::vector<internal::named_record>& batch,
   } catch (const internal::session_error& e) {
     if (!is_outage(e.code))
       require_own_seal();
-    throw internal::session_error{e.code, e.also,
+    throw internal::session_error{e.code,
                                   formatted("lines {} to {}: {}", first_line,
                                             first_line + std::ssize(batch) - 1,
-                                            e.what())};
+                                            e.what()),
+                                  e.also};
   }
 }
 

@@ -52,11 +52,11 @@ int with_transfer(
 
 } catch (const internal::session_error& e) {
 
-  return report(source, e.code, e.also, e.what());
+  return report(source, internal::to_failure(e.why()));
 }
 
 void refuse_store(const std::string& why) {
-  throw internal::session_error{ec::store_failed, ec::none, why};
+  throw internal::session_error{ec::store_failed, why};
 }
 
 backend::listing first_record(const backend::store_source& source) {
@@ -65,9 +65,9 @@ backend::listing first_record(const backend::store_source& source) {
   std::erase_if(got.rows, is_identity_record);
   warn_of_search_path(source, got);
   if (got.also == ec::schema_missing)
-    throw internal::session_error{got.code, ec::not_a_store,
-                                  "it has no table " + source.table()
-                                    + "; check the URL"};
+    throw internal::session_error{
+      got.code, "it has no table " + source.table() + "; check the URL",
+      ec::not_a_store};
   require_ok(source, got);
   return got;
 }

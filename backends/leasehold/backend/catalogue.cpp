@@ -123,13 +123,19 @@ token token_of_row(const backend::row& x) {
   return internal::token_access::make(x.work_id, x.holder_id, x.number, 0);
 }
 
-std::string_view sweep_prefix_problem(std::string_view prefix) noexcept {
+internal::fallible<> check_sweep_prefix(std::string_view prefix) {
   if (prefix.empty())
-    return "would select all work; name the beginning of some work IDs";
+    return internal::fail_with(
+      ec::invalid_argument,
+      "would select all work; name the beginning of some work IDs");
   if (kind_of(prefix) != record_kind::work)
-    return "selects only leasehold's own records; name the beginning of some "
-           "work IDs";
-  return internal::identifier_problem(prefix);
+    return internal::fail_with(
+      ec::invalid_argument,
+      "selects only leasehold's own records; name the beginning of some "
+      "work IDs");
+  if (auto problem = internal::identifier_problem(prefix); !problem.empty())
+    return internal::fail_with(ec::invalid_argument, std::string{problem});
+  return {};
 }
 
 // -- members and wishes -------------------------------------------------------

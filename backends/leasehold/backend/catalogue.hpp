@@ -59,9 +59,9 @@ record_kind kind_of(const backend::row& record,
 /// The token of a listed record, with which anybody can delete that record.
 token token_of_row(const backend::row& x);
 
-/// Says why `prefix` cannot select the work IDs for a sweep, which deletes old
-/// records; empty if it can.
-std::string_view sweep_prefix_problem(std::string_view prefix) noexcept;
+/// Checks that `prefix` may select the work IDs for a sweep, which deletes old
+/// records. A failure continues a sentence about the prefix.
+internal::fallible<> check_sweep_prefix(std::string_view prefix);
 
 // -- members and wishes -------------------------------------------------------
 

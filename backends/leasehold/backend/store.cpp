@@ -121,15 +121,18 @@ outcome check(const operation& op, std::size_t max_state_bytes) {
     return refused(ec::invalid_exit_mode,
                    "a release cannot declare " + to_string(op.exit)
                      + "; use finished, abandoned or retired");
-  if (auto why = internal::identifier_complaint("work ID", op.work_id))
-    return refused(ec::invalid_argument, *why);
-  if (auto why = internal::identifier_complaint("holder ID", op.holder_id))
-    return refused(ec::invalid_argument, *why);
+  if (auto checked = internal::check_identifier("work ID", op.work_id);
+      !checked)
+    return refused(ec::invalid_argument, checked.error().detail);
+  if (auto checked = internal::check_identifier("holder ID", op.holder_id);
+      !checked)
+    return refused(ec::invalid_argument, checked.error().detail);
   if (op.ttl > internal::max_duration || op.ttl < -internal::max_duration)
     return refused(ec::invalid_argument, "the ttl is more than 100 years");
   if (!op.contact.empty())
-    if (auto why = internal::identifier_complaint("contact", op.contact))
-      return refused(ec::invalid_argument, *why);
+    if (auto checked = internal::check_identifier("contact", op.contact);
+        !checked)
+      return refused(ec::invalid_argument, checked.error().detail);
   if (!is_in_range(op.due))
     return refused(ec::invalid_argument,
                    "the due rule of " + internal::printable(op.work_id)

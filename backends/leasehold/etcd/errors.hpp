@@ -23,7 +23,7 @@ enum class remedy : std::uint8_t {
 struct call_failed : session_error {
   call_failed(ec what, const std::string& text, remedy how = remedy::none,
               ec more = ec::none)
-    : session_error(what, more, text), cure(how) {
+    : session_error(what, text, more), cure(how) {
     // nop
   }
 

@@ -18,11 +18,11 @@ std::string login_token::get(login_source& source, const authenticate& ask,
   guard.unlock();
   std::exception_ptr error;
   try {
-    auto refusal = source.log_in(
+    auto login = source.log_in(
       [&](const credentials& as) { return try_login(as, ask, timeout); },
-      [](std::string& why) { return why.empty() ? nullptr : &why; });
-    if (!refusal.empty())
-      throw call_failed{ec::store_failed, refusal};
+      [](fallible<>& got) { return got ? nullptr : &got.error().detail; });
+    if (!login)
+      throw call_failed{login.error().code, login.error().detail};
   } catch (const std::exception&) {
     error = std::current_exception();
   }
@@ -34,12 +34,12 @@ std::string login_token::get(login_source& source, const authenticate& ask,
   return token_;
 }
 
-std::string login_token::try_login(const credentials& as,
-                                   const authenticate& ask, duration timeout) {
+fallible<> login_token::try_login(const credentials& as,
+                                  const authenticate& ask, duration timeout) {
   constexpr int most_doublings = 3;
   constexpr std::chrono::milliseconds first_pause{500};
   if (as == used_ && limit_clock::now() < refused_until_)
-    return refusal_;
+    return fail_with(ec::store_failed, refusal_);
   used_ = as;
   refused_until_ = {};
   // etcd keeps working on a login after we have timed out, so each further
@@ -58,7 +58,8 @@ std::string login_token::try_login(const credentials& as,
     if (error.cure != remedy::new_credentials)
       throw;
     refused_until_ = limit_clock::now() + first_pause * factor;
-    return refusal_ = error.what();
+    refusal_ = error.what();
+    return fail_with(ec::store_failed, refusal_);
   }
 }
 

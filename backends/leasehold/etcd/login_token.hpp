@@ -29,10 +29,10 @@ public:
   void forget(const std::string& token);
 
 private:
-  /// Logs in once. Returns why the credentials were refused, or an empty
-  /// string.
-  std::string try_login(const credentials& as, const authenticate& ask,
-                        duration timeout);
+  /// Logs in once. It fails if the credentials are refused, and throws on other
+  /// errors.
+  fallible<> try_login(const credentials& as, const authenticate& ask,
+                       duration timeout);
 
   std::mutex mtx_;
   std::condition_variable login_ended_;

@@ -51,7 +51,7 @@ backend::failure check_cluster(const std::shared_ptr<table>& on,
   for (auto& x : found.rows)
     if (x.number < implausible_token)
       on->options.issued.note(x.number);
-  return {found.code, found.also, std::move(found.detail)};
+  return result_of<backend::failure>(found);
 }
 
 source_parts configure(const std::string& url,

@@ -6,7 +6,7 @@
 
 namespace leasehold::internal::etcd {
 
-/// Parses an etcd:// URL. Throws `invalid_url`.
+/// Parses an etcd:// URL. Throws `invalid_input`.
 std::shared_ptr<table> table_of(const std::string& url,
                                 const backend::store_options& options);
 

@@ -90,7 +90,7 @@ private:
 
   void put_offset(const sealable_counter& x) {
     if (x.number > highest_token_offset)
-      throw session_error{ec::store_failed, ec::none,
+      throw session_error{ec::store_failed,
                           "etcd cannot go on from token "
                             + std::to_string(x.number) + ", which is above "
                             + std::to_string(highest_token_offset)

@@ -39,13 +39,13 @@ bool is_directory(const std::string& path) {
   return std::filesystem::is_directory(path, ignored);
 }
 
-std::string read_text(const std::string& path, std::size_t limit,
-                      std::string& into) {
+fallible<std::string> read_text(const std::string& path, std::size_t limit) {
   if (is_directory(path))
-    return printable(path) + " is a directory";
+    return fail_with(ec::config_invalid, printable(path) + " is a directory");
   std::ifstream in{path, std::ios::binary};
   if (!in)
-    return printable(path) + ": " + std::strerror(errno);
+    return fail_with(ec::config_invalid,
+                     printable(path) + ": " + std::strerror(errno));
   // The size is limited while reading, because a device such as /dev/zero has
   // no end.
   std::string text;
@@ -56,12 +56,13 @@ std::string read_text(const std::string& path, std::size_t limit,
     text.append(block.data(), static_cast<std::size_t>(in.gcount()));
   }
   if (in.bad())
-    return printable(path) + ": " + std::strerror(errno);
+    return fail_with(ec::config_invalid,
+                     printable(path) + ": " + std::strerror(errno));
   if (text.size() > limit)
-    return printable(path) + " is larger than "
-           + std::to_string(limit / 1024 / 1024) + " MiB";
-  into = std::move(text);
-  return {};
+    return fail_with(ec::config_invalid, printable(path) + " is larger than "
+                                           + std::to_string(limit / 1024 / 1024)
+                                           + " MiB");
+  return text;
 }
 
 std::string_view line_reader::peek() {

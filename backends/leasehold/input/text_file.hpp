@@ -3,6 +3,8 @@
 // The one reader of the text that users give in files and pipes.
 #pragma once
 
+#include "leasehold/failure.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -17,10 +19,9 @@ namespace leasehold::internal {
 
 bool is_directory(const std::string& path);
 
-/// Reads the bytes of a whole file, at most `limit`; returns the reason if it
-/// cannot. Waits for the writer of a FIFO.
-std::string read_text(const std::string& path, std::size_t limit,
-                      std::string& into);
+/// Reads the bytes of a whole file, at most `limit`. Waits for the writer of a
+/// FIFO.
+fallible<std::string> read_text(const std::string& path, std::size_t limit);
 
 /// A line that cannot be used. `what()` continues a sentence about the line, as
 /// in "is not UTF-8".

@@ -37,17 +37,16 @@ unsigned bit_of(verb kind) {
 }
 
 session_error wrong_setup(const std::string& text) {
-  return {ec::store_failed, ec::config_invalid, text};
+  return {ec::store_failed, text, ec::config_invalid};
 }
 
 /// Reads a file of the pod's service account.
 std::string account_file(const cluster& to, const char* name) {
   auto path = std::string{account_folder} + '/' + name;
-  std::string text;
-  auto why = read_text(path, max_secret_bytes, text);
-  if (why.empty())
-    return std::string{trimmed(text)};
-  why = "cannot read " + path + ": " + why;
+  auto text = read_text(path, max_secret_bytes);
+  if (text)
+    return std::string{trimmed(*text)};
+  auto why = "cannot read " + path + ": " + text.error().detail;
   // A file that has worked may be in the middle of its replacement.
   if (to.allowed != 0)
     throw std::runtime_error{why};
@@ -124,8 +123,8 @@ api_session::connect(const cluster& to, const opening& how) {
                            + ": " + problem};
 }
 
-std::unique_ptr<api_session::connection>
-api_session::take_connection(backend::failure& why) {
+fallible<std::unique_ptr<api_session::connection>>
+api_session::take_connection() {
   std::unique_ptr<connection> result;
   while (!idle_.empty()) {
     result = std::move(idle_.back());
@@ -133,7 +132,9 @@ api_session::take_connection(backend::failure& why) {
     if (result->channel.is_quiet())
       return result;
   }
-  why = opener_.connect(result, end_, ok_reply<server_reply>);
+  if (auto why = opener_.connect(result, end_, ok_reply<server_reply>);
+      !why.ok())
+    return std::unexpected{to_failure(why)};
   return result;
 }
 
@@ -192,12 +193,14 @@ bool api_session::send_next() {
       = {ec::unavailable, ec::none, "no time left for this operation"};
   std::unique_ptr<connection> on;
   if (stopped_by_.ok()) {
-    backend::failure why;
-    on = take_connection(why);
+    auto taken = take_connection();
     // The connections that are there can do the rest.
-    if (!on && !in_flight_.empty())
+    if (!taken && !in_flight_.empty())
       return false;
-    stopped_by_ = std::move(why);
+    if (taken)
+      on = *std::move(taken);
+    else
+      stopped_by_ = internal::result_of<backend::failure>(taken.error());
   }
   auto x = std::move(waiting_.front());
   waiting_.pop_front();

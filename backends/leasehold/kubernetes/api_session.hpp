@@ -74,9 +74,8 @@ private:
   static std::unique_ptr<connection> connect(const cluster& to,
                                              const opening& how);
 
-  /// An idle connection, or a new one. Null if there is none, and `why` then
-  /// says why.
-  std::unique_ptr<connection> take_connection(backend::failure& why);
+  /// An idle connection, or a new one.
+  fallible<std::unique_ptr<connection>> take_connection();
 
   /// Sends the first request that waits. Returns false if it has to wait on.
   bool send_next();

@@ -71,7 +71,7 @@ struct cluster {
   }
 };
 
-/// Parses a kubernetes: URL. Throws `invalid_url`.
+/// Parses a kubernetes: URL. Throws `invalid_input`.
 std::shared_ptr<cluster> cluster_of(const std::string& url,
                                     const backend::store_options& options);
 

@@ -53,7 +53,7 @@ backend::failure check_rights(const std::shared_ptr<cluster>& on) {
 backend::failure inspect(const std::shared_ptr<cluster>& on) {
   auto got = make_store(on)->list({.work_id = probe_id});
   if (got.code != ec::none || on->clock.has_date())
-    return {got.code, got.also, got.detail};
+    return result_of<backend::failure>(got);
   return {
     ec::none, ec::none,
     "its answers have no header Date, so each machine uses its own clock, "

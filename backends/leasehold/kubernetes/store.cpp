@@ -38,7 +38,7 @@ struct lister {
     sweep_result result;
     auto on_deletion = [&result](const api_result& got) {
       if (!got.why.ok())
-        result = {got.why.code, got.why.also, result.deleted, got.why.detail};
+        result = result_of(got.why, result);
       else if (!got.is_stale)
         ++result.deleted;
     };

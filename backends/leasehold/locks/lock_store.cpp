@@ -255,7 +255,7 @@ listing lock_store::list(const list_query& query) {
   auto got = look(is_reserved ? start_of(query) : query.work_id,
                   limit_clock::now() + timeout_);
   if (!got.why.ok())
-    return {got.why.code, got.why.also, 0, {}, got.why.detail};
+    return result_of<listing>(got.why);
   auto& records = got.records;
   std::ranges::sort(records, {}, &lock_record::name);
   listing result;
@@ -293,7 +293,7 @@ sweep_result lock_store::sweep(const sweep_query& query) {
     got = run(lock_verb::sweep, query.retention, part, end);
     result.deleted += got.records.size();
   }
-  return {got.why.code, got.why.also, result.deleted, got.why.detail};
+  return result_of(got.why, result);
 }
 
 } // namespace leasehold::internal

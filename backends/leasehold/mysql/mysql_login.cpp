@@ -368,11 +368,12 @@ std::string explain_login(const mysql_login& got, const login_attempt& login) {
 mysql_login log_in_as(const credentials& who,
                       const mysql_connection_options& options,
                       const opening& how) {
-  for (const auto& why : {tls_file_problem("ssl-ca", options.tls.ca),
-                          tls_file_problem("ssl-cert", options.tls.certificate),
-                          tls_file_problem("ssl-key", options.tls.key)})
-    if (!why.empty())
-      throw options.refusals->error(why);
+  for (const auto& checked :
+       {check_tls_file("ssl-ca", options.tls.ca),
+        check_tls_file("ssl-cert", options.tls.certificate),
+        check_tls_file("ssl-key", options.tls.key)})
+    if (!checked)
+      throw options.refusals->error(checked.error().detail);
   auto all = addresses_to_try(options, how.others);
   std::vector<std::string> failures;
   auto is_put_off = false;

@@ -154,8 +154,8 @@ bool uses_other_client(const soci::details::session_backend& backend) {
 
 std::string mysql_url_of(soci::session& sql) {
   if (uses_other_client(*sql.get_backend()))
-    throw invalid_url{"the SOCI session uses libmysqlclient, whose login "
-                      "leasehold cannot read; use a store URL"};
+    throw invalid_input{"the SOCI session uses libmysqlclient, whose login "
+                        "leasehold cannot read; use a store URL"};
   std::string database;
   sql << "select coalesce(database(), '')", soci::into(database);
   auto& conn
@@ -169,8 +169,9 @@ std::string mysql_url_of(soci::session& sql) {
     result += url_host(conn.host) + ":" + std::to_string(conn.port);
   result += "/" + percent_encode(database) + "?";
   if (mysql_get_ssl_cipher(&conn) != nullptr && conn.options.ssl_ca == nullptr)
-    throw invalid_url{"the SOCI session is encrypted, but names no CA; open it "
-                      "with sslca=FILE, or use a store URL"};
+    throw invalid_input{
+      "the SOCI session is encrypted, but names no CA; open it "
+      "with sslca=FILE, or use a store URL"};
   for (auto [key, value] : {std::pair{"socket=", conn.unix_socket},
                             {"ssl-ca=", conn.options.ssl_ca},
                             {"ssl-cert=", conn.options.ssl_cert},

@@ -73,7 +73,7 @@ public:
       if (auto most = connection_.max_packet();
           large != nullptr && most != 0 && large->size() > most)
         throw session_error{
-          ec::state_too_large, ec::none,
+          ec::state_too_large,
           "the state of " + printable(x.work_id)
             + " is larger than the server's max_allowed_packet of "
             + std::to_string(most) + " bytes; raise it"};

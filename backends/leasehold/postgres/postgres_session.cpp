@@ -160,9 +160,9 @@ std::string failures_in(std::string_view text, const credentials& who) {
   // comes back.
   if (auto given = options_in(PQconninfo(conn));
       given["sslmode"].starts_with("verify") && !error.contains("certificate"))
-    if (auto why = tls_file_problem("sslrootcert", given["sslrootcert"]);
-        !why.empty())
-      throw options.refusals->error(text + "; " + why);
+    if (auto checked = check_tls_file("sslrootcert", given["sslrootcert"]);
+        !checked)
+      throw options.refusals->error(text + "; " + checked.error().detail);
   auto has_several_hosts = servers_of(options.uri).size() > 1;
   // A later attempt has skipped a host that may only be slow.
   if ((has_several_hosts && how.others > 0)

@@ -172,9 +172,8 @@ source_parts configure_postgres(const std::string& text,
     result.inspect = [open = result.open] {
       auto op = operation::read(token_access::make("-", "-", 1, 0));
       auto got = open()->execute({&op, 1}).front();
-      return got.also == ec::config_invalid
-               ? backend::failure{got.code, got.also, got.detail}
-               : backend::failure{};
+      return got.also == ec::config_invalid ? result_of<backend::failure>(got)
+                                            : backend::failure{};
     };
   return result;
 }

@@ -49,8 +49,8 @@ public:
   void raise_tokens(std::int64_t token) override {
     auto least = binary_bigint(token);
     if (run("raise_tokens", {least}).rows().size() == 0)
-      throw session_error{ec::store_failed, ec::not_a_store,
-                          foreign_table(options_.table)};
+      throw session_error{ec::store_failed, foreign_table(options_.table),
+                          ec::not_a_store};
   }
 
   void write(std::span<const named_record> all, bool replaces) override {
@@ -91,7 +91,7 @@ private:
     deadline_ = call_deadline{limit_clock::now() + options_.connection.timeout};
     auto res = sql_.run(call, params);
     if (res.sqlstate == "42501" && call == "raise_tokens")
-      throw session_error{ec::store_failed, ec::none,
+      throw session_error{ec::store_failed,
                           "PostgreSQL: " + res.message
                             + "; use the URL of the sequence's owner"};
     if (!res.ok())
@@ -108,7 +108,7 @@ private:
                   [this](auto& x) { return sql_.fault_of(x).locked_row; });
     require_seal(res.sqlstate != "LH002");
     if (res.sqlstate == "42501")
-      throw session_error{ec::store_failed, ec::none,
+      throw session_error{ec::store_failed,
                           "PostgreSQL: " + res.message
                             + "; use the URL of the table's owner"};
     if (!res.ok())

@@ -53,7 +53,7 @@ redis_connection::redis_connection(redis_group_ptr group,
           return std::make_unique<redis_session>(of, wanted, only, how.stop);
         } catch (const redis_connect_error& e) {
           if (e.is_permanent(of->has_worked()))
-            throw session_error{ec::store_failed, e.also, e.what()};
+            throw session_error{ec::store_failed, e.what(), e.also};
           throw;
         }
       },

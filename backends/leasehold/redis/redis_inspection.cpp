@@ -15,9 +15,8 @@ namespace {
 backend::failure check_confirmation(backend::store& session) {
   auto op = operation::forget(token_access::make("-", "-", 1, 0));
   auto got = session.execute({&op, 1}).front();
-  return got.code == ec::fenced
-           ? backend::failure{}
-           : backend::failure{got.code, got.also, got.detail};
+  return got.code == ec::fenced ? backend::failure{}
+                                : result_of<backend::failure>(got);
 }
 
 /// Checks a server that may become the primary. Returns a description of its

@@ -446,8 +446,11 @@ listing redis_store::read_rows(const list_query& query) {
       auto problem = view[r][10].text();
       if (!problem.empty()) {
         auto why = explain_record(keys_, view[r][5].text(), problem);
-        if (!query.work_id.empty())
-          return {why.code, why.also, result.now_us, {}, why.detail};
+        if (!query.work_id.empty()) {
+          auto failed = result_of<listing>(why);
+          failed.now_us = result.now_us;
+          return failed;
+        }
         if (result.detail.empty())
           result.detail = why.detail;
       }
@@ -502,7 +505,7 @@ sweep_result redis_store::sweep(const sweep_query& query) {
     auto got = run(sweep_script, table, words);
     if (!got.ok()) {
       auto why = explain(got, true);
-      return {why.code, why.also, result.deleted, why.detail};
+      return result_of(why, result);
     }
     cursor = got.view()[1].text();
     result.deleted += static_cast<std::uint64_t>(got.view()[2].integer());

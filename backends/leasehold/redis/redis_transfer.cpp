@@ -233,9 +233,10 @@ private:
     if (auto found
         = sealable_counter::parse(run(reading, {"counter"}).view()[1].text()))
       return *found;
-    throw session_error{ec::store_failed, ec::not_a_store,
+    throw session_error{ec::store_failed,
                         "Redis: the last token in key " + keys().number
-                          + " is not a number; correct it"};
+                          + " is not a number; correct it",
+                        ec::not_a_store};
   }
 
   void change_all(std::string_view verb) {

@@ -20,7 +20,7 @@ inline bool call_until(limit_clock::time_point end,
   static std::atomic<int> threads{0};
   // Logins that wait for a greeting must not keep new ones from being tried.
   if (threads >= most_threads + login_turn::count())
-    throw session_error{ec::unavailable, ec::none,
+    throw session_error{ec::unavailable,
                         "too many earlier calls still wait for the server; "
                         "look for a lock that is never released"};
   std::promise<void> result;

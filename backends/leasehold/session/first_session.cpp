@@ -63,7 +63,7 @@ source_parts checked_by(session_check check, source_parts parts) {
 session_check check_by_listing(list_query query) {
   return [query = std::move(query)](backend::store& session, bool) {
     auto found = session.list(query);
-    return backend::failure{found.code, found.also, std::move(found.detail)};
+    return result_of<backend::failure>(found);
   };
 }
 

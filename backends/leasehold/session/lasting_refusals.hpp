@@ -21,8 +21,8 @@ public:
 
   session_error error(const std::string& refusal) const {
     if (has_connected_)
-      return {ec::unavailable, ec::none, refusal};
-    return {ec::store_failed, ec::config_invalid, refusal};
+      return {ec::unavailable, refusal};
+    return {ec::store_failed, refusal, ec::config_invalid};
   }
 
 private:

@@ -13,10 +13,11 @@ namespace leasehold::internal {
 namespace {
 
 std::string read_secret(const std::string& origin, const std::string& path) {
-  std::string text;
-  if (auto why = read_text(path, max_secret_bytes, text); !why.empty())
-    throw std::runtime_error{origin + " cannot be read: " + why};
-  return text;
+  auto text = read_text(path, max_secret_bytes);
+  if (!text)
+    throw std::runtime_error{origin
+                             + " cannot be read: " + text.error().detail};
+  return *std::move(text);
 }
 
 } // namespace

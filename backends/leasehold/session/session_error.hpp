@@ -10,14 +10,18 @@ namespace leasehold::internal {
 
 /// A `failure` as an exception.
 struct session_error : std::runtime_error {
-  session_error(ec what, ec more, const std::string& text)
+  session_error(ec what, const std::string& text, ec more = ec::none)
     : std::runtime_error(text), code(what), also(more) {
     // nop
   }
 
   explicit session_error(const backend::failure& why)
-    : session_error(why.code, why.also, why.detail) {
+    : session_error(why.code, why.detail, why.also) {
     // nop
+  }
+
+  backend::failure why() const {
+    return {code, also, what()};
   }
 
   ec code;

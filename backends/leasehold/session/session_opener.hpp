@@ -148,24 +148,25 @@ private:
   template <class Start>
   backend::failure connect_once(std::unique_ptr<Session>& to,
                                 limit_clock::time_point end, Start& start) {
-    backend::failure problem;
-    to = open(end, problem);
-    if (!to)
-      return problem;
+    auto opened = open(end);
+    if (!opened) {
+      to.reset();
+      return result_of<backend::failure>(opened.error());
+    }
+    to = *std::move(opened);
     auto started = start();
     if (started.ok()) {
       pause_ = duration{0};
       return {};
     }
     to.reset();
-    problem = outage(started.message.empty() ? "no answer" : started.message);
+    auto problem
+      = outage(started.message.empty() ? "no answer" : started.message);
     rest(problem);
     return problem;
   }
 
-  /// Returns a session, or nothing and why.
-  std::unique_ptr<Session> open(limit_clock::time_point end,
-                                backend::failure& problem) {
+  fallible<std::unique_ptr<Session>> open(limit_clock::time_point end) {
     std::unique_lock guard{state_->mtx};
     // Of an attempt that an earlier call began: the server may be back.
     state_->is_refused = state_->is_refused && is_mistake(state_->problem);
@@ -177,21 +178,15 @@ private:
       if (std::exchange(state_->is_refused, false))
         rest(state_->problem);
       auto now = limit_clock::now();
-      if (!last_problem_.ok() && now < next_) {
-        problem = last_problem_;
-        return nullptr;
-      }
-      if (now >= end) {
-        problem = outage(explain_timeout());
-        return nullptr;
-      }
+      if (!last_problem_.ok() && now < next_)
+        return std::unexpected{to_failure(last_problem_)};
+      if (now >= end)
+        return std::unexpected{to_failure(outage(explain_timeout()))};
       auto next = std::max(next_, end_of_patience());
       auto count = std::ranges::count_if(state_->running, &login::is_limited);
       if (now >= next && count < most_attempts) {
-        if (!start_attempt()) {
-          problem = last_problem_;
-          return nullptr;
-        }
+        if (!start_attempt())
+          return std::unexpected{to_failure(last_problem_)};
         begun_ = now;
         next = next_ = now + attempt_delay_;
       } else if (now >= next) {
@@ -272,7 +267,7 @@ private:
     } catch (const login_put_off&) {
       // The call goes on waiting for the logins that have begun.
     } catch (const session_error& e) {
-      problem = {e.code, e.also, e.what()};
+      problem = e.why();
     } catch (const std::exception& e) {
       problem = outage(e.what());
     }

@@ -45,7 +45,7 @@ identity_search::step identity_search::first() {
 
 identity_search::step identity_search::after(const listing& got) {
   if (got.code != ec::none)
-    return found_identity{.why = {got.code, got.also, got.detail},
+    return found_identity{.why = result_of<backend::failure>(got),
                           .is_missing = got.also == ec::schema_missing};
   if (!got.rows.empty()) {
     const auto& x = got.rows.front();
@@ -80,7 +80,7 @@ identity_search::step identity_search::after_acquire(const outcome& got) {
   if (is_outage(got.code))
     return found_identity{.why = {ec::unavailable, ec::none, got.detail}};
   if (!got.ok())
-    return found_identity{.why = {got.code, got.also, got.detail},
+    return found_identity{.why = result_of<backend::failure>(got),
                           .is_missing = true};
   tok_ = token_access::make(std::string{identity_work_id}, name_, got.number,
                             got.expires_us);

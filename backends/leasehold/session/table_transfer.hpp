@@ -105,7 +105,7 @@ protected:
 
   static void require_seal(bool is_unchanged) {
     if (!is_unchanged)
-      throw session_error{ec::store_failed, ec::none,
+      throw session_error{ec::store_failed,
                           "another command has changed the seal meanwhile"};
   }
 

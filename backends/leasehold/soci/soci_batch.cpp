@@ -32,7 +32,7 @@ public:
   std::vector<std::optional<outcome>> apply(const std::vector<operation>& ops) {
     if (ops.front().kind == op_kind::read
         && table_.has_row(table_.server.is_replica))
-      throw session_error{ec::unavailable, ec::none,
+      throw session_error{ec::unavailable,
                           "the server is a replica, which may be behind; name "
                           "its primary in the URL"};
     std::vector<std::string> ids(ops.size());

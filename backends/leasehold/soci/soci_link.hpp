@@ -94,8 +94,7 @@ private:
           *to = std::make_unique<soci_table>(options);
         } catch (const session_error& e) {
           if (e.also == ec::config_invalid && limit_clock::now() >= end)
-            *late
-              = std::make_shared<backend::failure>(e.code, e.also, e.what());
+            *late = std::make_shared<backend::failure>(e.why());
           throw;
         }
       };
@@ -165,7 +164,7 @@ private:
     } catch (const soci_failure& e) {
       fault = e.fault;
     } catch (const session_error& e) {
-      fault.why = {e.code, e.also, e.what()};
+      fault.why = e.why();
     } catch (const std::exception& e) {
       fault.why.detail = soci_message(e);
       fault.reconnect = true;

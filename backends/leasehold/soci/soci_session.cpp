@@ -81,12 +81,14 @@ soci_session::soci_session(soci_options given) : options(std::move(given)) {
   } catch (const soci::soci_error& e) {
     auto fault = classify_soci_error(e);
     if (fault && fault->is_unsupported)
-      throw session_error{ec::store_failed, ec::config_invalid,
-                          fault->why.detail + unsupported_advice};
+      throw session_error{ec::store_failed,
+                          fault->why.detail + unsupported_advice,
+                          ec::config_invalid};
     if (!fault || fault->why.also != ec::not_a_store)
       throw std::runtime_error{soci_message(e)};
-    throw session_error{ec::store_failed, ec::not_a_store,
-                        fault->why.detail + "; check the path"};
+    throw session_error{ec::store_failed,
+                        fault->why.detail + "; check the path",
+                        ec::not_a_store};
   }
 }
 
@@ -163,13 +165,14 @@ void soci_session::refuse_unfit_server() {
   std::string risk;
   if (options.durable && !dialect.risk.empty()
       && run(dialect.risk, {}, soci::into(risk)))
-    throw session_error{ec::store_failed, ec::config_invalid,
+    throw session_error{ec::store_failed,
                         "the server has " + risk
                           + ", so a crash loses leases; change that, or accept "
-                            "it with durability=none in the URL"};
+                            "it with durability=none in the URL",
+                        ec::config_invalid};
   if (has_row(server.has_row_security)
       && !has_row("select 1 from {table} where lease_key = '0'"))
-    throw session_error{ec::store_failed, ec::none,
+    throw session_error{ec::store_failed,
                         "row level security hides the rows of table "
                           + options.table.plain()
                           + " from this user; run `alter table " + name
@@ -273,9 +276,10 @@ std::int64_t soci_session::now() {
   // would end all leases at once.
   if (dialect.may_be_local
       && std::abs(result - system_store_clock()()) > 1'200'000'000)
-    throw session_error{ec::store_failed, ec::config_invalid,
+    throw session_error{ec::store_failed,
                         "the server's time is more than 20 minutes from our "
-                        "UTC; run it with TZ=UTC, and check both clocks"};
+                        "UTC; run it with TZ=UTC, and check both clocks",
+                        ec::config_invalid};
   return result;
 }
 

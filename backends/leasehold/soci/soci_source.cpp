@@ -102,10 +102,9 @@ int libpq_version_of_soci() try {
 /// 4.1 knows quotes, but no backslash that escapes one.
 std::string as_soci_reads_it(const std::string& backend, std::string text) {
   constexpr char misread = SOCI_VERSION < 400100 ? ' ' : '\\';
-  std::string problem;
-  auto words = backend == "postgresql"
-                 ? parse_connection_string(backend + "://" + text, problem)
-                 : std::nullopt;
+  if (backend != "postgresql")
+    return text;
+  auto words = parse_connection_string(backend + "://" + text);
   auto is_misread = [](auto& x) { return x.second.contains(misread); };
   if (!words || std::ranges::none_of(words->query, is_misread))
     return text;
@@ -142,8 +141,8 @@ std::string open_by_name(soci::session& sql, soci_logins& logins,
   auto text = soci_message(e);
   for (auto& word : split_list(who.password, ' '))
     text = without_secret(std::move(text), word);
-  if (auto why = soci_file_problem(where); !why.empty())
-    throw refusals.error(text + "; " + why);
+  if (auto checked = check_soci_files(where); !checked)
+    throw refusals.error(text + "; " + checked.error().detail);
   auto has_several_hosts
     = parameter_of(where, "host").value_or("").contains(',');
   switch (classify_soci_login(e, has_several_hosts)) {
@@ -153,11 +152,12 @@ std::string open_by_name(soci::session& sql, soci_logins& logins,
       throw refusals.error(text
                            + "; check dbname=, sslca=, sslcert= and sslkey=");
     case login_fault::misconfigured:
-      throw session_error{ec::store_failed, ec::config_invalid,
+      throw session_error{ec::store_failed,
                           text
                             + (text.contains("shared library")
                                  ? "; install SOCI's backend for " + where.hosts
-                                 : "; check the connection string")};
+                                 : "; check the connection string"),
+                          ec::config_invalid};
     case login_fault::refused:
       return text + "; check user= and password="
              + (where.hosts == "mysql"
@@ -224,9 +224,9 @@ source_parts configure_soci(const std::string& text,
           },
           [](std::string& x) { return x.empty() ? nullptr : &x; });
         if (!refusal.empty())
-          throw session_error{ec::store_failed, ec::none, refusal};
-        if (auto why = tls.problem_of(sql); !why.empty())
-          throw refusals->error(why);
+          throw session_error{ec::store_failed, refusal};
+        if (auto checked = tls.check(sql); !checked)
+          throw refusals->error(checked.error().detail);
       };
   auto result = soci_parts(options);
   result.statements = soci_schema(of, options.table);
@@ -234,7 +234,7 @@ source_parts configure_soci(const std::string& text,
 
 } catch (const session_error& e) {
 
-  throw invalid_url{std::string{"store URL soci: "} + e.what()};
+  throw invalid_input{std::string{"store URL soci: "} + e.what()};
 }
 
 } // namespace
@@ -242,10 +242,11 @@ source_parts configure_soci(const std::string& text,
 backend::soci_dialect soci_dialect_of(const std::string& name) {
   if (auto found = backend::find_soci_dialect(name))
     return *found;
-  throw session_error{ec::store_failed, ec::config_invalid,
+  throw session_error{ec::store_failed,
                       "the backend " + printable(name)
                         + " has no dialect; use postgresql, mysql, sqlite3 or "
-                          "firebird, or in C++ call add_soci_dialect"};
+                          "firebird, or in C++ call add_soci_dialect",
+                      ec::config_invalid};
 }
 
 LEASEHOLD_STORE_LINK(soci) {

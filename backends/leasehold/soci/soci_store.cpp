@@ -41,7 +41,7 @@ public:
 
   } catch (const session_error& e) {
 
-    return result_of<listing>({e.code, e.also, e.what()});
+    return result_of<listing>(e.why());
   }
 
   sweep_result sweep(const sweep_query& query) override {
@@ -55,7 +55,7 @@ public:
         result.deleted += page.second;
       }
     } catch (const session_error& e) {
-      result = {e.code, e.also, result.deleted, e.what()};
+      result = result_of(e.why(), result);
     }
     return result;
   }

@@ -81,9 +81,10 @@ std::optional<sealable_counter> soci_table::find_counter(bool locks) {
 sealable_counter soci_table::counter(bool locks) {
   if (auto found = find_counter(locks))
     return *found;
-  throw session_error{ec::store_failed, ec::schema_missing,
+  throw session_error{ec::store_failed,
                       "the table has no counter; run "
-                        + apply_command(options.display)};
+                        + apply_command(options.display),
+                      ec::schema_missing};
 }
 
 bool soci_table::try_to_lock_counter() {

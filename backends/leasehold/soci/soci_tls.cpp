@@ -82,16 +82,15 @@ void* mysql_handle_of(const soci::details::session_backend& backend) {
 
 } // namespace
 
-std::string soci_file_problem(const url& where) {
+fallible<> check_soci_files(const url& where) {
   if (where.hosts == "postgresql")
-    return tls_file_problem("sslrootcert",
-                            unquoted_value(where, "sslrootcert"));
+    return check_tls_file("sslrootcert", unquoted_value(where, "sslrootcert"));
   if (where.hosts != "mysql")
     return {};
   for (const auto* key : {"sslca", "sslcert", "sslkey"})
-    if (auto why = tls_file_problem(key, unquoted_value(where, key));
-        !why.empty())
-      return why;
+    if (auto checked = check_tls_file(key, unquoted_value(where, key));
+        !checked)
+      return checked;
   return {};
 }
 
@@ -101,7 +100,7 @@ soci_tls take_soci_tls(url_reader& in, int (*libpq_version)()) {
   return in.hosts == "mysql" ? take_mysql_tls(in) : soci_tls{};
 }
 
-std::string soci_tls::problem_of(soci::session& sql) const {
+fallible<> soci_tls::check(soci::session& sql) const {
   if (!is_required)
     return {};
   const auto& backend = *sql.get_backend();
@@ -113,17 +112,19 @@ std::string soci_tls::problem_of(soci::session& sql) const {
   auto* handle = mysql_handle_of(backend);
   const char* (*cipher_of)(void*) = nullptr;
   if (!find(cipher_of, "mysql_get_ssl_cipher") || cipher_of(handle) == nullptr)
-    return missing_tls_text;
+    return fail_with(ec::config_invalid, missing_tls_text);
   if (name.empty())
     return {};
   const auto* transport = *static_cast<const mariadb_transport* const*>(handle);
   if (void (*of_mariadb)() = nullptr;
       !find(of_mariadb, "mariadb_get_infov") || transport->connection != handle)
-    return "cannot check the name in the server's certificate with this client "
-           "library; use a mysql:// URL, or add ssl-mode=verify-ca";
+    return fail_with(
+      ec::config_invalid,
+      "cannot check the name in the server's certificate with this client "
+      "library; use a mysql:// URL, or add ssl-mode=verify-ca");
   if (const auto* fault
       = fault_of_certificate(*transport->tls, name.c_str(), find))
-    return fault + wrong_name_advice(name);
+    return fail_with(ec::config_invalid, fault + wrong_name_advice(name));
   return {};
 }
 

@@ -18,12 +18,12 @@ struct soci_tls {
   /// The host that the certificate must name; empty if any will do.
   std::string name;
 
-  /// How `sql` falls short of that; empty if it does not.
-  std::string problem_of(soci::session& sql) const;
+  /// Checks that `sql` meets these demands.
+  fallible<> check(soci::session& sql) const;
 };
 
-/// Why a file that the URL's TLS needs cannot be read; empty if all can.
-std::string soci_file_problem(const url& where);
+/// Checks that the files that the URL's TLS needs can be read.
+fallible<> check_soci_files(const url& where);
 
 /// Reads the URL's parameters for TLS, and refuses those that are unsafe.
 /// `libpq_version` is called only if the URL depends on it.

@@ -344,7 +344,9 @@ sweep_result batch_store::sweep(const sweep_query& query) try {
       why = {ec::unavailable, ec::none,
              std::string{name_} + ": no time left for the rest of the sweep"};
   }
-  return {why.code, why.also, progress.deleted, why.detail};
+  auto result = result_of<sweep_result>(why);
+  result.deleted = progress.deleted;
+  return result;
 
 } catch (const missing_column& e) {
 

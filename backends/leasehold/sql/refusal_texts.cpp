@@ -141,14 +141,15 @@ bool is_lasting_mysql_refusal(unsigned number, std::string_view message) {
   }
 }
 
-std::string tls_file_problem(const std::string& parameter,
-                             const std::string& file) {
+fallible<> check_tls_file(const std::string& parameter,
+                          const std::string& file) {
   if (file.empty() || (parameter == "sslrootcert" && file == "system")
       || ::access(file.c_str(), R_OK) == 0)
     return {};
   auto reason = std::generic_category().message(errno);
-  return parameter + ' ' + file + " cannot be read: " + reason
-         + "; correct the path";
+  return fail_with(ec::config_invalid, parameter + ' ' + file
+                                         + " cannot be read: " + reason
+                                         + "; correct the path");
 }
 
 } // namespace leasehold::internal

@@ -5,6 +5,8 @@
 // PgBouncer one for all that it says. A text that is not known is an outage.
 #pragma once
 
+#include "leasehold/failure.hpp"
+
 #include <string>
 #include <string_view>
 
@@ -23,9 +25,9 @@ std::string with_postgres_advice(std::string message);
 /// Whether a login to MySQL will fail again, although its user is not refused.
 bool is_lasting_mysql_refusal(unsigned number, std::string_view message);
 
-/// Why the file that a parameter names, if any, cannot be read; empty if it
-/// can. A client library may not tell, or only once it has reached the server.
-std::string tls_file_problem(const std::string& parameter,
-                             const std::string& file);
+/// Checks that the file that a parameter names, if any, can be read. A client
+/// library may not tell, or only once it has reached the server.
+fallible<> check_tls_file(const std::string& parameter,
+                          const std::string& file);
 
 } // namespace leasehold::internal

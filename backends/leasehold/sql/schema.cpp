@@ -106,33 +106,38 @@ std::string table_name::sequence_base() const {
   return base.substr(0, max_name_bytes - suffix.size()) + std::string{suffix};
 }
 
-std::string parse_table_name(std::string_view text, dialect kind,
-                             table_name& out) {
+fallible<table_name> parse_table_name(std::string_view text, dialect kind) {
   auto base = text;
   auto dot = text.find('.');
   std::string_view schema;
   if (dot != std::string_view::npos) {
     if (kind == dialect::sqlite)
-      return "table " + printable(text)
-             + " has a schema prefix, which SQLite does not support";
+      return fail_with(
+        ec::invalid_argument,
+        "table " + printable(text)
+          + " has a schema prefix, which SQLite does not support");
     schema = text.substr(0, dot);
     base = text.substr(dot + 1);
   }
   if (!is_sql_name(base)
       || (dot != std::string_view::npos && !is_sql_name(schema)))
-    return "table " + printable(text)
-           + " is not a table name: use at most 63 letters, digits and "
-             "underscores, not starting with a digit";
+    return fail_with(
+      ec::invalid_argument,
+      "table " + printable(text)
+        + " is not a table name: use at most 63 letters, digits and "
+          "underscores, not starting with a digit");
   if (auto owner = reserved_by(schema, base, kind); !owner.empty())
-    return "table " + printable(text) + " is a name that " + std::string{owner}
-           + " reserves; choose another";
+    return fail_with(ec::invalid_argument,
+                     "table " + printable(text) + " is a name that "
+                       + std::string{owner} + " reserves; choose another");
   table_name result{std::string{schema}, std::string{base}};
   if (result.quoted() == result.quoted_sequence())
-    return "table " + printable(text)
-           + " would have the same name as its own counter; choose a shorter "
-             "one";
-  out = std::move(result);
-  return {};
+    return fail_with(
+      ec::invalid_argument,
+      "table " + printable(text)
+        + " would have the same name as its own counter; choose a shorter "
+          "one");
+  return result;
 }
 
 } // namespace leasehold::internal

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "leasehold/backend/open.hpp"
+#include "leasehold/failure.hpp"
 #include "leasehold/session/highest_number.hpp"
 #include "leasehold/session/token_jump.hpp"
 
@@ -74,9 +75,8 @@ constexpr char quote_of(dialect kind) noexcept {
 /// Whether `text` is valid as the name of a table or column.
 bool is_sql_name(std::string_view text);
 
-/// The problem with a table name, or an empty string. Sets `out` if it is good.
-std::string parse_table_name(std::string_view text, dialect kind,
-                             table_name& out);
+/// Refuses a name that `kind` does not allow for a table of leases.
+fallible<table_name> parse_table_name(std::string_view text, dialect kind);
 
 /// The command that creates the tables, ready to paste. It leaves out a URL
 /// that has a password.

@@ -52,41 +52,43 @@ void prepare_sqlite_file(const std::string& path, bool create,
 
   if (::stat(path.c_str(), &info) == 0) {
     if (!S_ISREG(info.st_mode))
-      throw session_error{
-        ec::store_failed, ec::config_invalid,
-        path + " is not a file"
-          + (S_ISDIR(info.st_mode) ? " but a directory" : "")};
+      throw session_error{ec::store_failed,
+                          path + " is not a file"
+                            + (S_ISDIR(info.st_mode) ? " but a directory" : ""),
+                          ec::config_invalid};
     // A user who cannot write the file must not open it first: SQLite would
     // create -wal and -shm files that the owner cannot write.
     auto error = ::access(path.c_str(), W_OK) == 0 ? 0 : errno;
     if (error == 0 || ::access((path + "-shm").c_str(), F_OK) == 0)
       return;
     if (error == EACCES && info.st_uid != ::geteuid())
-      throw session_error{ec::store_failed, ec::none,
-                          "no permission to write " + path
-                            + "; run this as its owner, user "
-                            + std::to_string(info.st_uid)};
+      throw session_error{ec::store_failed, "no permission to write " + path
+                                              + "; run this as its owner, user "
+                                              + std::to_string(info.st_uid)};
     throw session_error{
-      ec::store_failed, ec::none,
+      ec::store_failed,
       "cannot write " + path + ": " + std::strerror(error)
         + "; make it writable, or name another file in the URL"};
   }
   if (auto error = errno; error != ENOENT)
-    throw session_error{ec::store_failed, cause_of(error),
-                        "cannot access " + path + ": " + std::strerror(error)};
+    throw session_error{ec::store_failed,
+                        "cannot access " + path + ": " + std::strerror(error),
+                        cause_of(error)};
   if (auto directory = directory_of(path);
       ::stat(directory.c_str(), &info) != 0) {
     auto error = errno;
-    throw session_error{ec::store_failed, cause_of(error),
+    throw session_error{ec::store_failed,
                         "directory " + directory
                           + (error == ENOENT
                                ? " does not exist; create it first"
-                               : std::string{": "} + std::strerror(error))};
+                               : std::string{": "} + std::strerror(error)),
+                        cause_of(error)};
   }
   if (!create)
-    throw session_error{ec::store_failed, ec::schema_missing,
+    throw session_error{ec::store_failed,
                         "file " + path + " does not exist; run "
-                          + apply_command(display)};
+                          + apply_command(display),
+                        ec::schema_missing};
   create_private_file(path);
 }
 

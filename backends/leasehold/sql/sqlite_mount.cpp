@@ -60,22 +60,25 @@ const char* shared_file_system_at(const std::string& path) {
 
 } // namespace
 
-std::string shared_mount_problem(const std::string& path) {
+fallible<> check_mount(const std::string& path) {
   // A file may be a mount of its own, and its log lies beside it.
   auto file = target_of_links(path);
   for (const auto& place : {file, directory_of(file)})
     if (const auto* name = shared_file_system_at(place))
-      return std::string{"is on a shared or network file system ("} + name
-             + "), where SQLite cannot keep two holders apart; move the file "
-               "to a local disk, or use a database server; if all processes "
-               "use this one mount, on one machine, give the URL the parameter "
-             + single_mount_key + "=on";
+      return fail_with(
+        ec::config_invalid,
+        std::string{"is on a shared or network file system ("} + name
+          + "), where SQLite cannot keep two holders apart; move the file "
+            "to a local disk, or use a database server; if all processes "
+            "use this one mount, on one machine, give the URL the parameter "
+          + single_mount_key + "=on");
   return {};
 }
 
 void refuse_shared_mount(const std::string& path) {
-  if (auto why = shared_mount_problem(path); !why.empty())
-    throw session_error{ec::store_failed, ec::config_invalid, path + ' ' + why};
+  if (auto checked = check_mount(path); !checked)
+    throw session_error{ec::store_failed, path + ' ' + checked.error().detail,
+                        ec::config_invalid};
 }
 
 } // namespace leasehold::internal

@@ -5,6 +5,8 @@
 // lease could have two holders.
 #pragma once
 
+#include "leasehold/failure.hpp"
+
 #include <string>
 
 namespace leasehold::internal {
@@ -13,11 +15,11 @@ namespace leasehold::internal {
 /// the file through one mount.
 inline constexpr const char* single_mount_key = "single-mount";
 
-/// Why the file at `path`, which need not exist, must not be opened without
-/// that parameter; empty if it may. It continues a sentence about the file.
-std::string shared_mount_problem(const std::string& path);
+/// Checks that the file at `path`, which need not exist, may be opened without
+/// that parameter. A failure continues a sentence about the file.
+fallible<> check_mount(const std::string& path);
 
-/// @throws session_error if there is such a problem.
+/// @throws session_error if that check fails.
 void refuse_shared_mount(const std::string& path);
 
 } // namespace leasehold::internal

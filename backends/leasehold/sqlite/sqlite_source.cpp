@@ -29,9 +29,9 @@ source_parts configure_sqlite(const std::string& text,
   options.path = std::filesystem::absolute(in.path, failed);
   if (failed)
     in.refuse("is relative, but there is no working directory");
-  if (auto why = sqlite_name_problem(in.encoded_path);
-      !why.empty() && !std::filesystem::exists(options.path, failed))
-    in.refuse(std::string{why});
+  if (auto checked = check_sqlite_name(in.encoded_path);
+      !checked && !std::filesystem::exists(options.path, failed))
+    in.refuse(checked.error().detail);
   options.has_single_mount = take_single_mount(in, options.path);
   if (!in.query.empty())
     in.refuse("has an unknown parameter; use table, tokens, history, layout or "
@@ -62,9 +62,10 @@ std::string sqlite_url_of(soci::session& sql) {
   auto* native = static_cast<soci::sqlite3_session_backend*>(sql.get_backend());
   auto* path = sqlite_api::sqlite3_db_filename(native->conn_, "main");
   if (path == nullptr || *path == '\0')
-    throw invalid_url{"the SOCI session is on a SQLite database without a "
-                      "file, which no other session can reach; open a file, or "
-                      "use the store URL memory:"};
+    throw invalid_input{
+      "the SOCI session is on a SQLite database without a "
+      "file, which no other session can reach; open a file, or "
+      "use the store URL memory:"};
   return "sqlite://" + percent_encode(path, "/") + "?";
 }
 

@@ -304,10 +304,10 @@ private:
     sql_->prepare("count_counters").run();
     if (sql_->row.count != 0)
       return false;
-    throw session_error{ec::store_failed, ec::schema_missing,
+    throw session_error{ec::store_failed,
                         "table " + options_.table.quoted_sequence()
-                          + " is empty; run "
-                          + apply_command(options_.display)};
+                          + " is empty; run " + apply_command(options_.display),
+                        ec::schema_missing};
   }
 
   /// The outcome when no token can be issued, because an export or import has
@@ -503,7 +503,7 @@ sweep_result sqlite_store::sweep(const sweep_query& query) {
       cursor = sql_->row.work_id;
     });
     if (!why.ok())
-      return {why.code, why.also, result.deleted, why.detail};
+      return result_of(why, result);
     result.deleted += deleted;
     more = deleted == static_cast<std::uint64_t>(page);
   }

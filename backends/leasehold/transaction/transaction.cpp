@@ -23,9 +23,10 @@ using new_state = std::optional<std::string_view>;
 /// hex where NUL, the character set or the SQL mode could change them.
 sql_statement make_call(dialect kind, const token& tok, new_state state,
                         std::string_view name) {
-  internal::table_name table;
-  if (auto problem = parse_table_name(name, kind, table); !problem.empty())
-    throw transaction_error{ec::invalid_argument, problem};
+  auto parsed = parse_table_name(name, kind);
+  if (!parsed)
+    throw transaction_error{parsed.error().code, parsed.error().detail};
+  const auto& table = *parsed;
   if (tok.empty())
     throw transaction_error{ec::invalid_argument,
                             "the token is empty; acquire the lease first"};

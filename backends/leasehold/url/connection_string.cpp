@@ -60,17 +60,20 @@ std::string joined_words(const url& x) {
 
 } // namespace
 
-std::optional<url> parse_connection_string(std::string_view text,
-                                           std::string& problem) {
+fallible<url> parse_connection_string(std::string_view text) {
   url result;
   result.scheme = "soci";
   result.hosts = text.substr(0, text.find("://"));
-  problem = "needs SOCI's connection string, as in \"soci:postgresql://host=db "
-            "dbname=leases user=pool\"; put a value that has blanks in "
-            + quotes_of(result.hosts);
+  auto malformed = [&result] {
+    return fail_with(
+      ec::config_invalid,
+      "needs SOCI's connection string, as in \"soci:postgresql://host=db "
+      "dbname=leases user=pool\"; put a value that has blanks in "
+        + quotes_of(result.hosts));
+  };
   if (result.hosts == text
       || !std::ranges::all_of(result.hosts, is_alphanumeric))
-    return std::nullopt;
+    return malformed();
   text.remove_prefix(result.hosts.size() + 3);
   auto is_file = result.hosts == "sqlite3";
   auto is_key
@@ -86,18 +89,18 @@ std::optional<url> parse_connection_string(std::string_view text,
     else if (key != word && std::ranges::all_of(key, is_key))
       result.query.emplace_back(key, word.substr(key.size() + 1));
     else if (!word.empty() && (!is_file || key != word))
-      return std::nullopt;
+      return malformed();
     else if (!word.empty())
       result.query.emplace_back("", word);
   }
-  problem = "names no file; write soci:sqlite3://db=/absolute/path";
   // Without a file, SQLite would give each session a database of its own.
   auto names_file = [](auto& x) {
     return is_one_of(x.first, {"", "db", "dbname"})
            && !is_one_of(x.second, {"", ":memory:"});
   };
   if (is_file && std::ranges::none_of(result.query, names_file))
-    return std::nullopt;
+    return fail_with(ec::config_invalid,
+                     "names no file; write soci:sqlite3://db=/absolute/path");
   return result;
 }
 

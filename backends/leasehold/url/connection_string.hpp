@@ -11,8 +11,7 @@
 namespace leasehold::internal {
 
 /// Reads what follows "soci:", as `parse_url` does. Values keep their quotes.
-std::optional<url> parse_connection_string(std::string_view text,
-                                           std::string& problem);
+fallible<url> parse_connection_string(std::string_view text);
 
 /// The reverse of `parse_connection_string`, with "soci:".
 std::string format_connection_string(url x);

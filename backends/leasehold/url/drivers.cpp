@@ -72,8 +72,8 @@ void link_client(std::string_view scheme, const store_client& client) {
 const store_client& client_of(const store_driver& driver) {
   if (auto* client = driver.client.load())
     return *client;
-  throw invalid_url{"store URL " + std::string{driver.scheme}
-                    + ": is not enabled in this program; " + driver.advice};
+  throw invalid_input{"store URL " + std::string{driver.scheme}
+                      + ": is not enabled in this program; " + driver.advice};
 }
 
 const store_driver* find_driver(std::string_view scheme) {

@@ -17,7 +17,7 @@ namespace leasehold::internal {
 /// store's library.
 struct store_client {
   /// Reads a URL of this store. Connects to nothing. Throws
-  /// `invalid_url`.
+  /// `invalid_input`.
   source_parts (*configure)(const std::string&, const backend::store_options&);
 
   /// The client library, if there is one.
@@ -25,7 +25,7 @@ struct store_client {
   std::string (*library_version)() = nullptr;
 
   /// Returns the store URL for the database that a SOCI session is connected
-  /// to. The URL ends with `?` or `&`. Throws `invalid_url`, or SOCI's
+  /// to. The URL ends with `?` or `&`. Throws `invalid_input`, or SOCI's
   /// exceptions.
   std::string (*url_of)(soci::session&) = nullptr;
 };
@@ -63,7 +63,7 @@ std::span<const store_driver> store_drivers();
 /// Finds a driver by scheme or alias; null if there is none.
 const store_driver* find_driver(std::string_view scheme);
 
-/// Throws `invalid_url` if this program has not linked the driver's store.
+/// Throws `invalid_input` if this program has not linked the driver's store.
 const store_client& client_of(const store_driver& driver);
 
 } // namespace leasehold::internal

@@ -73,7 +73,7 @@ std::variant<store_source, failure> store_source::parse(std::string_view text,
     result.kind_ = driver->scheme;
     result.single_writer_ = !has_server;
     return result;
-  } catch (const internal::invalid_url& e) {
+  } catch (const internal::invalid_input& e) {
     return invalid(e.what());
   }
 }
@@ -98,7 +98,7 @@ store_source::of(soci::session& sql, store_options options,
       url.insert(url.find('?') + 1, std::string{parameters} + "&");
     url.pop_back();
     return parse(url, std::move(options));
-  } catch (const internal::invalid_url& e) {
+  } catch (const internal::invalid_input& e) {
     return invalid(e.what());
   } catch (const soci::soci_error& e) {
     auto message = e.get_error_message();

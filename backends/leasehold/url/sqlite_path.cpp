@@ -35,13 +35,17 @@ bool has_stray_end(std::string_view name) {
 
 } // namespace
 
-std::string sqlite_start_problem(std::string_view path) {
+fallible<> check_sqlite_start(std::string_view path) {
   if ((has_stray_start(path) && path.contains('/'))
       || path.starts_with("file:/") || path.starts_with("sqlite:/"))
-    return "has a blank, a quote or a second scheme before its path; remove it";
+    return fail_with(
+      ec::config_invalid,
+      "has a blank, a quote or a second scheme before its path; remove it");
   if (path.starts_with("~/") && with_home_folder(path) == path)
-    return "starts with ~, but HOME is not set to a directory; write the whole "
-           "path, as in sqlite:///home/ann/leases.db";
+    return fail_with(
+      ec::config_invalid,
+      "starts with ~, but HOME is not set to a directory; write the whole "
+      "path, as in sqlite:///home/ann/leases.db");
   if (!path.starts_with("//") || path.starts_with("///") || path.size() == 2)
     return {};
   std::string shown{path.substr(2)};
@@ -49,10 +53,13 @@ std::string sqlite_start_problem(std::string_view path) {
   if (percent_encode(shown, "/") != shown)
     shown = "leases.db";
   if (shown.starts_with("~/"))
-    return "has two slashes before ~; write sqlite:" + shown;
-  return "has two slashes before its path; an absolute path needs three "
-         "slashes, as in sqlite:///"
-         + shown + ", and a relative one none, as in sqlite:" + shown;
+    return fail_with(ec::config_invalid,
+                     "has two slashes before ~; write sqlite:" + shown);
+  return fail_with(
+    ec::config_invalid,
+    "has two slashes before its path; an absolute path needs three "
+    "slashes, as in sqlite:///"
+      + shown + ", and a relative one none, as in sqlite:" + shown);
 }
 
 std::string with_home_folder(std::string_view path) {
@@ -64,29 +71,35 @@ std::string with_home_folder(std::string_view path) {
          + percent_encode(home, "/").append(path.substr(path.find('~') + 1));
 }
 
-std::string_view sqlite_name_problem(std::string_view path) {
+fallible<> check_sqlite_name(std::string_view path) {
   auto name = path.substr(path.rfind('/') + 1);
   auto has = [&](std::string_view x) { return name.contains(x); };
   if (name.starts_with('$') || has(":$") || has("${"))
-    return "has an unexpanded variable as its file name; write the path itself "
-           "(or %24 for a literal $)";
+    return fail_with(
+      ec::config_invalid,
+      "has an unexpanded variable as its file name; write the path itself "
+      "(or %24 for a literal $)");
   for (auto before : {'&', ';', ',', ' '})
     for (const auto* key : {"table", "layout", single_mount_key})
       if (has(before + std::string{key} + '='))
-        return "has a parameter in its file name; put a ? before it";
+        return fail_with(ec::config_invalid,
+                         "has a parameter in its file name; put a ? before it");
   if (has_stray_start(name) || has_stray_end(name) || has("\\") || has(" --")
       || name.starts_with("file:") || name.starts_with("sqlite:"))
-    return "has a likely typo in its file name; remove quotes, blanks and "
-           "stray "
-           "punctuation, or percent-encode those that are part of the name";
+    return fail_with(
+      ec::config_invalid,
+      "has a likely typo in its file name; remove quotes, blanks and "
+      "stray "
+      "punctuation, or percent-encode those that are part of the name");
   return {};
 }
 
 bool take_single_mount(url_reader& in, const std::string& path) {
   if (in.take_switch(single_mount_key, "off", "on"))
     return true;
-  if (auto why = path.empty() ? "" : shared_mount_problem(path); !why.empty())
-    in.refuse("names a file that " + why);
+  if (!path.empty())
+    if (auto checked = check_mount(path); !checked)
+      in.refuse("names a file that " + checked.error().detail);
   return false;
 }
 

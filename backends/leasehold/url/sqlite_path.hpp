@@ -9,15 +9,14 @@
 
 namespace leasehold::internal {
 
-/// What is wrong with the start of the text between "sqlite:" and any "?";
-/// empty if nothing is.
-std::string sqlite_start_problem(std::string_view path);
+/// Checks the start of the text between "sqlite:" and any "?".
+fallible<> check_sqlite_start(std::string_view path);
 
 /// Replaces the ~ of a leading `~/` or `///~/`.
 std::string with_home_folder(std::string_view path);
 
-/// Why no new file should get the name at the end of `path`; empty if it may.
-std::string_view sqlite_name_problem(std::string_view path);
+/// Checks that a new file may get the name at the end of `path`.
+fallible<> check_sqlite_name(std::string_view path);
 
 /// Takes `single-mount`, and returns whether it is on. If not, refuses a file
 /// on a shared file system. `path` is empty if the file is not known yet.

@@ -136,10 +136,9 @@ std::string url_scheme(std::string_view text) {
   return usual_name(to_lower(text.substr(0, colon)));
 }
 
-std::optional<url> parse_url(std::string_view text, std::string& problem) {
-  auto fail = [&](std::string_view what) {
-    problem = what;
-    return std::nullopt;
+fallible<url> parse_url(std::string_view text) {
+  auto fail = [](std::string_view what) {
+    return fail_with(ec::config_invalid, std::string{what});
   };
   constexpr std::string_view bad_percent
     = "contains a % that is not followed by two hex digits (write %25 for a "
@@ -154,15 +153,15 @@ std::optional<url> parse_url(std::string_view text, std::string& problem) {
       return fail("contains a control character");
   text.remove_prefix(text.find(':') + 1);
   if (result.scheme == "soci")
-    return parse_connection_string(text, problem);
+    return parse_connection_string(text);
   if (text.contains('#'))
     return fail("contains a #; write %23, or remove it if it starts a comment");
   auto query = text;
   text = take_until(query, "?");
   std::string file;
   if (result.scheme == "sqlite") {
-    if (auto why = sqlite_start_problem(text); !why.empty())
-      return fail(why);
+    if (auto checked = check_sqlite_start(text); !checked)
+      return std::unexpected{checked.error()};
     text = file = with_home_folder(text);
   }
   if (text.starts_with("//")) {

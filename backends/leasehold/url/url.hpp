@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/failure.hpp"
 #include "leasehold/support/text.hpp"
 
 #include <optional>
@@ -43,9 +44,9 @@ std::string explain_scheme(std::string_view text);
 std::string url_scheme(std::string_view text);
 
 /// Takes a URL apart. Blanks around it are ignored, and `~/` in the path of a
-/// SQLite file is the home folder. On failure returns nothing and sets
-/// `problem` to a sentence that holds no password.
-std::optional<url> parse_url(std::string_view text, std::string& problem);
+/// SQLite file is the home folder. A failure continues a sentence about the
+/// URL, and holds no password.
+fallible<url> parse_url(std::string_view text);
 
 /// The reverse of `parse_url`, with any password. It uses `encoded_path`.
 std::string format_url(const url& x);

@@ -12,8 +12,7 @@
 namespace leasehold::internal {
 
 url parts_of(std::string_view text) {
-  std::string ignored;
-  return parse_url(text, ignored).value_or(url{});
+  return parse_url(text).value_or(url{});
 }
 
 std::optional<std::string> parameter_of(const url& x, std::string_view key) {

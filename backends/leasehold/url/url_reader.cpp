@@ -25,10 +25,9 @@ url_reader::url_reader(std::string_view text,
                        bool allows_secret_parameters)
   : options_(options), default_table_(options.table) {
   scheme = url_scheme(text);
-  std::string problem;
-  auto parts = parse_url(text, problem);
+  auto parts = parse_url(text);
   if (!parts)
-    refuse(problem);
+    refuse(parts.error().detail);
   url::operator=(std::move(*parts));
   // This check comes first, because an unescaped & in a password turns the rest
   // of it into parameters, which an error about those would reveal.
@@ -40,7 +39,7 @@ url_reader::url_reader(std::string_view text,
 }
 
 void url_reader::refuse(const std::string& what) const {
-  throw invalid_url{"store URL " + scheme + ": " + what};
+  throw invalid_input{"store URL " + scheme + ": " + what};
 }
 
 bool url_reader::has(std::string_view key) const {
@@ -84,9 +83,7 @@ std::optional<lock_layout> url_reader::take_lock_columns() {
   std::set<std::string> seen;
   auto take_column = [&](const std::string& key, std::string& name) {
     auto given = take(key, name);
-    table_name checked;
-    if (given.contains('.')
-        || !parse_table_name(given, dialect::mysql, checked).empty())
+    if (given.contains('.') || !parse_table_name(given, dialect::mysql))
       refuse("has " + key + "=" + printable(given)
              + "; use at most 63 letters, digits and underscores, not starting "
                "with a digit");
@@ -137,8 +134,10 @@ std::uint32_t url_reader::take_history() {
 
 void url_reader::take_table(dialect kind, table_options& out) {
   auto name = take("table", default_table_);
-  if (auto problem = parse_table_name(name, kind, out.table); !problem.empty())
-    throw invalid_url{problem};
+  auto table = parse_table_name(name, kind);
+  if (!table)
+    throw invalid_input{table.error().detail};
+  out.table = *std::move(table);
   if (name != backend::store_options{}.table)
     show("table", name);
   if (has("tokens")) {
@@ -155,9 +154,10 @@ void url_reader::take_table(dialect kind, table_options& out) {
     refuse("has tokens=clock, but layout=locks has no fencing tokens; remove "
            "one of the two");
   if (!out.table.schema.empty())
-    throw invalid_url{"table " + printable(name)
-                      + " has a schema prefix, which a lock table cannot have; "
-                        "on PostgreSQL, use the search path"};
+    throw invalid_input{
+      "table " + printable(name)
+      + " has a schema prefix, which a lock table cannot have; "
+        "on PostgreSQL, use the search path"};
 }
 
 std::shared_ptr<login_source> url_reader::take_login() {

@@ -1,29 +1,23 @@
 // SPDX-License-Identifier: Apache-2.0
 #pragma once
 
+#include "leasehold/input/invalid_input.hpp"
 #include "leasehold/locks/lock_store.hpp"
 #include "leasehold/session/login.hpp"
 #include "leasehold/sql/schema.hpp"
 #include "leasehold/url/url.hpp"
 
 #include <optional>
-#include <stdexcept>
 #include <string>
 #include <string_view>
 
 namespace leasehold::internal {
 
-/// An error in a URL, which `store_source::parse` reports as `config_invalid`.
-/// The message contains no secret.
-struct invalid_url : std::runtime_error {
-  using std::runtime_error::runtime_error;
-};
-
 /// Whether the value of a URL parameter must never be shown.
 bool is_secret_parameter(std::string_view key);
 
 /// Helps a driver read its URL: `take...` removes a parameter from `query`, and
-/// the URL for messages is built along the way. Errors are `invalid_url`.
+/// the URL for messages is built along the way. Errors are `invalid_input`.
 class url_reader : public url {
 public:
   struct address {
@@ -35,7 +29,7 @@ public:
   url_reader(std::string_view text, const backend::store_options& options,
              bool allows_secret_parameters = false);
 
-  /// Throws `invalid_url` with the message "store URL SCHEME: " followed by
+  /// Throws `invalid_input` with the message "store URL SCHEME: " followed by
   /// `what`.
   [[noreturn]] void refuse(const std::string& what) const;
 

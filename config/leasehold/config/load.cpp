@@ -59,13 +59,14 @@ load_result parse(std::string_view text, const std::string& folder,
 /// Reads a file, once: it may be a pipe. `then` gets its text and folder.
 template <class F>
 load_result with_text(const std::string& path, F then) {
-  std::string text;
-  if (auto why = internal::read_text(path, internal::max_file_bytes, text);
-      !why.empty())
-    return {{}, {{severity::error, 0, 0, "cannot be read: " + why}}, {}};
+  auto text = internal::read_text(path, internal::max_file_bytes);
+  if (!text)
+    return {{},
+            {{severity::error, 0, 0, "cannot be read: " + text.error().detail}},
+            {}};
   auto slash = path.rfind('/');
-  return then(text, slash == std::string::npos ? std::string{"."}
-                                               : path.substr(0, slash + 1));
+  return then(*text, slash == std::string::npos ? std::string{"."}
+                                                : path.substr(0, slash + 1));
 }
 
 } // namespace

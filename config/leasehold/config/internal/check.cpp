@@ -72,8 +72,9 @@ void check_sweep(const scope& root, const sweep_options& x) {
       key, key,
       " needs sweep.older, which is missing; set it to an age such as 30d");
   for (auto& prefix : x.all_under)
-    if (auto why = fleet::sweep_prefix_problem(prefix); !why.empty())
-      root.error(key, "the prefix ", printable(prefix), " in ", key, " ", why);
+    if (auto checked = fleet::check_sweep_prefix(prefix); !checked)
+      root.error(key, "the prefix ", printable(prefix), " in ", key, " ",
+                 checked.error().detail);
     else if (prefix.ends_with('*'))
       root.warning(key, "the * in ", printable(prefix), " of ", key,
                    " is no wildcard; remove it");

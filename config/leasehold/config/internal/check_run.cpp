@@ -2,6 +2,7 @@
 #include "leasehold/config/internal/check.hpp"
 #include "leasehold/config/internal/plain_text.hpp"
 #include "leasehold/config/internal/shell_script.hpp"
+#include "leasehold/failure.hpp"
 #include "leasehold/identifier.hpp"
 
 #include <pwd.h>
@@ -18,6 +19,9 @@
 namespace leasehold::config::internal {
 
 namespace {
+
+using leasehold::internal::fail_with;
+using leasehold::internal::fallible;
 
 /// The longest file name that common file systems allow.
 constexpr std::size_t max_file_name_bytes = 255;
@@ -40,10 +44,10 @@ std::string stray_shell_syntax(const std::vector<std::string>& argv) {
   return {};
 }
 
-/// Why the program cannot be started; empty if no reason is known yet.
-std::string program_problem(const std::string& program,
-                            const std::string& directory,
-                            const environment& env) {
+/// Fails if it is already known that the program cannot be started.
+fallible<> check_startable(const std::string& program,
+                           const std::string& directory,
+                           const environment& env) {
   if (program.contains("{work}"))
     return {};
   if (!program.contains('/')) {
@@ -51,22 +55,27 @@ std::string program_problem(const std::string& program,
     for (auto& each : leasehold::internal::split_list(path, ':'))
       if (access((std::filesystem::path{each} / program).c_str(), X_OK) == 0)
         return {};
-    return printable(program) + " is not in the PATH";
+    return fail_with(ec::config_invalid,
+                     printable(program) + " is not in the PATH");
   }
   auto path = (std::filesystem::path{directory} / program).string();
   if (access(path.c_str(), F_OK) != 0) {
     auto why = errno == ENOENT ? " does not exist"
                                : ": " + std::generic_category().message(errno);
-    return printable(path) + why;
+    return fail_with(ec::config_invalid, printable(path) + why);
   }
   if (is_directory(path))
-    return printable(path) + " is a directory";
+    return fail_with(ec::config_invalid, printable(path) + " is a directory");
   if (struct statvfs disk{};
       statvfs(path.c_str(), &disk) == 0 && (disk.f_flag & ST_NOEXEC) != 0)
-    return printable(path)
-           + " is on a file system mounted with noexec; move it to another";
+    return fail_with(
+      ec::config_invalid,
+      printable(path)
+        + " is on a file system mounted with noexec; move it to another");
   if (access(path.c_str(), X_OK) != 0)
-    return printable(path) + " is not executable; chmod +x fixes that";
+    return fail_with(ec::config_invalid,
+                     printable(path)
+                       + " is not executable; chmod +x fixes that");
   return {};
 }
 
@@ -146,9 +155,9 @@ void check_command(const scope& options, std::string_view key,
   auto& program = argv.front();
   if (program.contains('/') && directory.empty())
     program = options.context.resolve(program);
-  auto why = program_problem(program, directory, options.context.env);
-  if (!why.empty())
-    options.error(key, key, ": ", why,
+  auto checked = check_startable(program, directory, options.context.env);
+  if (!checked)
+    options.error(key, key, ": ", checked.error().detail,
                   program.contains(' ')
                     ? "; write a shell command as [sh, -c, \"...\"]"
                     : "");

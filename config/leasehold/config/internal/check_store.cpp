@@ -18,11 +18,11 @@ void read_url_file(const scope& root, store_options& store) {
   store.url_file = root.context.resolve(store.url_file);
   if (root.has("store.url"))
     return root.error(key, "store.url and ", key, " are both set; keep one");
-  std::string text;
-  if (auto why = read_text(store.url_file, max_file_bytes, text); !why.empty())
-    return root.error(key, key, " cannot be read: ", why);
+  auto text = read_text(store.url_file, max_file_bytes);
+  if (!text)
+    return root.error(key, key, " cannot be read: ", text.error().detail);
   try {
-    store.url = leasehold::internal::url_in(std::string{key}, std::move(text));
+    store.url = leasehold::internal::url_in(std::string{key}, *std::move(text));
   } catch (const std::runtime_error& e) {
     root.error(key, e.what());
   }

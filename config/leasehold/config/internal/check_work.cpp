@@ -113,12 +113,12 @@ void add_file(const scope& options, pool& x) {
   constexpr std::string_view key = "work.file";
   auto& path = x.source.file;
   path = options.context.resolve(path);
-  std::string text;
-  if (auto why = read_text(path, max_unit_list_bytes, text); !why.empty())
-    return options.error(key, key, " cannot be read: ", why);
+  auto text = read_text(path, max_unit_list_bytes);
+  if (!text)
+    return options.error(key, key, " cannot be read: ", text.error().detail);
   std::vector<unit_line> units;
   try {
-    units = units_in(std::move(text));
+    units = units_in(*std::move(text));
   } catch (const bad_text& bad) {
     return options.error(key, printable(path), " ", bad.sentence());
   }
